@@ -1,23 +1,23 @@
-// Well-known senders whose sources need only a secret: those that need code. The others are in senders.json.
-import { createHmac } from 'node:crypto';
+// Well-known senders with a built-in check. Their sources need only a secret. More are in senders.json.
+import { createHmac, hash } from 'node:crypto';
 import { hasMoreValues } from '../items/json/json-scan.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import { type Delivery, headerOf } from './delivery.ts';
-import { type Check, hmacSignature, isSameText, sharedToken, standardWebhooks } from './signatures.ts';
+import { type Check, hmacSignature, sharedToken, standardWebhooks } from './signatures.ts';
 import { templateOf } from './signed-text.ts';
 
 /** Text or JSON. */
-export type Answer = string | object;
+type Answer = string | object;
 
 export type Sender = {
   readonly check: Check;
   /** The default deduplication key. */
   readonly dedupKey?: readonly KeyPlace[];
-  /** Whether a delivery only says that something has changed. Then the next one can be the same, and each is an event. */
+  /** Whether a delivery only reports that something changed. Such deliveries can be equal, so each counts as new. */
   readonly isNotice?: (json: string) => boolean;
   /** How long the sender waits for a response. */
   readonly timeoutMs?: number;
-  /** More secrets than a change of one needs. */
+  /** How many secrets the file can have; by default two. */
   readonly maxSecrets?: number;
   /** The headers that are stored by default. */
   readonly headers?: readonly string[];
@@ -32,7 +32,7 @@ export type Sender = {
   };
 };
 
-/** An HMAC in hex over the body or, with a template, over more. */
+/** An HMAC in the header `name`. */
 const hmacIn = (name: string, prefix = '', signs = '{body}', encoding: 'hex' | 'base64' = 'hex'): Check =>
   hmacSignature({ in: { place: 'header', name }, prefix, encoding, signs: templateOf(signs) ?? [] });
 
@@ -111,11 +111,13 @@ export const SENDERS = {
   // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks: no signature. Each notification contains
   // the secret of its subscription. Slow responses make Graph drop notifications.
   'microsoft-graph': {
-    check(_secret, { body }, _nowMs, secrets = []) {
+    check(secrets, { body }) {
       const { value } = objectIn(body);
-      if (!Array.isArray(value) || value.length === 0) return false;
-      const states = value.map((one: unknown) => textOf((one as Members | null)?.['clientState']) ?? '');
-      return states.every((state) => secrets.some((secret) => isSameText(state, secret)));
+      if (!Array.isArray(value) || value.length === 0) return undefined;
+      // Hashes, so that the time of a lookup reveals nothing about a secret.
+      const hashes = new Set(secrets.map((secret) => hash('sha256', secret)));
+      const isGenuine = (notice: Members | null) => hashes.has(hash('sha256', textOf(notice?.['clientState']) ?? ''));
+      return value.every(isGenuine) ? secrets[0] : undefined;
     },
     isNotice: (json) => noticesIn(JSON.parse(json) as Members).some((notice) => !hasVersion(notice)),
     maxSecrets: 1_000,
@@ -186,7 +188,7 @@ const textOf = (value: unknown): string | undefined => (typeof value === 'string
 function objectIn(body: Buffer): Members {
   try {
     const text = body.toString();
-    // Some senders are checked by what the body contains, so anybody can make us parse it.
+    // Some senders put the secret into the body, so it is parsed before the sender is known.
     return hasMoreValues(text, MAX_VALUES) ? {} : ((JSON.parse(text) as Members | null) ?? {});
   } catch {
     return {};

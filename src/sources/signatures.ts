@@ -1,16 +1,17 @@
 // Checks signatures, passwords and tokens of webhooks, in constant time.
 import { createHmac, createPublicKey, hash, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
 import { Webhook } from 'standardwebhooks';
+import { FileError } from '../access/json-file.ts';
 import { type Delivery, headerOf, webhookPrefix } from './delivery.ts';
-import { type Place, signedTexts, type Template, textAt } from './signed-text.ts';
+import { type Place, signedTexts, type Template, textAt, WHOLE_BODY } from './signed-text.ts';
 
 /** The tolerance for signed timestamps, as Stripe, Slack and Standard Webhooks recommend. */
 const USUAL_TOLERANCE_MS = 300_000;
 /** A sender signs with two keys while it replaces one. */
 const MAX_SIGNATURES = 8;
 
-/** Whether the sender knows this secret. `nowMs` is the time of day, `secrets` are all of the source. */
-export type Check = (secret: string, delivery: Delivery, nowMs: number, secrets?: readonly string[]) => boolean;
+/** Returns the secret that the delivery proves to know, or undefined. `nowMs` is the time of day. */
+export type Check = (secrets: readonly string[], delivery: Delivery, nowMs: number) => string | undefined;
 
 /** How a sender signs its deliveries. */
 export type SignatureRule = {
@@ -21,63 +22,72 @@ export type SignatureRule = {
   readonly encoding: 'hex' | 'base64';
   readonly algorithm?: 'sha1' | 'sha256' | 'sha512';
   /** The signed text. */
-  readonly signs?: Template;
+  readonly signs?: Template | undefined;
   readonly secretEncoding?: 'text' | 'hex' | 'base64';
   /** How old a signed time can be. */
-  readonly toleranceMs?: number;
+  readonly toleranceMs?: number | undefined;
+  /** The address that the sender uses, if a proxy changes it. */
+  readonly url?: string | undefined;
 };
 
-/** Finds a signature for which `isValid` returns true for one of the signed texts. */
+/** Accepts a delivery if `isValid` accepts one of its signatures for one of the texts that the sender may have signed. */
 function signatureCheck(
-  { in: place, prefix = '', encoding, signs = WHOLE_BODY, toleranceMs = USUAL_TOLERANCE_MS }: SignatureRule,
-  isValid: (secret: string, text: Buffer, given: Buffer) => boolean,
+  { in: place, prefix = '', encoding, signs = WHOLE_BODY, toleranceMs = USUAL_TOLERANCE_MS, url }: SignatureRule,
+  isValid: (signature: Buffer, text: Buffer, secret: string) => boolean,
 ): Check {
   const pattern = new RegExp(`(?:^|[,;\\s])${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)}([^,;\\s]+)`, 'g');
-  return (secret, delivery, nowMs) => {
-    const found = textAt(delivery, place);
-    if (found === undefined) return false;
-    const signature = place.place === 'query' && encoding === 'base64' ? found.replaceAll(' ', '+') : found;
-    const given = [...signature.matchAll(pattern).take(MAX_SIGNATURES)].map(([, text = '']) =>
+  return (secrets, delivery, nowMs) => {
+    const found = textAt(delivery, place) ?? '';
+    const field = place.place === 'query' && encoding === 'base64' ? found.replaceAll(' ', '+') : found;
+    const signatures = [...field.matchAll(pattern).take(MAX_SIGNATURES)].map(([, text = '']) =>
       Buffer.from(text, encoding),
     );
-    if (given.length === 0) return false;
-    const texts = signedTexts(signs, { ...delivery, signature }, secret, nowMs, toleranceMs);
-    return texts?.some((text) => given.some((one) => isValid(secret, text, one))) === true;
+    if (signatures.length === 0) return undefined;
+    return secrets.find((secret) =>
+      signedTexts(signs, delivery, { field, secret, url, nowMs, toleranceMs }).some((text) =>
+        signatures.some((signature) => isValid(signature, text, secret)),
+      ),
+    );
   };
 }
-
-const WHOLE_BODY: Template = [{ place: 'whole', isTime: false }];
 
 /** An HMAC, or the hash of a text that contains the secret. */
 export function hmacSignature(rule: SignatureRule): Check {
   const { algorithm = 'sha256', secretEncoding = 'text', signs = WHOLE_BODY } = rule;
-  const isHash = signs.some((part) => typeof part !== 'string' && part.place === 'secret');
-  return signatureCheck(rule, (secret, text, given) => {
+  const isHash = signs.some(({ place }) => place === 'secret');
+  return signatureCheck(rule, (signature, text, secret) => {
     const key = Buffer.from(secret, secretEncoding === 'text' ? 'utf8' : secretEncoding);
-    return isSame(given, isHash ? hash(algorithm, text, 'buffer') : createHmac(algorithm, key).update(text).digest());
+    const expected = isHash ? hash(algorithm, text, 'buffer') : createHmac(algorithm, key).update(text).digest();
+    return signature.length === expected.length && timingSafeEqual(signature, expected);
   });
 }
 
-/** A signature that only the sender can create: Ed25519, ECDSA or RSA. `keys` are from `publicKeysIn`. */
-export function publicKeySignature(rule: SignatureRule, keys: ReadonlyMap<string, KeyObject>): Check {
+/** A signature that only the sender can create: Ed25519, ECDSA or RSA. It needs no secret. */
+export function publicKeySignature(rule: SignatureRule, keys: readonly KeyObject[]): Check {
   const { algorithm = 'sha256' } = rule;
-  return signatureCheck(rule, (name, text, given) => {
-    const key = keys.get(name);
-    if (key === undefined) return false;
-    const isEdwards = key.asymmetricKeyType?.startsWith('ed') === true;
-    // Some senders write the two numbers of ECDSA without their structure.
-    const dsaEncoding = key.asymmetricKeyType === 'ec' && given.length === 64 ? 'ieee-p1363' : 'der';
-    return verify(isEdwards ? null : algorithm, text, { key, dsaEncoding }, given);
-  });
+  const check = signatureCheck(rule, (signature, text) =>
+    keys.some((key) => {
+      const isEdwards = key.asymmetricKeyType?.startsWith('ed') === true;
+      // Some senders omit the DER structure around the two numbers of an ECDSA signature.
+      const dsaEncoding = key.asymmetricKeyType === 'ec' && signature.length === 64 ? 'ieee-p1363' : 'der';
+      return verify(isEdwards ? null : algorithm, text, { key, dsaEncoding }, signature);
+    }),
+  );
+  return (_secrets, delivery, nowMs) => check([''], delivery, nowMs);
 }
 
 const ED25519_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 
-/** Reads public keys or certificates: PEM, or one per line in base64 or, for Ed25519, in hex. Throws for others. */
-export function publicKeysIn(text: string): Map<string, KeyObject> {
+/** Reads public keys or certificates: PEM, or one per line in base64 or, for Ed25519, in hex. Throws `FileError`. */
+export function publicKeysIn(text: string): KeyObject[] {
   const blocks =
     text.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? text.split('\n').filter((line) => line.trim());
-  return new Map(blocks.map((block) => [block, publicKeyIn(block.trim())]));
+  try {
+    if (blocks.length > 0) return blocks.map((block) => publicKeyIn(block.trim()));
+  } catch {
+    // The message of OpenSSL would not help.
+  }
+  throw new FileError('it must contain public keys or certificates: PEM, or one per line in base64 or hex');
 }
 
 function publicKeyIn(text: string): KeyObject {
@@ -88,51 +98,48 @@ function publicKeyIn(text: string): KeyObject {
 }
 
 /** https://www.standardwebhooks.com; the library checks the timestamp against the clock of this machine. */
-export const standardWebhooks: Check = (secret, delivery) => {
+export const standardWebhooks: Check = (secrets, delivery) => {
   const prefix = webhookPrefix(delivery);
   const headers = ['id', 'timestamp', 'signature'].map((name) => [
     `webhook-${name}`,
     headerOf(delivery, `${prefix}-${name}`) ?? '',
   ]);
+  return secrets.find((secret) =>
+    succeeds(() => new Webhook(secret).verify(delivery.body, Object.fromEntries(headers), { jsonParse: false })),
+  );
+};
+
+export const isStandardWebhooksSecret = (secret: string): boolean =>
+  succeeds(() => new Webhook(secret).sign('', new Date(0), ''));
+
+function succeeds(call: () => unknown): boolean {
   try {
-    new Webhook(secret).verify(delivery.body, Object.fromEntries(headers), { jsonParse: false });
+    call();
     return true;
   } catch {
     return false;
   }
-};
-
-/** Why this cannot be a secret of Standard Webhooks, or null. */
-export function standardWebhooksFault(secret: string): string | null {
-  try {
-    new Webhook(secret).sign('', new Date(0), '');
-    return null;
-  } catch {
-    return 'it must contain secrets in base64, with or without the prefix whsec_';
-  }
 }
 
 /** `Authorization: Basic` (RFC 7617); the secret is `user:password`. */
-export const basicPassword: Check = (secret, delivery) => {
-  const given = /^basic +(\S+)$/i.exec(headerOf(delivery, 'authorization') ?? '')?.[1];
-  return given !== undefined && isSameText(Buffer.from(given, 'base64'), secret);
+export const basicPassword: Check = (secrets, delivery) => {
+  const credentials = /^basic +(\S+)$/i.exec(headerOf(delivery, 'authorization') ?? '')?.[1] ?? '';
+  return secrets.find((secret) => isSameText(Buffer.from(credentials, 'base64'), secret));
 };
 
-/** People paste secrets in base64 into addresses as they are, and `+` means a space there. */
+/** People paste base64 secrets into addresses without encoding them, and `+` means a space there. */
 const spaced = (text: string): string => text.replaceAll('+', ' ');
 
 /** A secret in a header or query parameter, with or without `Bearer`. */
 export function sharedToken(place: 'header' | 'query', name: string): Check {
-  if (place === 'query') return (secret, { query }) => isSameText(spaced(query.get(name) ?? ''), spaced(secret));
-  return (secret, delivery) => {
-    const given = headerOf(delivery, name)?.replace(/^bearer +/i, '');
-    return given !== undefined && isSameText(given, secret);
+  if (place === 'query')
+    return (secrets, { query }) => secrets.find((secret) => isSameText(spaced(query.get(name) ?? ''), spaced(secret)));
+  return (secrets, delivery) => {
+    const token = headerOf(delivery, name)?.replace(/^bearer +/i, '') ?? '';
+    return secrets.find((secret) => isSameText(token, secret));
   };
 }
 
-/** Whether two texts are equal, in constant time. */
-export const isSameText = (given: string | Buffer, expected: string): boolean =>
-  timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', expected, 'buffer'));
-
-const isSame = (given: Buffer, expected: Buffer): boolean =>
-  given.length === expected.length && timingSafeEqual(given, expected);
+/** Compares in constant time. A missing text can be passed as '', because no secret is empty. */
+const isSameText = (given: string | Buffer, secret: string): boolean =>
+  timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', secret, 'buffer'));

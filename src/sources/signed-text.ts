@@ -11,20 +11,33 @@ export type Place =
   | { readonly place: 'query'; readonly name: string }
   | { readonly place: 'body'; readonly path: readonly string[] };
 
-/** What a placeholder stands for. `part` is a named part of the signature's header, such as `t` in `t=1,v1=…`. */
-type Slot = Place | { readonly place: 'url' | 'method' | 'whole' | 'crc32' | 'form' | 'secret' } | Part;
-type Part = { readonly place: 'part'; readonly name: string };
+/** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
+type Slot =
+  | Place
+  | { readonly place: 'url' | 'method' | 'whole' | 'crc32' | 'form' | 'secret' }
+  | { readonly place: 'part'; readonly name: string }
+  | { readonly place: 'literal'; readonly text: string };
 
-export type Template = readonly (string | (Slot & { readonly isTime: boolean }))[];
+export type Template = readonly (Slot & { readonly isTime?: boolean })[];
 
-/** A delivery with the text that contains its signature. */
-type SignedDelivery = Delivery & { readonly signature: string };
+export const WHOLE_BODY: Template = [{ place: 'whole' }];
+
+/** What a template needs besides the delivery. */
+type Signing = {
+  /** The header or other field with the signature. */
+  readonly field: string;
+  readonly secret: string;
+  /** Replaces the addresses of the delivery. */
+  readonly url: string | undefined;
+  readonly nowMs: number;
+  readonly toleranceMs: number;
+};
 
 const WORDS = { body: 'whole', url: 'url', method: 'method', crc32: 'crc32', form: 'form', secret: 'secret' } as const;
 const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
-/** Values with such names are times, and are checked. */
+/** Placeholders with such names must be recent times. */
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
-/** Anybody can make us read a body before its signature is checked. */
+/** Limits the work for a body that is parsed before its signature is checked. */
 const MAX_VALUES = 65_536;
 const MAX_FORM_FIELDS = 1_000;
 
@@ -42,7 +55,7 @@ export function placeIn(text: string): Place | null {
 /** Returns null for an invalid template, or one without placeholders. */
 export function templateOf(text: string): Template | null {
   const template = text.split(PLACEHOLDER).map((part, i): Template[number] | null => {
-    if (i % 2 === 0) return part;
+    if (i % 2 === 0) return { place: 'literal', text: part };
     const slot = slotOf(part);
     return slot && { ...slot, isTime: TIME_NAME.test(part) };
   });
@@ -63,33 +76,28 @@ export function textAt(delivery: Delivery, at: Place): string | undefined {
   return hasMoreValues(json, MAX_VALUES) || !isJson(json) ? undefined : scalarAt(json, at.path);
 }
 
-/**
- * The signed bytes, once for each address that the sender may have used. Null if a part is missing, or if a time in it is
- * further from `nowMs` than `toleranceMs`.
- */
-export function signedTexts(
-  template: Template,
-  delivery: SignedDelivery,
-  secret: string,
-  nowMs: number,
-  toleranceMs: number,
-): Buffer[] | null {
-  const { urls = () => [], body } = delivery;
-  const parts: ((url: string) => string | Buffer)[] = [];
-  for (const part of template) {
-    const value = typeof part === 'string' ? part : valueOf(part, delivery, secret);
-    if (value === undefined) return null;
-    if (typeof part !== 'string' && part.isTime && !(Math.abs(nowMs - timeMs(value)) <= toleranceMs)) return null;
-    const isAddress = typeof part !== 'string' && part.place === 'url';
-    const isBody = typeof part !== 'string' && part.place === 'whole';
-    parts.push((url) => (isAddress ? url : isBody ? body : value));
+/** The signed bytes, once for each address that the sender may have used. None if a part is missing or a time is not recent. */
+export function signedTexts(template: Template, delivery: Delivery, signing: Signing): Buffer[] {
+  const { url, nowMs, toleranceMs } = signing;
+  const values: Buffer[] = [];
+  for (const slot of template) {
+    const value = valueOf(slot, delivery, signing);
+    if (value === undefined) return [];
+    if (slot.isTime === true && !(Math.abs(nowMs - timeMs(String(value))) <= toleranceMs)) return [];
+    values.push(Buffer.from(value));
   }
-  const hasAddress = template.some((part) => typeof part !== 'string' && part.place === 'url');
-  return (hasAddress ? urls() : ['']).map((url) => Buffer.concat(parts.map((part) => Buffer.from(part(url)))));
+  if (!template.some(({ place }) => place === 'url')) return [Buffer.concat(values)];
+  return (url === undefined ? (delivery.urls?.() ?? []) : [url]).map((address) =>
+    Buffer.concat(values.map((value, i) => (template[i]?.place === 'url' ? Buffer.from(address) : value))),
+  );
 }
 
-function valueOf(slot: Slot, delivery: SignedDelivery, secret: string): string | undefined {
+function valueOf(slot: Slot, delivery: Delivery, { field, secret }: Signing): string | Buffer | undefined {
   switch (slot.place) {
+    case 'literal':
+      return slot.text;
+    case 'whole':
+      return delivery.body;
     case 'header':
     case 'query':
       return textAt(delivery, slot);
@@ -97,7 +105,7 @@ function valueOf(slot: Slot, delivery: SignedDelivery, secret: string): string |
       // Senders leave out the members that an event does not have.
       return textAt(delivery, slot) ?? '';
     case 'part':
-      return delivery.signature
+      return field
         .split(/[,;\s]+/)
         .find((part) => part.startsWith(`${slot.name}=`))
         ?.slice(slot.name.length + 1);
@@ -113,7 +121,7 @@ function valueOf(slot: Slot, delivery: SignedDelivery, secret: string): string |
     case 'secret':
       return secret;
     case 'url':
-    case 'whole':
+      // `signedTexts` inserts each address.
       return '';
   }
 }

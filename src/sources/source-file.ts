@@ -12,18 +12,18 @@ import {
   basicPassword,
   type Check,
   hmacSignature,
+  isStandardWebhooksSecret,
   publicKeysIn,
   publicKeySignature,
   sharedToken,
   type SignatureRule,
-  standardWebhooksFault,
 } from './signatures.ts';
 import { type Place, placeIn, templateOf } from './signed-text.ts';
 
-/** A webhook sender that cannot be changed. */
+/** An address for the webhooks of one sender. */
 export type Source = {
   readonly name: string;
-  /** Only clients of this space know of its items. */
+  /** Only clients of this space see its items. */
   readonly space: string | undefined;
   /** The parts of the deduplication key; null if the content is compared. */
   readonly key: readonly KeyPlace[] | null;
@@ -42,7 +42,7 @@ export type Source = {
   /** The authentication scheme for WWW-Authenticate (RFC 9110, section 11.3). */
   readonly authScheme: 'Basic' | 'Bearer';
   readonly handshake: Sender['handshake'];
-  /** Whether the query can be an event. No signature covers it. */
+  /** Whether an event can be in the query. Not with a signature, which would not cover it. */
   readonly takesQueries: boolean;
   /** The query parameter that contains the secret. */
   readonly secretParameter: string | null;
@@ -50,13 +50,13 @@ export type Source = {
   readonly response: string | null;
   /** How long the sender waits for a response. */
   readonly timeoutMs: number;
-  /** Whether the key is an id that the sender gives to each event, so that equal ones are the same event. */
+  /** Whether the key is the sender's id of the event, so that a duplicate is certainly the same event. */
   readonly hasEventId: boolean;
-  /** How often the sender delivers at least; null if that is unknown. */
+  /** The longest normal pause between deliveries; null if it is unknown. */
   readonly expectEveryMs: number | null;
-  /** What to send back to a request that checks the address: the text at `from`, at the place `to` of the response. */
+  /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
-  /** For the operators: what makes it less safe than it could be. */
+  /** Security warnings for the log. */
   readonly warnings: readonly string[];
 };
 
@@ -118,7 +118,7 @@ const verify = z.discriminatedUnion('scheme', [
   }),
   z.strictObject({ scheme: z.literal('none') }),
 ]);
-type Signed = Exclude<z.output<typeof verify>, { scheme: 'none' }>;
+type Verify = z.output<typeof verify>;
 
 const source = z.strictObject({
   space: clientName.optional(),
@@ -182,98 +182,70 @@ export function readSources(path: string, needsVerify: boolean, readFile: ReadFi
 const OPEN = 'needs verify, because there are no API keys; "none" accepts everything';
 
 function sourceFrom(name: string, given: z.output<typeof source>, readFile: ReadFile): Source {
-  const { dedupKey, ignore, verify: check } = given;
-  const sender: Sender | undefined = check && SENDERS[check.scheme as keyof typeof SENDERS];
-  const { maxSecrets } = sender ?? {};
-  const isKnownToAll = check?.scheme === 'public-key';
-  const secrets =
-    check === undefined || check.scheme === 'none' || isKnownToAll
-      ? []
-      : secretsIn(readFile(check.secretFile), maxSecrets);
-  const secretHeaders = check?.scheme === 'token' ? [...SECRET_HEADERS, check.in.name] : SECRET_HEADERS;
+  const { dedupKey, ignore, verify: rule } = given;
+  const scheme = rule?.scheme;
+  const sender: Sender | undefined = SENDERS[scheme as keyof typeof SENDERS];
+  // The sender's way to compare deliveries applies only if the file has none.
+  const comparing = dedupKey === undefined && ignore === undefined ? sender : undefined;
+  const secrets = secretsOf(rule, sender, readFile);
+  const check = checkOf(rule, readFile);
+  const token = rule?.scheme === 'token' ? rule.in : undefined;
   const headers = given.headers ?? sender?.headers ?? [];
-  const stored = headers.filter((header) => !secretHeaders.includes(header));
+  const stored = headers.filter((header) => !SECRET_HEADERS.includes(header) && header !== token?.name);
+  const passwords = scheme === 'basic' ? secrets.map((secret) => secret.slice(secret.indexOf(':') + 1)) : secrets;
+  const warnings: string[] = [];
+  if (passwords.some(({ length }) => length < MIN_SECRET_LENGTH))
+    warnings.push(`its secret can be guessed, because it has fewer than ${MIN_SECRET_LENGTH} characters`);
+  if (stored.length < headers.length) warnings.push('headers with passwords or tokens are not stored');
   return {
     name,
     space: given.space,
-    key: dedupKey ?? (ignore === undefined ? (sender?.dedupKey ?? null) : null),
+    key: dedupKey ?? comparing?.dedupKey ?? null,
     items: given.items ?? null,
-    isNotice: dedupKey === undefined && ignore === undefined ? sender?.isNotice : undefined,
+    isNotice: comparing?.isNotice,
     ignored: ignore ?? [],
     headers: stored,
-    asksFor: check === undefined ? 'api-key' : check.scheme === 'none' ? 'nothing' : 'signature',
-    secretOf: check === undefined || check.scheme === 'none' ? () => '' : checkWith(check, secrets, readFile),
-    authScheme: check?.scheme === 'basic' ? 'Basic' : 'Bearer',
+    asksFor: scheme === undefined ? 'api-key' : scheme === 'none' ? 'nothing' : 'signature',
+    secretOf: (delivery, nowMs) => check(secrets, delivery, nowMs) ?? null,
+    authScheme: scheme === 'basic' ? 'Basic' : 'Bearer',
     handshake: sender?.handshake,
-    takesQueries: check === undefined || ['none', 'basic', 'token'].includes(check.scheme),
-    secretParameter: check?.scheme === 'token' && check.in.place === 'query' ? check.in.name : null,
+    takesQueries: scheme === undefined || ['none', 'basic', 'token'].includes(scheme),
+    secretParameter: token?.place === 'query' ? token.name : null,
     response: given.response ?? sender?.response ?? null,
-    hasEventId:
-      (dedupKey === undefined && ignore === undefined && sender?.dedupKey !== undefined) ||
-      dedupKey?.some((at) => !('path' in at)) === true,
+    hasEventId: comparing?.dedupKey !== undefined || dedupKey?.some((at) => !('path' in at)) === true,
     expectEveryMs: given.expectEvery ?? null,
     echo: given.echo ?? null,
     timeoutMs: given.timeout ?? sender?.timeoutMs ?? USUAL_TIMEOUT_MS,
-    warnings: [
-      ...(secrets.some((secret) => passwordIn(secret, check?.scheme).length < MIN_SECRET_LENGTH)
-        ? [`its secret can be guessed, because it has fewer than ${MIN_SECRET_LENGTH} characters`]
-        : []),
-      ...(stored.length < headers.length ? ['headers with passwords or tokens are not stored'] : []),
-    ],
+    warnings,
   };
 }
 
-const passwordIn = (secret: string, scheme: string | undefined): string =>
-  scheme === 'basic' ? secret.slice(secret.indexOf(':') + 1) : secret;
-
-function checkWith(given: Signed, secrets: readonly string[], readFile: ReadFile): Source['secretOf'] {
-  if (given.scheme === 'public-key') {
-    const keys = publicKeysAt(given.secretFile, readFile);
-    const isSigned = publicKeySignature(ruleOf(given), keys);
-    return (delivery, nowMs) =>
-      [...keys.keys()].some((key) => isSigned(key, sentTo(given.url, delivery), nowMs)) ? '' : null;
-  }
-  const fault = given.scheme === 'standard-webhooks' ? secrets.map(standardWebhooksFault).find(Boolean) : null;
-  if (fault) throw new FileError(fault);
-  const check = checkOf(given);
-  return (delivery, nowMs) => secrets.find((secret) => check(secret, delivery, nowMs, secrets)) ?? null;
+function secretsOf(rule: Verify | undefined, sender: Sender | undefined, readFile: ReadFile): string[] {
+  if (rule === undefined || rule.scheme === 'none' || rule.scheme === 'public-key') return [];
+  const secrets = secretsIn(readFile(rule.secretFile), sender?.maxSecrets);
+  if (rule.scheme === 'standard-webhooks' && !secrets.every(isStandardWebhooksSecret))
+    throw new FileError('it must contain secrets in base64, with or without the prefix whsec_');
+  return secrets;
 }
 
-type Signature = Extract<Signed, { signs?: unknown }>;
-
-const ruleOf = ({ in: at, header = '', tolerance, signs, ...rule }: Signature): SignatureRule => ({
-  ...rule,
-  in: at ?? { place: 'header', name: header },
-  ...(signs !== undefined && { signs }),
-  ...(tolerance !== undefined && { toleranceMs: tolerance }),
-});
-
-/** With the configured address, for proxies that change the path. */
-const sentTo = (url: string | undefined, delivery: Delivery): Delivery =>
-  url === undefined ? delivery : { ...delivery, urls: () => [url] };
-
-function publicKeysAt(file: string, readFile: ReadFile): ReturnType<typeof publicKeysIn> {
-  const text = readFile(file);
-  try {
-    const keys = publicKeysIn(text);
-    if (keys.size > 0) return keys;
-  } catch {
-    // The message would not help.
-  }
-  throw new FileError('it must contain public keys or certificates: PEM, or one per line in base64 or hex');
-}
-
-function checkOf(given: Exclude<Signed, { scheme: 'public-key' }>): Check {
-  switch (given.scheme) {
-    case 'hmac': {
-      const isSigned = hmacSignature(ruleOf(given));
-      return (secret, delivery, nowMs) => isSigned(secret, sentTo(given.url, delivery), nowMs);
-    }
+function checkOf(rule: Verify | undefined, readFile: ReadFile): Check {
+  if (rule === undefined || rule.scheme === 'none') return () => '';
+  switch (rule.scheme) {
+    case 'hmac':
+      return hmacSignature(signatureRuleOf(rule));
+    case 'public-key':
+      return publicKeySignature(signatureRuleOf(rule), publicKeysIn(readFile(rule.secretFile)));
     case 'basic':
       return basicPassword;
     case 'token':
-      return sharedToken(given.in.place, given.in.name);
+      return sharedToken(rule.in.place, rule.in.name);
     default:
-      return SENDERS[given.scheme].check;
+      return SENDERS[rule.scheme].check;
   }
 }
+
+const signatureRuleOf = ({ header = '', tolerance, ...rule }: Extract<Verify, { signs?: unknown }>): SignatureRule => ({
+  ...rule,
+  in: rule.in ?? { place: 'header', name: header },
+  toleranceMs: tolerance,
+});

@@ -123,11 +123,11 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     (text) => {
       const now = Date.now();
       const given = `t=${Math.floor(now / 1_000)},${text}`;
-      SENDERS.stripe.check('s', delivery({ 'stripe-signature': given }), now);
-      signatures.basicPassword('s', delivery({ authorization: `Basic ${text}` }), now);
-      signatures.sharedToken('header', 'x')('s', delivery({ x: `Bearer ${text}` }), now);
+      SENDERS.stripe.check(['s'], delivery({ 'stripe-signature': given }), now);
+      signatures.basicPassword(['s'], delivery({ authorization: `Basic ${text}` }), now);
+      signatures.sharedToken('header', 'x')(['s'], delivery({ x: `Bearer ${text}` }), now);
       signatures.standardWebhooks(
-        'c2VjcmV0c2VjcmV0c2VjcmV0',
+        ['c2VjcmV0c2VjcmV0c2VjcmV0'],
         delivery({ 'webhook-id': 'a', 'webhook-timestamp': `${Math.floor(now / 1_000)}`, 'webhook-signature': text }),
         now,
       );

@@ -220,6 +220,15 @@ describe('without a signature', () => {
       expect(graph(body)).toBe(false);
   });
 
+  test('a wrong client state is read once, however many subscriptions there are', () => {
+    const secrets = Array.from({ length: 1_000 }, (_, i) => `state-${i}`).join('\n');
+    const source = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } }, secrets);
+    const sent = delivery({ body: JSON.stringify(notifications('removed')) });
+    const read = vi.spyOn(sent.body, 'toString');
+    expect(source.secretOf(sent, 0)).toBeNull();
+    expect(read).toHaveBeenCalledOnce();
+  });
+
   test('nothing with "none"; without "verify" an API key is required', () => {
     expect(sourceWith({ verify: { scheme: 'none' } }).asksFor).toBe('nothing');
     expect(sourceWith({}).asksFor).toBe('api-key');
