@@ -23,7 +23,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   redis: { ours: ['items', 'status', 'subscriptions'], packages: ['ioredis', 'p-limit', 'redlock'] },
   http: {
     ours: ['access', 'items', 'observability', 'sources', 'status', 'subscriptions'],
-    packages: ['fastify', 'p-limit', 'zod', '@fastify/cors'],
+    packages: ['fastify', 'ipaddr.js', 'p-limit', 'zod', '@fastify/cors'],
   },
   process: {
     ours: ['access', 'http', 'items', 'observability', 'redis', 'sources', 'status', 'subscriptions'],

@@ -5,20 +5,23 @@ const MOST_PER_FREE_PLACE = 3;
 
 export class ClientPlaces {
   readonly #max: number;
+  readonly #maxPerClient: number;
   readonly #taken = new Map<string, number>();
   #total = 0;
 
-  constructor(max: number) {
+  constructor(max: number, maxPerClient = Infinity) {
     this.#max = max;
+    this.#maxPerClient = maxPerClient;
   }
 
   get taken(): number {
     return this.#total;
   }
 
-  /** Takes a place until the returned function is called, which must happen once. Null if there is none for this client. */
+  /** Takes a place, or returns null if this client may have no more. Call the returned function once to free it. */
   take(client: string): (() => void) | null {
-    if ((this.#taken.get(client) ?? 0) >= MOST_PER_FREE_PLACE * (this.#max - this.#total)) return null;
+    const limit = Math.min(this.#maxPerClient, MOST_PER_FREE_PLACE * (this.#max - this.#total));
+    if ((this.#taken.get(client) ?? 0) >= limit) return null;
     this.#add(client, 1);
     return () => this.#add(client, -1);
   }

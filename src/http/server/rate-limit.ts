@@ -4,7 +4,9 @@ import { setTimeout } from 'node:timers/promises';
 import { setMaxListeners } from 'node:events';
 import { isIPv6 } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import ipaddr from 'ipaddr.js';
 import type { Check } from './checks.ts';
+import { ClientPlaces } from './client-places.ts';
 import { MAX_TRACKED_CLIENTS } from './limits.ts';
 import { ProblemError } from './problems.ts';
 import { TokenBuckets } from './token-buckets.ts';
@@ -21,15 +23,14 @@ type RateLimitOptions = {
 
 export class RateLimit {
   readonly #buckets: TokenBuckets | null;
-  readonly #maxConcurrent: number;
+  readonly #running: ClientPlaces | null;
   readonly #nowMs: () => number;
   readonly #policy: string;
-  readonly #running = new Map<string, number>();
   readonly #end = new AbortController();
 
   constructor({ perSecond, burst, maxConcurrent, nowMs }: RateLimitOptions) {
     this.#buckets = perSecond === null ? null : new TokenBuckets({ perSecond, burst, maxKeys: MAX_TRACKED_CLIENTS });
-    this.#maxConcurrent = maxConcurrent ?? Infinity;
+    this.#running = maxConcurrent === null ? null : new ClientPlaces(Infinity, maxConcurrent);
     this.#nowMs = nowMs;
     this.#policy = `"default";q=${burst};w=${seconds(this.#buckets?.fillMs ?? 0)}`;
     // Each waiting line adds a listener.
@@ -47,7 +48,10 @@ export class RateLimit {
       void reply.header('ratelimit', `"default";r=${remaining};t=${resetSeconds}`);
       if (waitMs > 0) throw tooMany('too many requests and items', resetSeconds);
     }
-    if (this.#maxConcurrent < Infinity) this.#enter(key, reply);
+    if (this.#running === null) return;
+    const leave = this.#running.take(key);
+    if (leave === null) throw tooMany('too many concurrent requests', 1);
+    reply.raw.once('close', leave);
   }
 
   /** Waits until the client is below the limit again, see `charge`. Never rejects. */
@@ -63,17 +67,6 @@ export class RateLimit {
   /** Ends all waiting, so that started requests finish before the shutdown. */
   release(): void {
     this.#end.abort();
-  }
-
-  #enter(key: string, { raw }: FastifyReply): void {
-    const running = this.#running.get(key) ?? 0;
-    if (running >= this.#maxConcurrent) throw tooMany('too many concurrent requests', 1);
-    this.#running.set(key, running + 1);
-    raw.once('close', () => {
-      const left = (this.#running.get(key) ?? 1) - 1;
-      if (left === 0) this.#running.delete(key);
-      else this.#running.set(key, left);
-    });
   }
 }
 
@@ -99,15 +92,10 @@ export function networkOf(ip: string): string {
   if (!isIPv6(ip)) return ip;
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(ip)?.[1];
   if (mapped !== undefined) return mapped;
-  const [head = '', tail] = ip.toLowerCase().split('::');
-  const groups = head === '' ? [] : head.split(':');
-  const behind = tail === undefined || tail === '' ? 0 : tail.split(':').length;
-  const zeros = tail === undefined ? 0 : 8 - groups.length - behind;
-  const whole = [...groups, ...Array.from({ length: zeros }, () => '0'), ...(tail?.split(':') ?? [])];
-  return whole
-    .slice(0, 4)
-    .map((group) => parseInt(group, 16).toString(16))
-    .join(':');
+  // The library rejects some zones that Node accepts, such as `%br-1`.
+  const { parts } = ipaddr.IPv6.parse(ip.replace(/%.*/, ''));
+  const network = parts.slice(0, 4).map((part) => part.toString(16));
+  return network.join(':');
 }
 
 export function tooMany(what: string, retryAfterSeconds: number): ProblemError {

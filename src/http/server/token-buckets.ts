@@ -19,10 +19,6 @@ export class TokenBuckets {
     this.#maxKeys = maxKeys;
   }
 
-  get size(): number {
-    return this.#fullAtMs.size;
-  }
-
   /** Takes a token if there is one. */
   take(key: string, nowMs: number): Taken {
     const fullAtMs = this.#fullAfterNext(key, nowMs);
@@ -49,7 +45,7 @@ export class TokenBuckets {
     this.#fullAtMs.set(key, fullAtMs);
   }
 
-  /** Forgets full buckets; if many others are left, those too. They start again with a full bucket. */
+  /** Removes full buckets. If that frees too little, removes all, and their keys start again with a full bucket. */
   #makeRoom(nowMs: number): void {
     for (const [key, fullAtMs] of this.#fullAtMs) if (fullAtMs <= nowMs) this.#fullAtMs.delete(key);
     if (this.#fullAtMs.size > this.#maxKeys / 2) this.#fullAtMs.clear();

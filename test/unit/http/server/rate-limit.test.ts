@@ -68,6 +68,7 @@ test('the addresses of one IPv6 network are one client', () => {
     '2001:db8::9': '2001:db8:0:0',
     '::': '0:0:0:0',
     'fe80::1:2:3:4': 'fe80:0:0:0',
+    'fe80::1%br-1': 'fe80:0:0:0',
   };
   expect(Object.keys(networks).map(networkOf)).toEqual(Object.values(networks));
 });
