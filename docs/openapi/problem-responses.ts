@@ -1,7 +1,7 @@
 // The problem responses in the OpenAPI document.
 import type { ZodOpenApiResponseObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { z } from 'zod';
-import { type ProblemCode, PROBLEMS, RETRYABLE } from '../../src/http/server/problems.ts';
+import { hasRetryAfter, type ProblemCode, PROBLEMS } from '../../src/http/server/problems.ts';
 import { pascalCase, type ProblemSchema, problemSchemas } from './problem-schemas.ts';
 import { type HeaderName, headersOf } from './headers.ts';
 
@@ -58,7 +58,7 @@ function headerNames(codes: readonly ProblemCode[]): { always: HeaderName[]; som
     if (codes.every(isMeant)) always.push(name);
     else if (codes.some(isMeant)) sometimes.push(name);
   };
-  add('Retry-After', (code) => RETRYABLE.has(code));
+  add('Retry-After', hasRetryAfter);
   add('WWW-Authenticate', (code) => code === 'unauthorized' || code === 'forbidden');
   add('Location', (code) => code === 'duplicate-item');
   add('Allow', (code) => code === 'method-not-allowed');

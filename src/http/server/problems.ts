@@ -129,7 +129,7 @@ type ProblemExtras = {
 /** The problem as the client sees it. `message` must not contain internal details. */
 export type Problem = { readonly code: ProblemCode; readonly message: string; readonly extras: ProblemExtras };
 
-/** A problem as an error, where it must be thrown. */
+/** A problem that can be thrown. */
 export class ProblemError extends Error implements Problem {
   readonly code: ProblemCode;
   readonly extras: ProblemExtras;
@@ -143,19 +143,9 @@ export class ProblemError extends Error implements Problem {
 }
 
 const RETRY_AFTER_SECONDS = '1';
-/** Problems with Retry-After, including those of nginx. */
-export const RETRYABLE: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
-  'save-in-progress',
-  'store-unavailable',
-  'not-replicated',
-  'overloaded',
-  'draining',
-  'not-ready',
-  'storage-full',
-  'rate-limited',
-  'bad-gateway',
-  'gateway-timeout',
-]);
+/** Whether the response has Retry-After. This includes the problems of nginx. */
+export const hasRetryAfter = (code: ProblemCode): boolean =>
+  PROBLEMS[code].status > 500 || code === 'save-in-progress' || code === 'rate-limited';
 
 /** The body of a problem response (RFC 9457, section 3.1) with our own members. */
 export function problemBody(
@@ -176,7 +166,7 @@ export function sendProblem(request: FastifyRequest, reply: FastifyReply, proble
   const [instance = '/'] = request.url.split('?', 1);
   const body = problemBody(problem.code, problem.message, instance, request.id);
   if (errors !== undefined) body['errors'] = errors;
-  if (RETRYABLE.has(problem.code)) void reply.header('retry-after', RETRY_AFTER_SECONDS);
+  if (hasRetryAfter(problem.code)) void reply.header('retry-after', RETRY_AFTER_SECONDS);
   if (headers !== undefined) void reply.headers(headers);
   const json = JSON.stringify(Object.assign(body, members));
   return reply
