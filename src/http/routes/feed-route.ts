@@ -1,12 +1,13 @@
 // GET /v1/items/feed: delivers every saved item once, as server-sent events.
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
 import { itemJson, onOneLine } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../server/authentication.ts';
-import { type Cursors, cursorsFor } from '../server/cursors.ts';
+import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../server/cursors.ts';
 import { ClientPlaces } from '../server/client-places.ts';
 import { ProblemError } from '../server/problems.ts';
 import { clientOf } from '../server/rate-limit.ts';
@@ -15,10 +16,8 @@ import { EVENT_HEADERS, sendEvents } from '../server/responses.ts';
 import { feedQuery } from '../server/queries.ts';
 import { parseQuery } from '../server/validation.ts';
 
-const NO_CURSOR = 'is not a cursor of this service';
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
-const CURSOR_HEADER = 'last-event-id';
 
 export async function feedRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
@@ -30,9 +29,10 @@ export async function feedRoute(app: FastifyInstance, deps: AppDeps): Promise<vo
     async (request, reply) => {
       const space = spaceIn(request);
       const cursors = await cursorsFor(space, partitions, cursorSecret);
-      const { from, source } = readQuery(request, cursors);
+      const query = parseQuery(feedQuery, request.query);
+      const from = startOf(request, query, cursors);
       void reply.headers(EVENT_HEADERS);
-      // A stream without data: Fastify would never end a HEAD response with a feed, and would add a length to text.
+      // An empty stream: Fastify would never end a HEAD response with an endless one, and would add a length to a string.
       if (request.method === 'HEAD') return reply.send(Readable.from([]));
       const skipping = typeof from === 'string' ? null : await feed.skipExpired(from);
       if (skipping !== null) {
@@ -45,36 +45,35 @@ export async function feedRoute(app: FastifyInstance, deps: AppDeps): Promise<vo
         throw new ProblemError('overloaded', `this instance has its maximum of ${maxFeedConsumers} feed consumers`);
       }
       metrics.itemFeedConsumers.set(consumers.taken);
-      let reader: FeedReader | null = null;
-      let isGone = false;
       finished(reply.raw, (cut) => {
-        isGone = true;
         leave();
         metrics.itemFeedConsumers.set(consumers.taken);
-        reader?.close();
         // Feeds usually end with a disconnect, which Fastify does not report.
         if (cut != null) recordRequest(request, reply, logger, metrics);
       });
-      reader = await feed.open(from);
-      if (isGone) reader.close();
+      const reader = await feed.open(from);
+      // Also calls back if the consumer has already disconnected.
+      finished(reply.raw, () => reader.close());
       const isWanted = ({ item }: FeedEvent): boolean =>
-        source === undefined ? spaceOf(item.source) === space : item.source === inSpace(space, source);
+        query.source === undefined ? spaceOf(item.source) === space : item.source === inSpace(space, query.source);
       return sendEvents(reply, eventText(reader, isWanted, cursors, request, deps), times.stallMs);
     },
   );
 }
 
 /** The id of the last event overrides `after`. Polyfills of EventSource send it in the query. */
-function readQuery(request: FastifyRequest, { decode }: Cursors): { from: FeedStart; source: string | undefined } {
-  const { after, source, lastEventId = '' } = parseQuery(feedQuery, request.query);
-  const header = String(request.headers[CURSOR_HEADER] ?? '');
-  const last = header === '' ? lastEventId : header;
-  if (last === '' && (after === undefined || after === 'latest')) return { from: after ?? 'beginning', source };
-  const cursor = decode(last === '' ? (after ?? '') : last);
-  if (cursor?.order === 'asc') return { from: cursor, source };
-  const detail = cursor === null ? NO_CURSOR : 'is a cursor of a listing with order=desc';
-  const parameter = last === '' ? 'after' : header === '' ? 'lastEventId' : 'Last-Event-ID';
-  throw new ProblemError('validation-failed', 'the cursor cannot be used', { errors: [{ parameter, detail }] });
+function startOf(request: FastifyRequest, query: z.output<typeof feedQuery>, { decode }: Cursors): FeedStart {
+  const { after, lastEventId } = query;
+  const header = request.headers['last-event-id'];
+  const cursorIn = (parameter: string, text: string): ListCursor => {
+    const cursor = decode(text);
+    if (cursor?.order === 'asc') return cursor;
+    throw invalidCursor(parameter, cursor === null ? NO_CURSOR : 'is a cursor of a listing with order=desc');
+  };
+  if (header) return cursorIn('Last-Event-ID', String(header));
+  if (lastEventId) return cursorIn('lastEventId', lastEventId);
+  if (after === undefined) return 'beginning';
+  return after === 'latest' ? after : cursorIn('after', after);
 }
 
 /** Creates text on demand, so that a slow consumer uses little memory. */
@@ -88,9 +87,9 @@ async function* eventText(
   const log = { events: 0 };
   request.feedLog = log;
   let writtenMs = performance.now();
-  /** The last item that the filter left out after the last event. */
-  let passed: ListCursor | undefined;
   let position = reader.start;
+  /** Whether the filter left out items after the last id that was sent. */
+  let hasSkipped = false;
   const hasSpace = spaceIn(request) !== '';
   /** Items that the filter leaves out do not delay the next heartbeat. */
   const next = () => reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
@@ -102,15 +101,17 @@ async function* eventText(
       if (keys?.isStillValid(request.caller) === false) return;
       const events = read.filter(isWanted);
       const last = read.at(-1);
-      if (last !== undefined) passed = last === events.at(-1) ? undefined : last.cursor;
-      position = last?.cursor ?? position;
-      // In a space, every heartbeat has an id, which would otherwise show that others have saved.
-      if (hasSpace) passed = position;
+      if (last !== undefined) {
+        position = last.cursor;
+        hasSkipped = last !== events.at(-1);
+      }
       if (events.length === 0) {
         if (last !== undefined && performance.now() - writtenMs < heartbeatMs) continue;
-        // Jobs stop at the first `nothing new`. Reconnecting consumers resume at the cursor.
-        yield `: ${reader.isAtEnd(writtenMs) ? 'nothing new' : 'still reading'}\n${passed === undefined ? '' : `id: ${encode(passed)}\n`}\n`;
-        passed = undefined;
+        // In a space, every heartbeat has an id. Otherwise an id would reveal that other spaces saved items.
+        const id = hasSkipped || hasSpace ? `id: ${encode(position)}\n` : '';
+        // Jobs stop at the first `nothing new`. Reconnecting consumers resume at the id.
+        yield `: ${reader.isAtEnd(writtenMs) ? 'nothing new' : 'still reading'}\n${id}\n`;
+        hasSkipped = false;
       }
       writtenMs = performance.now();
       log.events += events.length;

@@ -1,4 +1,4 @@
-// The items that are saved: read one, list them, count them, look one up by its content, and erase one.
+// Routes that read, list, count, look up and erase saved items.
 import { hash } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
 import { comparedForm, contentDiffers, identityOf } from '../../items/content.ts';
@@ -10,7 +10,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { readItem } from '../save/item-body.ts';
 import { audit } from '../server/audit.ts';
 import { rejectInSpace, sourceOf, spaceIn } from '../server/authentication.ts';
-import { type Cursors, cursorsFor } from '../server/cursors.ts';
+import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../server/cursors.ts';
 import { ProblemError } from '../server/problems.ts';
 import { listQuery } from '../server/queries.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../server/responses.ts';
@@ -79,10 +79,7 @@ function startOf(
   if (cursor === undefined) return order ?? 'asc';
   const from = decode(cursor);
   if (from !== null && (order === undefined || order === from.order)) return from;
-  const detail = from === null ? 'is not a cursor of this service' : 'is a cursor of the other order';
-  throw new ProblemError('validation-failed', 'the cursor cannot be used', {
-    errors: [{ parameter: 'cursor', detail }],
-  });
+  throw invalidCursor('cursor', from === null ? NO_CURSOR : 'is a cursor of the other order');
 }
 
 /**

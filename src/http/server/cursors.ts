@@ -1,7 +1,8 @@
-// Cursors as text. Clients in a space get them encrypted, because the positions show when others saved their last items.
+// Cursors as text. Clients in a space get encrypted ones, because the positions would reveal when other spaces saved items.
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { decodeCursor, encodeCursor } from '../../items/list-cursor.ts';
 import type { ListCursor, StreamPosition } from '../../items/ports.ts';
+import { ProblemError } from './problems.ts';
 
 export type Cursors = {
   readonly encode: (cursor: ListCursor) => string;
@@ -9,15 +10,20 @@ export type Cursors = {
   readonly decode: (text: string) => ListCursor | null;
 };
 
+export const NO_CURSOR = 'is not a cursor of this service';
+
+export const invalidCursor = (parameter: string, detail: string): ProblemError =>
+  new ProblemError('validation-failed', 'the cursor cannot be used', { errors: [{ parameter, detail }] });
+
 const ALGORITHM = 'aes-256-gcm';
 const IV_BYTES = 12;
 const TAG_BYTES = 16;
-/** Of a position: two numbers of 48 bits. All cursors have the same length, which shows nothing either. */
+/** A position is two numbers of 48 bits. The size is fixed, so that the length of a cursor reveals nothing. */
 const POSITION_BYTES = 12;
 const NUMBER_BYTES = 6;
 const NO_POSITION = 2 ** 48 - 1;
 
-/** `secret` is the same for all instances, and not called without a space. */
+/** `secret` returns the same on all instances. It is only called for clients in a space. */
 export async function cursorsFor(
   space: string,
   partitions: () => number,

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { parseItemId } from '../../items/item.ts';
 import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
+import { NO_CURSOR } from './cursors.ts';
 
 const DEFAULT_LIMIT = 50;
 const MAX_LIMIT = 1_000;
@@ -19,6 +20,8 @@ const source = z
   .string('must be given once')
   .regex(/^[a-z0-9._-]{1,64}$/, 'is not the name of a source')
   .optional();
+
+const cursor = z.string('must be given once').max(MAX_CURSOR_LENGTH, NO_CURSOR).optional();
 
 const limit = z
   .string(`must be a whole number from 1 to ${MAX_LIMIT}, given once`)
@@ -53,11 +56,7 @@ export const matchesQuery = z.object({
 
 export const listQuery = z.object({
   limit,
-  cursor: z
-    .string('must be given once')
-    .max(MAX_CURSOR_LENGTH, 'is not a cursor of this service')
-    .optional()
-    .meta({ description: 'The `nextCursor` of the previous page. It includes the order.' }),
+  cursor: cursor.meta({ description: 'The `nextCursor` of the previous page. It includes the order.' }),
   order: z
     .enum(['asc', 'desc'], 'must be asc or desc')
     .optional()
@@ -85,14 +84,12 @@ export const batchQuery = z.object({
   }),
 });
 
-const cursorText = z.string('must be given once').max(MAX_CURSOR_LENGTH, 'is not a cursor of this service').optional();
-
 export const feedQuery = z.object({
-  after: cursorText.meta({
+  after: cursor.meta({
     description:
       'Start after this cursor, from the feed or from a listing with `order=asc`. `latest` starts with the next saved item. The default is the first item.',
   }),
-  lastEventId: cursorText.meta({
+  lastEventId: cursor.meta({
     description: 'Like the header Last-Event-ID, for clients that cannot send headers. The header overrides it.',
   }),
   source: source.meta({ description: 'Only items of this source or client.' }),

@@ -1,5 +1,6 @@
 // GET /v1/items/feed over a socket: start, events, end and slow consumers.
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { get } from 'node:http';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
@@ -143,6 +144,19 @@ test('one consumer too many is rejected as overloaded, until another one leaves'
   expect(feed.readers.size).toBe(1);
   await using third = await EventStream.open(url);
   expect([second.response.statusCode, third.response.statusCode]).toEqual([200, 200]);
+});
+
+test('a consumer that disconnects while its feed starts leaves no reader behind', async () => {
+  const opening = Promise.withResolvers<void>();
+  feed.onOpen = () => opening.promise;
+  const request = get(url).on('error', () => {});
+  await becomes(() => feed.opened.length === 1, 'the feed does not start');
+  request.destroy();
+  await becomes(async () => (await metric('item_feed_consumers')) === 0, 'the place was not given back');
+  const closed = vi.spyOn(feed.readers, 'delete');
+  opening.resolve();
+  await becomes(() => closed.mock.calls.length > 0, 'the reader stays open');
+  expect(feed.readers.size).toBe(0);
 });
 
 test('a feed that cannot start returns a problem and does not count', async () => {
