@@ -1,10 +1,10 @@
 // Shows the data of /status/events: figures, plots of the last two minutes, and tables. Never inserts text as HTML.
 
+/** Also the width of the plots in page.html. */
 const WINDOW_SECONDS = 120;
 const STALE_MS = 3_000;
 /** Instances that are silent for longer are not in the sums. */
 const SILENT_MS = 3_500;
-const SVG = 'http://www.w3.org/2000/svg';
 
 /** In the order of the numbers in `past`. */
 const PLOTS = [
@@ -30,22 +30,15 @@ const find = (id) => document.getElementById(id);
 let lastMessageMs = performance.now();
 
 function makePlot([name, title, explanation, colour], column) {
-  const figure = element('figure', { className: name });
+  const figure = find('plot').content.firstElementChild.cloneNode(true);
+  const [caption, legend, top] = figure.querySelectorAll('span');
+  const [mark, under, curve] = figure.querySelectorAll('path');
+  const [value, svg] = figure.querySelectorAll('b, svg');
+  figure.className = name;
   figure.style.color = colour;
-  const value = element('b', { textContent: '0' });
-  const caption = element('figcaption');
-  caption.append(element('span', { textContent: title, title: explanation }), value);
-  const svg = draw('svg', { viewBox: `0 0 ${WINDOW_SECONDS} 40`, preserveAspectRatio: 'none', role: 'img' });
-  const [mark, under, curve] = [
-    draw('path', { class: 'change' }),
-    draw('path', { class: 'under' }),
-    draw('path', { class: 'curve' }),
-  ];
-  svg.append(mark, under, curve);
-  const top = element('span');
-  const axis = element('div', { className: 'axis' });
-  axis.append(element('span', { textContent: explanation }), top);
-  figure.append(caption, svg, axis);
+  caption.textContent = title;
+  caption.title = explanation;
+  legend.textContent = explanation;
   find('plots').append(figure);
   return ({ past, failover, at }) => {
     const values = past.map((second) => second[column]);
@@ -106,10 +99,8 @@ function showProblems({ instances, sources, subscriptions, at }) {
     ...quiet.map(({ name, lastAt }) => `Source ${name}: nothing was delivered for ${duration(at - lastAt)}.`),
     ...subscriptions.flatMap(({ name, problem }) => (problem === null ? [] : [`Subscription ${name}: ${problem}`])),
   ];
-  replace(
-    'problems',
-    texts.map((textContent) => element('li', { textContent })),
-  );
+  const items = texts.map((text) => element('li', {}, text));
+  replace('problems', items);
 }
 
 function showSets({ sets, failover, at }) {
@@ -208,7 +199,7 @@ function bytes(count) {
   return count < 1e9 ? `${number.format(count / 1_000_000)} MB` : `${number.format(count / 1e9)} GB`;
 }
 
-/** Replaces what is in an element. Its section is hidden while there is nothing. */
+/** Replaces the children of an element. Without children, its section is hidden. */
 function replace(id, children) {
   find(id).closest('section').hidden = children.length === 0;
   find(id).replaceChildren(...children);
@@ -216,44 +207,28 @@ function replace(id, children) {
 
 /** Fills a table with rows of texts, numbers or elements. `#` begins the title of a column with numbers. */
 function fill(id, titles, rows) {
-  const line = (tag, cells) => {
-    const row = element('tr');
-    for (const [i, cell] of cells.entries()) {
-      const box = element(tag, { className: titles[i].startsWith('#') ? 'number' : '' });
-      box.append(typeof cell === 'number' ? number.format(cell) : cell);
-      row.append(box);
-    }
-    return row;
+  const cell = (tag, value, column) => {
+    const className = titles[column].startsWith('#') ? 'number' : '';
+    return element(tag, { className }, typeof value === 'number' ? number.format(value) : value);
   };
-  const [head, body] = [element('thead'), element('tbody')];
-  const names = titles.map((title) => title.replace('#', ''));
-  head.append(line('th', names));
-  body.append(...rows.map((cells) => line('td', cells)));
-  replace(id, rows.length === 0 ? [] : [head, body]);
+  const head = element('tr', {}, ...titles.map((title, i) => cell('th', title.replace('#', ''), i)));
+  const body = rows.map((row) => element('tr', {}, ...row.map((value, i) => cell('td', value, i))));
+  replace(id, rows.length === 0 ? [] : [element('thead', {}, head), element('tbody', {}, ...body)]);
 }
 
-/** Fills a list of terms. Each has an id for its description. */
+/** Fills a list of terms. The key of each term becomes the id of its description. */
 function describe(id, terms) {
-  const pairs = Object.entries(terms).map(([name, [term, ...description]]) => {
-    const [pair, text] = [element('div'), element('dd', { id: name })];
-    text.append(...description);
-    pair.append(element('dt', { textContent: term }), text);
-    return pair;
-  });
+  const pairs = Object.entries(terms).map(([key, [term, ...description]]) =>
+    element('div', {}, element('dt', {}, term), element('dd', { id: key }, ...description)),
+  );
   replace(id, pairs);
 }
 
-function pill(text, kind) {
-  return element('span', { textContent: text, className: `pill ${kind}` });
-}
+const pill = (text, kind) => element('span', { className: `pill ${kind}` }, text);
 
-function element(name, properties = {}) {
-  return Object.assign(document.createElement(name), properties);
-}
-
-function draw(name, attributes) {
-  const node = document.createElementNS(SVG, name);
-  for (const [key, value] of Object.entries(attributes)) node.setAttribute(key, value);
+function element(name, properties, ...children) {
+  const node = Object.assign(document.createElement(name), properties);
+  node.append(...children);
   return node;
 }
 
