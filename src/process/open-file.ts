@@ -20,9 +20,8 @@ export type FileReporting = {
 };
 
 /**
- * Passes the result of `load` to `use`, and again whenever one of the files changes that `load` reads with the given function,
- * until the returned function is called. Reports invalid versions, and keeps the previous one. Throws `ConfigError` if the
- * first version is invalid.
+ * Calls `use` with the result of `load`, at once and whenever a file changes that `load` has read. The returned function stops
+ * this. Throws `ConfigError` if the first version is invalid. A later invalid version is reported and ignored.
  */
 export function openFile<T>(
   setting: Setting,
@@ -35,7 +34,7 @@ export function openFile<T>(
   const loadAll = (): T => {
     versions.clear();
     return load((path) => {
-      // Before the file, so that a change meanwhile is noticed.
+      // Before reading, so that a change during the read is noticed.
       versions.set(path, versionOf(path));
       return readTextFile(path);
     });
@@ -89,7 +88,7 @@ const textOf = ({ dev, ino, size, mtimeNs, ctimeNs }: BigIntStats): string =>
 export type OpenEntries<T> = { readonly entries: () => ReadonlyMap<string, T>; readonly stop: () => void };
 
 /**
- * Follows a file with named entries until `stop`. Without the file, there are none. `replaced` gets each version and the
+ * Watches a file with named entries until `stop`. Without the file, there are none. `replaced` gets each version and the
  * previous one. Throws `ConfigError` if the file is invalid.
  */
 export function openEntries<T>(
@@ -118,35 +117,31 @@ export function openEntries<T>(
   return { entries: () => current, stop: openFile(setting, load, use, reporting) };
 }
 
-/** What stops without them. Without its API keys, the service does not start. */
-const CONSEQUENCES = {
-  API_KEYS_FILE: null,
-  SOURCES_FILE: 'all webhooks are rejected',
-  SUBSCRIPTIONS_FILE: 'nothing is delivered',
-} as const;
+const IF_LOST = [
+  ['SOURCES_FILE', 'all webhooks are rejected'],
+  ['SUBSCRIPTIONS_FILE', 'nothing is delivered'],
+] as const;
 
 /**
- * Reports optional files that were in use and are missing, and remembers those in use. Returns why the service must not start,
- * or null. Throws if the store does not respond.
+ * Records in the store which files are in use, and finds those that were in use and are missing now. For the key file, returns
+ * why the service must not start. Logs the others. Throws if the store does not respond.
  */
-export async function findLostFile(
-  config: Config,
-  { usedFiles }: Pick<OpenStore, 'usedFiles'>,
-  logger: Logger,
-): Promise<string | null> {
-  for (const file of Object.keys(CONSEQUENCES) as Setting[]) {
+export async function findLostFile(config: Config, { usedFiles }: OpenStore, logger: Logger): Promise<string | null> {
+  async function isLost(file: Setting): Promise<boolean> {
     const path = config[file];
-    const consequence = CONSEQUENCES[file];
-    if (path !== undefined && existsSync(path)) {
-      // A full Redis rejects this. The next start tries again.
-      await usedFiles.remember(file).catch(() => {});
-    } else if ((consequence !== null || config.AUTH !== 'off') && (await usedFiles.wasUsed(file))) {
-      if (consequence === null) {
-        const lost = path === undefined ? 'API_KEYS_FILE is not set' : `API_KEYS_FILE (${path}) does not exist`;
-        return `${lost}, but the service had API keys: restore it, or set AUTH=off to let everybody read and save`;
-      }
-      logger.error({ file, path }, `this file was in use and is missing: ${consequence} until it is restored`);
-    }
+    if (path === undefined || !existsSync(path)) return usedFiles.wasUsed(file);
+    // A full Redis rejects this. The next start tries again.
+    await usedFiles.remember(file).catch(() => {});
+    return false;
+  }
+  if ((await isLost('API_KEYS_FILE')) && config.AUTH !== 'off') {
+    const path = config.API_KEYS_FILE;
+    const lost = path === undefined ? 'API_KEYS_FILE is not set' : `API_KEYS_FILE (${path}) does not exist`;
+    return `${lost}, but the service had API keys: restore it, or set AUTH=off to let everybody read and save`;
+  }
+  for (const [file, effect] of IF_LOST) {
+    if (await isLost(file))
+      logger.error({ file, path: config[file] }, `this file was in use and is missing: ${effect} until it is restored`);
   }
   return null;
 }

@@ -35,9 +35,8 @@ import { saveTotals, sourceTotals } from './status-totals.ts';
 import { watchStore } from './store-watch.ts';
 
 /**
- * Connections that wait while an instance is busy: as many as nginx allows requests from one address. With 511, the
- * default of Node, one client could fill the queue, and others got 504. Linux may limit it further
- * (`net.core.somaxconn`).
+ * How many connections can wait while an instance is busy. It equals nginx's limit of requests from one address. With
+ * Node's default of 511, one client could fill the queue and cause 504 for others. Linux may lower it (`net.core.somaxconn`).
  */
 const LISTEN_BACKLOG = 4_096;
 
@@ -157,18 +156,13 @@ export async function start(
     status: config.API_KEYS_FILE === undefined ? status : null,
     tracer: tracing?.tracer ?? null,
   };
-  const app = await buildApp(deps);
-  undo.defer(() => app.close());
-  const streams = config.STREAM_PORT === undefined ? null : await buildStreamApp(deps);
-  if (streams !== null) undo.defer(() => streams.close());
-  const ops =
-    config.METRICS_PORT === undefined
-      ? null
-      : await buildOpsApp(deps, { ...deps, status, targets: config.METRICS_TARGETS });
-  if (ops !== null) undo.defer(() => ops.close());
+  const app = undo.use(await buildApp(deps));
+  const streams = config.STREAM_PORT === undefined ? null : undo.use(await buildStreamApp(deps));
+  const opsDeps = { ...deps, status, targets: config.METRICS_TARGETS };
+  const ops = config.METRICS_PORT === undefined ? null : undo.use(await buildOpsApp(deps, opsDeps));
 
   await app.listen({ host: config.HOST, port: config.PORT, backlog: LISTEN_BACKLOG });
-  if (ops !== null) await ops.listen({ host: config.HOST, port: config.METRICS_PORT ?? 0 });
+  await ops?.listen({ host: config.HOST, port: config.METRICS_PORT ?? 0 });
   const beforeReady = async (): Promise<string | null> => {
     const lost = await checkFiles();
     const options = { host: config.HOST, port: config.STREAM_PORT ?? 0, backlog: LISTEN_BACKLOG };

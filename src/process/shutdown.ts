@@ -7,13 +7,13 @@ import type { Logger } from '../observability/logger.ts';
  * it: it retries on the next instance.
  */
 const DRAIN_MS = 2_000;
-/** For the last step. The rest of the default grace time covers SAVE_DEADLINE_MS and the drain. */
+/** Reserved for the last step. The rest of the default grace time covers SAVE_DEADLINE_MS and the drain. */
 const LAST_STEP_MS = 1_500;
 
 type Step = readonly [name: string, work: () => Promise<unknown>];
 
 /**
- * Waits until load balancers know that the instance drains, and then runs the steps. Ends within `graceMs`. A step that fails
+ * Gives load balancers time to notice the shutdown, and then runs the steps. Ends within `graceMs`. A step that fails
  * or takes too long is logged, and the next one follows.
  */
 export async function shutDown(steps: readonly Step[], graceMs: number, logger: Logger): Promise<void> {
@@ -22,15 +22,12 @@ export async function shutDown(steps: readonly Step[], graceMs: number, logger: 
   await setTimeout(Math.min(DRAIN_MS, graceMs / 4));
   for (const [i, [name, work]] of steps.entries()) {
     const reservedMs = i === steps.length - 1 ? 0 : Math.min(LAST_STEP_MS, graceMs / 8);
-    const limit = new AbortController();
     const limitMs = Math.max(0, endMs - reservedMs - performance.now());
-    const late = setTimeout(limitMs, 'late', { signal: limit.signal }).catch(() => null);
+    const late = setTimeout(limitMs, 'late', { ref: false });
     try {
       if ((await Promise.race([work(), late])) === 'late') logger.error({ step: name }, 'shutdown step took too long');
     } catch (error) {
       logger.error({ step: name, err: error }, 'shutdown step failed');
-    } finally {
-      limit.abort();
     }
   }
   logger.info('stopped');

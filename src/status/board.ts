@@ -42,6 +42,7 @@ const MAX_INSTANCES = 500;
 export type Watch = {
   /** The next snapshot. Null when this instance shuts down. */
   next(): Promise<Snapshot | null>;
+  /** Call it once. */
   close(): void;
 };
 
@@ -78,15 +79,12 @@ export class StatusBoard {
         if (report !== null) this.#receive(report);
       });
     }
-    let isOpen = true;
     return {
       next: async () => (this.#isDraining ? null : this.#next.promise),
       close: () => {
-        if (isOpen && --this.#viewers === 0) {
-          this.#stopListening();
-          this.#received.clear();
-        }
-        isOpen = false;
+        if (--this.#viewers > 0) return;
+        this.#stopListening();
+        this.#received.clear();
       },
     };
   }
@@ -125,7 +123,7 @@ export class StatusBoard {
     };
     channel.publish(JSON.stringify(own));
     if (this.#viewers === 0) return;
-    // Also while Redis is down.
+    // Directly, so that this instance is also shown while Redis is down.
     this.#receive(own);
     this.#askStorage(atMs);
     if (this.#isDraining) return;
@@ -150,7 +148,7 @@ export class StatusBoard {
       silentMs: Math.round(nowMs - atMs),
     }));
     const responding = all.filter(({ silentMs }) => silentMs <= SILENT_AFTER_MS);
-    // Their histories are sent as one, with those of instances that have ended since.
+    // Only the sum of the histories is sent. It includes instances that have stopped.
     const instances = all
       .filter(({ state, silentMs }) => silentMs <= (state === 'draining' ? SILENT_AFTER_MS : HIDE_AFTER_MS))
       .map((instance) => ({ ...instance, past: undefined }))
