@@ -52,7 +52,7 @@ function lineOf(issue: z.core.$ZodIssue): string {
   return `${issue.path.join('.') || 'the file'}: ${message}`;
 }
 
-/** A text that `read` can parse. */
+/** A schema for a string that `read` parses. `read` returns null for an invalid one. */
 export const readBy = <T>(read: (text: string) => T | null, expected: string) =>
   z.string().transform((text, context): T => {
     const value = read(text);
@@ -61,7 +61,7 @@ export const readBy = <T>(read: (text: string) => T | null, expected: string) =>
     return z.NEVER;
   });
 
-/** Two secrets allow a change without rejected requests. */
+/** With two secrets, one can be replaced without rejected requests. */
 const MAX_SECRETS = 2;
 
 /** The secrets in a file, one per line. Throws `FileError`. */

@@ -26,7 +26,7 @@ Scopes: ${SCOPES.join(', ')}.
 Clients with different --space know nothing of each other's items.
 --subscriptions limits the last two to these subscriptions. Without --expires-days a key does not expire.`;
 
-/** The default of earlier releases. Where it is in use, a key in another file would not count. */
+/** The default of earlier releases. It wins if it exists, because the service then reads no other key file. */
 const FORMER_FILE = 'api-keys.json';
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;
@@ -67,7 +67,7 @@ export function runKeyCommand(args: readonly string[], now: Date): string {
 
 /**
  * Throws a `FileError` if the sources file beside the key file has this name. Client and source would share their
- * deduplication keys, and one could keep events of the other from being saved.
+ * deduplication keys, so an item of one could make an event of the other a duplicate.
  */
 function refuseSourceName(keyPath: string, client: string): void {
   const path = join(dirname(keyPath), 'sources.json');

@@ -25,7 +25,7 @@ export const hashOfKey = (key: string): Buffer => hash('sha256', key, 'buffer');
 /** Two keys allow a client to switch without an interruption. */
 const MAX_LIVE_KEYS = 2;
 const MAX_KEYS = 10_000;
-/** The client of all requests while authentication is off. A key can have this name, too, and continue its items. */
+/** The client of all requests while authentication is off. A key with this client name takes over its items. */
 export const ANONYMOUS = 'anonymous';
 
 export const clientName = z
@@ -101,7 +101,7 @@ export function createKey(
   const id = Array.from({ length: ID_LENGTH }, () => ID_ALPHABET[randomInt(ID_ALPHABET.length)]).join('');
   const key = `items_${id}_${randomBytes(SECRET_BYTES).toString('base64url')}`;
   const created = { id, ...wanted, sha256: hashOfKey(key).toString('hex'), createdAt: now };
-  // JSON leaves out unused members. Versions that do not know them reject the whole file.
+  // JSON omits undefined members. Older versions would reject the whole file for a member that they do not know.
   const file = parseKeyFile(JSON.stringify({ version: 1, keys: [...keys, created] }), now.getTime());
   return { file, key, record: file.keys.at(-1) as KeyRecord };
 }

@@ -19,9 +19,9 @@ export const mayUse = (caller: Caller | null, subscription: string): boolean =>
 export type KeyCheck = {
   /** Whether requests need a key. False only while an optional key file is missing. */
   areRequired(): boolean;
-  /** Whether that can still change, because the store has not said yet whether there were keys before. */
+  /** True during the start, until the store has reported whether there were keys before. */
   isUndecided?(): boolean;
-  /** Whether clients must not know of each other, so that totals are not for everybody. */
+  /** Whether any client is in a space. Totals then need a key without a space. */
   hasSpaces?(): boolean;
   /** The client with this `Authorization` header, or null, whatever the reason. */
   callerOf(authorization: string | undefined): Caller | null;

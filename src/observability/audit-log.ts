@@ -26,7 +26,7 @@ export type AuditLog = {
   close(): Promise<void>;
 };
 
-/** Lines beyond this wait are dropped and counted. */
+/** If this much waits for the disk, further lines are dropped and counted. */
 const MAX_WAITING_BYTES = 67_108_864;
 
 /**

@@ -1,13 +1,13 @@
-// Metrics and label values of earlier releases, which alerts and dashboards of users still name.
+// Metrics and label values of earlier releases, which the alerts and dashboards of users may still query.
 
-/** Counters with another name, and the series that has their value now. */
+/** The former name of a counter, and the series that has its value now. */
 const NAMES = [
   ['keeper_looks_total', 'keeper_polls_total'],
-  // Rises when the file becomes invalid. For Prometheus, the way back to 0 is a restart.
+  // Rises when the file becomes invalid. Prometheus treats its return to 0 as a counter reset.
   ['api_key_reload_failures_total', 'file_invalid{file="API_KEYS_FILE"}'],
 ] as const;
 
-/** Former label values: the beginning of the metrics' names, the label today, and the former one. */
+/** Former label values: a pattern for the start of the metric's name, the current label, and the former label. */
 const LABELS = [
   ['item_save(?:s_total|_duration)', 'outcome="busy"', 'outcome="in_progress"'],
   ['item_save(?:s_total|_duration)', 'outcome="key_reused"', 'outcome="rejected"'],
@@ -17,8 +17,8 @@ const LABELS = [
 ] as const;
 
 /**
- * Adds them to the text of a registry. A copy with a former label value also has `former="true"`, so that a sum can leave
- * it out.
+ * Adds the former series to the text of a registry. A copy with a former label value also has `former="true"`, so that a sum
+ * can exclude it.
  */
 export function withFormerSeries(text: string): string {
   let all = text;

@@ -52,7 +52,7 @@ export const spanTracer = (tracer: Tracer): SpanTracer => ({
   },
 });
 
-/** The trace of one request. Its save is in one step at a time; each step is a child span. */
+/** The trace of one request. Each step of its save is a child span; the steps do not overlap. */
 export class RequestSpan {
   readonly ids: TraceIds;
   readonly isSampled: boolean;
@@ -83,14 +83,14 @@ export class RequestSpan {
     this.#step = this.#isOver ? null : this.#tracer.startSpan(`save.${step}`, {}, this.#context);
   }
 
-  /** The result of the save is known. */
+  /** Ends the last step of the save. */
   saved(): void {
     this.#step?.end();
     this.#step = null;
   }
 
   /**
-   * The response was sent. `facts` become attributes. They must not contain anything that a client posted, nor its digest or
+   * Ends the trace. `facts` become attributes. They must not contain anything that a client posted, nor its digest or
    * key.
    */
   end(status: number, facts: Readonly<Record<string, string | number>>): void {

@@ -1,4 +1,4 @@
-// Metrics of what needs a person one day: disk space, certificates and backups.
+// Metrics for maintenance: disk space, certificates and backups.
 import { X509Certificate } from 'node:crypto';
 import { readdir, readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ type Upkeep = {
 };
 
 export function addUpkeepMetrics(set: MetricSet, { certificates, lastBackup }: Upkeep): void {
-  // In a container, this is the disk of Docker, which also has its volumes.
+  // In a container, this is Docker's disk, which also holds the volumes.
   set.gauge('disk_free_ratio', 'Free share of the disk that this process runs on.', {}, async (gauge) => {
     // As `df` calculates it: some blocks are for root only.
     const { bavail, bfree, blocks } = await statfs('/');
@@ -33,7 +33,7 @@ export function addUpkeepMetrics(set: MetricSet, { certificates, lastBackup }: U
   );
 }
 
-/** Without those that cannot be read, because an error would hide all metrics. */
+/** Skips unreadable certificates, because an error would fail the whole scrape. */
 async function expiriesIn(folder: string): Promise<[string, number][]> {
   const names = await readdir(folder).catch(() => []);
   const ends = names

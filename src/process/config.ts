@@ -15,7 +15,7 @@ export class ConfigError extends Error {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Each names a store. The last two together: the items move from one to the other. */
+/** Each setting names a store. If the last two are both set, the items move from the Sentinel set to the cluster. */
 const STORES = ['REDIS_URL', 'REDIS_SENTINELS', 'REDIS_CLUSTER'] as const;
 
 /**
@@ -90,7 +90,7 @@ function findContradiction(config: Config): string | null {
   if (config.SAVE_DEADLINE_MS <= config.LOCK_WAIT_MS + attemptMs) {
     return `SAVE_DEADLINE_MS (${config.SAVE_DEADLINE_MS}) must be longer than LOCK_WAIT_MS plus one attempt (${config.LOCK_WAIT_MS + attemptMs})`;
   }
-  // 0 chooses a free one.
+  // Skip 0, which chooses a free port.
   const ports = (['PORT', 'METRICS_PORT', 'STREAM_PORT'] as const).filter((name) => config[name]);
   for (const [i, name] of ports.entries()) {
     const other = ports.slice(0, i).find((before) => config[before] === config[name]);
@@ -140,7 +140,7 @@ function findMisspelled(names: readonly string[], known: readonly string[]): str
   return null;
 }
 
-/** Whether only two letters differ that are next to each other. */
+/** Whether the names differ in at most two adjacent letters. */
 function areSimilar(a: string, b: string): boolean {
   const length = Math.max(a.length, b.length);
   let start = 0;

@@ -6,11 +6,11 @@ import { createLogger, type Logger } from '../observability/logger.ts';
 
 type ProcessSettings = { readonly LOG_LEVEL: string; readonly SHUTDOWN_GRACE_MS: number };
 
-/** The steps of a shutdown have their own deadlines. If one blocks the process for so long after that, it is killed. */
+/** The steps of a shutdown have their own deadlines. If the process still runs this long after them, it exits. */
 const HANGING_SHUTDOWN_MS = 4_000;
 
 export type Running = {
-  /** Its address, as `http://host:port`. */
+  /** The address of the server, as `http://host:port`. */
   readonly url: string;
   /** The address of /metrics if it has its own port. */
   readonly opsUrl?: string | null;

@@ -15,9 +15,8 @@ type OpenKeys = {
 };
 
 /**
- * Follows the key file until `stop`. An optional file turns authentication on when it first exists, and it then stays on.
- * Before the start is complete, it is not known whether there were keys, and requests without one get 503. Throws
- * `ConfigError` if the file is invalid.
+ * Watches the key file until `stop`. Authentication is on from the moment that the file first exists. During the start,
+ * requests get 503 until the store has reported whether there were keys before. Throws `ConfigError` if the file is invalid.
  */
 export function openKeys(
   config: Config,
@@ -34,7 +33,7 @@ export function openKeys(
       areRequired = true;
       return file;
     } catch (error) {
-      // If the first version is invalid, reject all keys, because the file turns authentication on.
+      // An invalid file turns authentication on, too. Without an earlier version, all keys are rejected.
       areRequired ||= (error as Error).message !== noFile(path);
       if (areRequired) throw error;
       if (mayStartWithoutKeyFile(config)) return EMPTY_KEY_FILE;

@@ -6,7 +6,7 @@ import { SourceWatch } from '../sources/source-watch.ts';
 import { type Config, isLoopback } from './config.ts';
 import { type FileReporting, openEntries, type OpenEntries } from './open-file.ts';
 
-/** Follows the sources file, see `openEntries`. `areKeysRequired` returns whether requests need an API key. */
+/** Watches the sources file, see `openEntries`. `areKeysRequired` returns whether requests need an API key. */
 export function openSources(
   { SOURCES_FILE, PUBLISH, HOST }: Config,
   areKeysRequired: () => boolean,

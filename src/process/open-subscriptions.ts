@@ -1,4 +1,4 @@
-// Loads the subscriptions, and measures how far they are.
+// Loads the subscriptions, and measures their backlog.
 import { FileError, type ReadFile } from '../access/json-file.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import type { Metrics } from '../observability/metrics.ts';
@@ -17,8 +17,8 @@ const OTHER_SPACE =
   'this subscription is not used, because its waiting and parked items belong to another space; choose another name, or delete it with a key of that space';
 
 /**
- * Follows the subscriptions file, see `openEntries`. Leaves out those whose name belongs to another space. Queries the store
- * only while there are subscriptions. `counts` has the last results.
+ * Watches the subscriptions file, see `openEntries`. Skips subscriptions whose name belongs to another space. Queries the store
+ * only while there are subscriptions. `counts` returns the last measurement.
  */
 export function openSubscriptions(
   { SUBSCRIPTIONS_FILE }: Config,
@@ -47,7 +47,7 @@ export function openSubscriptions(
   const entries = (): ReadonlyMap<string, Consumer> =>
     refused.size === 0 ? file.entries() : new Map([...file.entries()].filter(([, consumer]) => !refused.has(consumer)));
 
-  /** At once, because otherwise `"from": "now"` would mean the first request of a worker. */
+  /** Does not wait for the first request of a worker, because `"from": "now"` would then skip the items before it. */
   async function create(consumer: Consumer): Promise<void> {
     if (created.has(consumer)) return;
     if (await deliveries.create(consumer)) {

@@ -7,9 +7,8 @@ import { PollLoop } from '../poll-loop.ts';
 const INTERVAL_MS = 1_000;
 
 /**
- * Updates `readiness` until the returned function is called. While the store responds, checks its data: after the first
- * time the process becomes ready, and `onMismatch` gets the reason if it cannot. `beforeReady` can return one, too. Logs each
- * problem once.
+ * Updates `readiness` until the returned function is called, and logs each setup problem once. The process becomes ready when
+ * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason.
  */
 export function watchStore(
   store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'setup'>,

@@ -50,7 +50,7 @@ export function secondsUntilFull(storage: StorageReport, savedPerSecond: number)
   const itemBytes = (dataBytes - expired * EXPIRED_ITEM_BYTES) / items;
   if (retentionMs === null) return freeBytes / (savedPerSecond * itemBytes);
   const retention = retentionMs / 1_000;
-  // After that time, all contents that exist now have expired, and as many exist as there will ever be.
+  // After one retention period, the number of contents stops growing. Only expired items add memory from then on.
   const grownBytes = savedPerSecond * retention * itemBytes - items * (itemBytes - EXPIRED_ITEM_BYTES);
   if (grownBytes > freeBytes) return (retention * freeBytes) / grownBytes;
   return retention + (freeBytes - grownBytes) / (savedPerSecond * EXPIRED_ITEM_BYTES);

@@ -1,7 +1,7 @@
 // The data of the status page. It contains no items and no names of clients.
 import { z } from 'zod';
 
-/** Of posted items. `replayed`: a retry that got its own item. `invalid`: an error that no retry would change. */
+/** The outcomes of posted items. `replayed`: a retry that got its own item. `invalid`: an error that no retry would change. */
 export const OUTCOMES = ['saved', 'duplicate', 'replayed', 'invalid', 'failed'] as const;
 
 /** Limits the size of a message. */
@@ -17,7 +17,7 @@ const failover = z.strictObject({
   to: name,
   /** When the new master was first seen, in milliseconds since 1970. */
   at: count,
-  /** The time between the last sight of the former master and the first of the new one. */
+  /** The time from the last poll that found the former master to the first that found the new one. */
   withoutMasterMs: count,
 });
 
@@ -46,7 +46,7 @@ const instanceReport = z.strictObject({
   rates: perOutcome,
   /** Saves without an outcome yet. */
   waiting: count,
-  /** Of each source in the file, since the start. */
+  /** The deliveries of each source since the start. */
   sources: z.array(sourceCounts).max(200),
   /** Problems of the Redis setup, one sentence each. */
   problems: z.array(z.string().max(512)).max(MAX_PROBLEMS),
@@ -80,7 +80,7 @@ export type SetReport = {
   /** Null unless a majority of the voters and the node itself agree on the master. */
   readonly master: string | null;
   readonly isFailingOver: boolean;
-  /** Who elects the next master: how many respond, and all. */
+  /** The nodes that elect the next master: how many respond, and how many exist. */
   readonly voters: { readonly kind: 'Sentinels' | 'Masters'; readonly answering: number; readonly all: number };
   readonly nodes: readonly DataNode[];
   readonly failover: Failover | null;
@@ -88,7 +88,7 @@ export type SetReport = {
 
 /** The memory use of all Redis masters. */
 export type StorageReport = {
-  /** With their contents. */
+  /** Items that still have their content. */
   readonly items: number;
   /** Items whose content has expired. */
   readonly expired: number;
@@ -101,11 +101,7 @@ export type StorageReport = {
   readonly retentionMs: number | null;
 };
 
-type SeenInstance = Omit<InstanceReport, 'past'> & {
-  readonly silentMs: number;
-};
-
-/** How far a subscription is. `missed` items expired before they were done. */
+/** The backlog of a subscription. `missed` items expired before they were done. */
 export type SubscriptionCounts = {
   readonly name: string;
   /** The age of the oldest item that is neither done nor parked. */
@@ -124,7 +120,7 @@ export type Snapshot = {
   /** In milliseconds since 1970. */
   readonly at: number;
   readonly reporterId: string;
-  readonly instances: readonly SeenInstance[];
+  readonly instances: readonly (Omit<InstanceReport, 'past'> & { readonly silentMs: number })[];
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];
   readonly subscriptions: readonly SubscriptionCounts[];
@@ -132,7 +128,7 @@ export type Snapshot = {
   readonly sets: readonly SetReport[];
   /** The last failover that any instance observed. */
   readonly failover: Failover | null;
-  /** The sum of those of these instances. */
+  /** The sum of `past` over all instances. */
   readonly past: readonly (readonly number[])[];
   /** Null until Redis has answered. */
   readonly storage: StorageReport | null;

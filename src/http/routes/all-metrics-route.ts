@@ -8,7 +8,7 @@ import { checkHost } from '../server/known-hosts.ts';
 const LOOKUP_TIMEOUT_MS = 1_000;
 const TIMEOUT_MS = 4_000;
 
-/** The name stands for all containers of a service. */
+/** `host` resolves to all containers of a service. */
 export type MetricsTarget = { readonly job: string; readonly host: string; readonly port: number };
 
 export async function allMetricsRoute(
@@ -22,7 +22,7 @@ export async function allMetricsRoute(
   });
 }
 
-/** Leaves out what does not respond. */
+/** Skips processes that do not respond. */
 async function pagesOf({ job, host, port }: MetricsTarget): Promise<string[]> {
   const resolver = new Resolver({ timeout: LOOKUP_TIMEOUT_MS, tries: 1 });
   const addresses = await resolver.resolve4(host).catch(() => []);
@@ -33,7 +33,7 @@ async function pagesOf({ job, host, port }: MetricsTarget): Promise<string[]> {
   return (await Promise.allSettled(pages)).flatMap((page) => (page.status === 'fulfilled' ? [page.value] : []));
 }
 
-/** Adds labels to each series. Without comments, which several pages would repeat. */
+/** Adds labels to each series. Removes HELP and TYPE lines, because several pages would repeat them. */
 export const withLabels = (text: string, labels: string): string =>
   text
     .replace(/^#.*\n/gm, '')

@@ -18,8 +18,8 @@ const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, stri
 };
 
 /**
- * Registers /livez and /readyz. Neither queries Redis: otherwise its outage would restart all instances. `showsReasons`: they
- * name settings and hosts, so they are for operators only.
+ * Registers /livez and /readyz. Neither queries Redis: otherwise its outage would restart all instances. The reasons for a
+ * 503 name settings and hosts, so `showsReasons` must be true for operators only.
  */
 export async function healthRoutes(
   app: FastifyInstance,

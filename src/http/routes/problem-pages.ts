@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { PROBLEMS, type ProblemCode, ProblemError } from '../server/problems.ts';
 import { type FixedResponse, fixedResponse, HTML } from '../server/responses.ts';
 
-/** Of a page without scripts. */
+/** For pages without scripts. */
 const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'",
