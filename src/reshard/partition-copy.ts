@@ -1,7 +1,7 @@
 // Copies a partition to a master of a Redis Cluster, while another one still saves.
 import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
-import { Identity, identityOf } from '../items/content.ts';
+import { Identity, identityOfEvent } from '../items/content.ts';
 import {
   countsKey,
   feedMarkKey,
@@ -19,7 +19,7 @@ import {
   subscriptionsKey,
 } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
-import { savedItem, sourceIn } from '../redis/data/stream-entry.ts';
+import { savedItem, sourceIn, type StreamEntry } from '../redis/data/stream-entry.ts';
 import { readLog, wholeEntry } from '../redis/read/read-log.ts';
 import { type Command, keysLike, sendAll, sendImported } from './node-connection.ts';
 
@@ -79,7 +79,9 @@ export class PartitionCopy {
     while ((await this.#copyItems()) > 0);
     const counts = await this.#source.hgetallBuffer(this.#counts);
     const erased = Object.entries(counts).filter(([field]) => field.startsWith(ERASED));
-    await this.#erase(erased.map(([field, digest]) => ({ id: field.slice(ERASED.length), digest })));
+    const deletions = erased.map(([field]): Command => ['XDEL', this.#items, field.slice(ERASED.length)]);
+    await sendImported(this.#target, deletions);
+    await this.#copyIndexEntries(erased.map(([, digest]) => new Identity(digest.toString('hex'))));
     // Whole, because takes change subscriptions all the time until the partition is locked.
     const names = subscriptionsKey(this.#space, this.#partition);
     const subscriptions = await this.#source.smembers(names);
@@ -121,26 +123,29 @@ export class PartitionCopy {
       count: ENTRIES_PER_READ,
       maxBytes: BYTES_PER_READ,
     });
-    const commands: Command[] = [];
-    for (const read of entries) {
-      const entry = await wholeEntry(this.#source, this.#space, this.#partition, read);
-      if (entry === null) continue;
-      const [id, fields] = entry;
-      commands.push(['XADD', this.#items, id, ...fields]);
-      if (indexed === undefined) {
-        const identity = identityOf(savedItem(fields), sourceIn(fields));
-        commands.push(['HSET', this.#indexOf(identity), identity.digest, id]);
-      }
-    }
-    await sendImported(this.#target, commands);
+    const whole = await Promise.all(
+      entries.map((read) => wholeEntry(this.#source, this.#space, this.#partition, read)),
+    );
+    const items = whole.filter((entry) => entry !== null);
+    const additions = items.map(([id, fields]): Command => ['XADD', this.#items, id, ...fields]);
+    await sendImported(this.#target, additions);
+    if (indexed === undefined) await this.#copyIndexEntries(items.flatMap(possibleIdentities));
     const last = entries.at(-1);
     if (last !== undefined) this.#next = `(${last[0]}`;
     this.copied += entries.length;
     return entries.length;
   }
 
-  #indexOf(identity: Identity): string {
-    return indexKey(this.#space, this.#partition, placeOf(this.#space, identity).bucket);
+  /** Makes the index of the target equal to that of the source for these identities, whether they were saved or erased. */
+  async #copyIndexEntries(identities: readonly Identity[]): Promise<void> {
+    const places = identities.map((identity) => {
+      const { bucket } = placeOf(this.#space, identity);
+      return [indexKey(this.#space, this.#partition, bucket), identity.digest] as const;
+    });
+    const reads = places.map((place): Command => ['HGET', ...place]);
+    const ids = (await sendAll(this.#source, reads)) as (string | null)[];
+    const writes = ids.map((id, i): Command => (id === null ? ['HDEL', ...places[i]!] : ['HSET', ...places[i]!, id]));
+    await sendImported(this.#target, writes);
   }
 
   /** Copies the records of idempotency keys that were added since the copy began. */
@@ -165,22 +170,6 @@ export class PartitionCopy {
       const [digest, expiresAtMs] = [replies[2 * n] as Buffer | null, Number(replies[2 * n + 1])];
       return digest === null || expiresAtMs <= 0 ? [] : [['SET', name, digest, 'PXAT', expiresAtMs]];
     });
-    await sendImported(this.#target, commands);
-  }
-
-  /** Erases what was erased at the source since the copy began. A content may have been saved again. */
-  async #erase(erased: readonly { readonly id: string; readonly digest: Buffer }[]): Promise<void> {
-    const entries = erased.map(({ id, digest }) => {
-      return { id, digest, index: this.#indexOf(new Identity(digest.toString('hex'))) };
-    });
-    const named = await sendImported(
-      this.#target,
-      entries.map(({ index, digest }) => ['HGET', index, digest]),
-    );
-    const commands = entries.flatMap(({ id, digest, index }, i): Command[] => [
-      ['XDEL', this.#items, id],
-      ...(named[i] === id ? [['HDEL', index, digest] as const] : []),
-    ]);
     await sendImported(this.#target, commands);
   }
 
@@ -228,6 +217,12 @@ export async function clearPartition(master: Redis, space: Keyspace, partition: 
     if (other !== undefined) throw new Error(`another service has data in this slot: ${other}`);
     await remove(left);
   }
+}
+
+/** The log does not say which of its two digests an event has in the index, see `Identity.shared`. */
+function possibleIdentities([, fields]: StreamEntry): Identity[] {
+  const identity = identityOfEvent(savedItem(fields), sourceIn(fields));
+  return identity.shared === undefined ? [identity] : [identity, new Identity(identity.shared)];
 }
 
 const smallKeys = (space: Keyspace, partition: number): string[] => [

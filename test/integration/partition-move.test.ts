@@ -1,14 +1,17 @@
 // A partition moves to another master of a Redis Cluster, while its keys are used or another command moves it, too.
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { identityOfEvent } from '../../src/items/content.ts';
+import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
+import { MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
-import { identityOfContent } from '../support/new-item.ts';
+import { identityOfContent, newItem } from '../support/new-item.ts';
+import { ownRedisSet } from '../support/own-redis-set.ts';
 import { twoShards } from '../support/two-shards.ts';
-import { onlyShard, saveAged } from '../support/open-store.ts';
+import { accessTo, command, onlyShard, openTestStore, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
 
 const ITEMS = 20;
 
@@ -78,4 +81,32 @@ test('a subscription continues where it was', async () => {
   expect(await after!.take(subscription, options)).toEqual([]);
   expect(await after!.settle(subscription, [{ attempt: rest[0]!, verdict: 'done' }])).toEqual(['settled']);
   for (const redis of clients) redis.disconnect();
+});
+
+test.each([
+  ['stays', false],
+  ['is erased', true],
+])('an event that arrives during the copy keeps its digest, if an equal item of a client %s', async (_, isErased) => {
+  // The shared set can have another version of Redis, whose dumps the cluster rejects.
+  await using set = await ownRedisSet({ downAfterMs: 60_000 });
+  await using store = await openTestStore({ access: accessTo(set.sentinels) });
+  const { space } = store;
+  // No other test moves this partition.
+  const partition = 2;
+  const texts = Array.from({ length: 100 }, (_text, i) => `${i}`);
+  const text = texts.find((one) => placeOf(space, identityOfContent(one)).partition === partition)!;
+  const source = await redisAtMaster(set.sentinels);
+  const target = new Redis(clientOptions(await moves.cluster.masterNode(0)));
+  const copy = new PartitionCopy(space, partition, source, target);
+  await source.hset(countsKey(space, partition), MOVING, 'test');
+  const [posted] = await saved(store, command(text, { source: 'acme' }));
+  await copy.copyMost();
+  const identity = identityOfEvent(newItem(text), 'shop');
+  await saved(store, { ...command(text, { source: 'shop' }), identity });
+  if (isErased) await store.erasure.erase(posted!);
+  await copy.copyRest();
+  const index = indexKey(space, partition, placeOf(space, identity).bucket);
+  const idsAt = (redis: Redis) => redis.hmget(index, identity.digest, identityOfContent(text).digest);
+  expect(await idsAt(target)).toEqual(await idsAt(source));
+  target.disconnect();
 });
