@@ -30,7 +30,7 @@ export async function joinShard(nodes: readonly string[], member: string, access
     // The port of the cluster bus follows an @.
     const busPort = /^\S+ \S*@(\d+)\S* myself/m.exec(String(reply))?.[1] as string;
     const { host, port } = addressOf(node);
-    // All of them, because a node that forgot this one less than a minute ago does not learn of it from others.
+    // Sent to every member: for a minute after CLUSTER FORGET, a member ignores gossip about the node.
     const meet: Command = ['CLUSTER', 'MEET', host, port, busPort];
     await Promise.allSettled(addressesOf(known).map((address) => ask(address, access, [meet])));
   }
@@ -57,8 +57,8 @@ export async function takeEmptySlots(master: string, slots: readonly number[], a
 }
 
 /**
- * Removes the shard of this node, which must have no slots, from the cluster. Returns its nodes. The node itself names them,
- * and is reset last, because after an interruption others may have forgotten some.
+ * Removes the shard of this node from the cluster, and returns its nodes. The shard must have no slots. This node lists them
+ * and is reset last: after an interruption, the other members may have forgotten some.
  */
 export async function removeShard(node: string, member: string, access: StoreAccess): Promise<string[]> {
   const all = await nodesSeenBy(node, access);
@@ -68,9 +68,9 @@ export async function removeShard(node: string, member: string, access: StoreAcc
   if (leaving.some(({ slots }) => slots.length > 0)) throw new Error(`${node} has slots`);
   const ids = leaving.map(({ id }) => id);
   const staying = addressesOf((await nodesSeenBy(member, access)).filter(({ id }) => !ids.includes(id)));
-  // A node that is down now would introduce them to the others again.
+  // Every member must be up: one that misses FORGET would introduce the nodes again.
   await Promise.all(staying.map((address) => ask(address, access, [['PING']])));
-  // Within a minute everywhere, or the nodes tell each other again.
+  // All members must forget them within a minute, or gossip brings them back.
   const forget = ids.map((id): Command => ['CLUSTER', 'FORGET', id]);
   const forgetIn = (address: string): Promise<unknown> =>
     ask(address, access, forget).catch((error: Error) => {
@@ -78,7 +78,7 @@ export async function removeShard(node: string, member: string, access: StoreAcc
     });
   await Promise.all(staying.map(forgetIn));
   const others = addressesOf(leaving).filter((address) => address !== node);
-  // One that is down stays forgotten.
+  // A node that is down cannot be reset, but stays forgotten.
   for (const address of others) await ask(address, access, [['CLUSTER', 'RESET']]).catch(() => {});
   await ask(node, access, [['CLUSTER', 'RESET']]);
   return [node, ...others];

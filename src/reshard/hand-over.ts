@@ -5,8 +5,8 @@ import { retryUntil } from '../items/retry.ts';
 import { parseInfo } from '../redis/connection/node-info.ts';
 import { recordKeyPrefix } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
-import { ask, type Command, sendAll, sendImported, withNode } from './node-connection.ts';
-import { checkLockTime, extendLock, lockOf, LOOK_EVERY_MS, type Move } from './transfer.ts';
+import { ask, type Command, connectToOne, sendAll, sendImported } from './node-connection.ts';
+import { extendLock, MAX_LOCKED_MS, type Move } from './transfer.ts';
 
 /** The target takes the slot within this time, or not at all. */
 const HAND_OVER_MS = 1_000;
@@ -14,6 +14,8 @@ const HAND_OVER_MS = 1_000;
 const SILENCE_MS = 1_500;
 /** Longer than a failover of a target that dies right after it got the slot. */
 export const AGREEMENT_MS = 15_000;
+/** Short, because the partition accepts no saves meanwhile. */
+const POLL_INTERVAL_MS = 20;
 
 export const setSlot = (partition: number, ...state: string[]): Command => [
   'CLUSTER',
@@ -25,24 +27,24 @@ export const idOf = async (node: Redis): Promise<string> => String(await node.ca
 
 /**
  * Gives the slot to the target, and waits until the source and a majority of the masters know it. Returns the monotonic
- * time since when the source does.
+ * time at which the source gave up the slot.
  */
 export async function handOver(move: Move, targetId: string, lockedAtMs: number): Promise<number> {
   const { watch, partition, to, source, target } = move;
-  const taking = await takingBy(move, targetId);
+  const commands = await commandsToTakeSlot(move, targetId);
   await limitHandOver(move);
-  // Also if the source was replaced: the lock on its replicas has not been extended since.
-  checkLockTime(lockedAtMs);
+  // The last extension of the lock does not count: it is unconfirmed, and a replica may have replaced the source.
+  if (performance.now() - lockedAtMs > MAX_LOCKED_MS) throw new Error('the last part of the copy took too long');
   const startedAtMs = performance.now();
   const receiver = to.master;
   let movedAtMs: number | null = null;
   let refusal = null as Error | null;
-  const taken = takeSlot(target, taking).then((reason) => (refusal = reason));
+  const taken = takeSlot(target, commands).then((reason) => (refusal = reason));
   await Promise.race([taken, sleep(SILENCE_MS)]);
   for (;;) {
     if (refusal !== null) throw refusal;
-    // The source stays locked until it knows.
-    const answer = await sendAll(source, extendLock(move)).then(
+    // The source stays locked until it knows that the slot has moved.
+    const answer = await sendAll(source, [extendLock(move)]).then(
       () => 'ours',
       ({ message }: Error) => (message.startsWith('MOVED') ? 'moved' : 'none'),
     );
@@ -56,7 +58,7 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
       await outvoteTarget(move, receiver);
       throw new Error('the target fell silent when it got the slot');
     }
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 
@@ -66,21 +68,21 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
  * (Redis 6.0.9).
  */
 async function limitHandOver(move: Move): Promise<void> {
-  const { space, partition, source, target, mover } = move;
+  const { space, partition, source, target, mover, lock } = move;
   const limit = `${recordKeyPrefix(space, partition)}hand-over`;
   await sendImported(target, [
     ['SET', limit, '1', 'PX', HAND_OVER_MS],
     ['WATCH', limit],
   ]);
-  const [holder, isExtended] = await sendAll(source, [['GET', lockOf(move)], ...extendLock(move)]);
+  const [holder, isExtended] = await sendAll(source, [['GET', lock], extendLock(move)]);
   if (holder !== mover || isExtended !== 1) throw new Error('the lock of the partition has expired');
 }
 
 /**
- * With these commands in a transaction, the target takes the slot. Valkey 8 and later crash at SETSLOT there, if they have
- * replicas. Redis takes up to 2 s longer to announce a slot that it got by ADDSLOTS.
+ * Valkey 8 and later crash at SETSLOT in a transaction if they have replicas, so they get ADDSLOTS. Redis gets SETSLOT, because
+ * it announces the slot up to 2 s later after ADDSLOTS.
  */
-async function takingBy({ target, partition }: Move, targetId: string): Promise<Command[]> {
+async function commandsToTakeSlot({ target, partition }: Move, targetId: string): Promise<Command[]> {
   if (!parseInfo(await target.info('server')).has('valkey_version')) return [setSlot(partition, 'NODE', targetId)];
   return [
     ['CLUSTER', 'DELSLOTS', slotOf(partition)],
@@ -95,10 +97,10 @@ function isSourceNamed({ watch, partition, from }: Move, sinceMs: number): boole
   return isNamed && from.lastPoll !== null && from.lastPoll.askedAtMs > sinceMs;
 }
 
-/** Returns why the target has refused the slot; null if it has it, or does not answer. */
-async function takeSlot(target: Redis, taking: readonly Command[]): Promise<Error | null> {
+/** Returns why the target rejected the slot; null if it took the slot, or does not respond. */
+async function takeSlot(target: Redis, commands: readonly Command[]): Promise<Error | null> {
   try {
-    const replies = await sendAll(target, [['MULTI'], ...taking, ['EXEC']]);
+    const replies = await sendAll(target, [['MULTI'], ...commands, ['EXEC']]);
     return replies.at(-1) === null ? new Error('the hand-over took too long') : null;
   } catch (error) {
     // Without a reply, the target may have the slot.
@@ -108,9 +110,8 @@ async function takeSlot(target: Redis, taking: readonly Command[]): Promise<Erro
 
 /** A target that dies right after the hand-over may not have informed its replicas. They have all the data. */
 async function claimForReplacement({ to, access, partition }: Move): Promise<void> {
-  await withNode(to.master as string, access, async (replacement) =>
-    sendAll(replacement, [setSlot(partition, 'NODE', await idOf(replacement))]),
-  );
+  using replacement = await connectToOne(to.master as string, access);
+  await sendAll(replacement, [setSlot(partition, 'NODE', await idOf(replacement))]);
 }
 
 /**
@@ -130,7 +131,7 @@ async function outvoteTarget(move: Move, receiver: string | null): Promise<void>
   });
   await Promise.race([Promise.allSettled(raised), sleep(SILENCE_MS)]);
   const checkSource = async (): Promise<void> => {
-    const [info] = await sendAll(source, [['CLUSTER', 'INFO'], ...extendLock(move)]);
+    const [info] = await sendAll(source, [['CLUSTER', 'INFO'], extendLock(move)]);
     const known = Number(/^cluster_current_epoch:(\d+)/m.exec(String(info))?.[1]);
     if (known < latest) throw new Error('the source does not know the latest epoch');
   };

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { LOCKS_MAX_AGE_MS } from '../redis/topology/open-migration.ts';
 import {
-  countsKey,
   IMPORTING,
   IN_CLUSTER,
   keysOfSubscription,
@@ -19,25 +18,24 @@ import { allPartitions } from '../redis/data/shards.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../redis/masters/watched-shard.ts';
 import { until } from './cluster-members.ts';
-import { ask, keysLike, sendAll, withNode } from './node-connection.ts';
+import { ask, connectToOne, keysLike, sendAll } from './node-connection.ts';
 import { clearPartition } from './partition-copy.ts';
 import {
   begin,
   confirm,
   copyAndHandOver,
-  lockOf,
   type Move,
   moveWithRetries,
+  openMove,
   type Resharding,
   unlock,
-  withMasters,
 } from './transfer.ts';
 
 const MARK_IF_LOCKED = `
   if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
   redis.call('SET', KEYS[1], ARGV[2])
   return 1`;
-/** The lock could be that of another move by now. */
+/** Checks the value, because another move could hold the lock by now. */
 const EXPIRE_IF_IMPORTING = `
   if redis.call('GET', KEYS[1]) == '${IMPORTING}' then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end`;
 
@@ -50,21 +48,29 @@ export async function importSet(set: WatchedShard, resharding: Resharding): Prom
   await checkInstances(set, resharding);
   const left = allPartitions(space).filter((partition) => (holders as unknown[])[partition] !== IN_CLUSTER);
   for (const partition of left) await reserve(partition, shardOf(partition), resharding);
-  await withNode(set.master as string, access, (source) => confirm(source, set, [['SET', setLockKey(space), '1']]));
-  // One could have started meanwhile.
-  await checkInstances(set, resharding);
-  await withNode(set.master as string, access, (source) => spreadRecords(source, space));
+  await prepareSet(set, resharding);
   // One at a time for each master of the cluster.
   const moveAll = async (partitions: readonly number[]): Promise<void> => {
     for (const partition of partitions) {
-      const move = () => importPartition(resharding, partition, set, shardOf(partition));
-      await moveWithRetries(resharding, partition, move);
+      await moveWithRetries(resharding, partition, () => importPartition(resharding, partition, set));
     }
   };
   const results = await Promise.allSettled([...Map.groupBy(allPartitions(space), shardOf).values()].map(moveAll));
   const failed = results.find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
   say('The cluster has all items. Unset REDIS_SENTINELS, restart the instances, and stop the Sentinel set.');
+}
+
+/** Blocks saves by instances without REDIS_CLUSTER, and arranges the data as a cluster needs it. */
+async function prepareSet(set: WatchedShard, resharding: Resharding): Promise<void> {
+  const { access, space } = resharding;
+  using locking = await connectToOne(set.master as string, access);
+  await confirm(locking, set, [['SET', setLockKey(space), '1']]);
+  // Such an instance could have started meanwhile.
+  await checkInstances(set, resharding);
+  // The check can take longer than a failover.
+  using master = await connectToOne(set.master as string, access);
+  await spreadRecords(master, space);
 }
 
 /**
@@ -90,18 +96,17 @@ async function checkInstances(set: WatchedShard, { watch, access, space }: Resha
 /** Locks a partition of the cluster until it has been imported. Throws if it has items that do not come from the set. */
 async function reserve(partition: number, to: WatchedShard, { space, access }: Resharding): Promise<void> {
   const lock = partitionLockKey(space, partition);
-  await withNode(to.master as string, access, async (target) => {
-    const [keys, holder] = await sendAll(target, [
-      ['CLUSTER', 'COUNTKEYSINSLOT', slotOf(partition)],
-      ['GET', lock],
-    ]);
-    if (keys !== 0 && holder !== IMPORTING) {
-      throw new Error(
-        `the cluster already has data in partition ${partition}, perhaps saved by an instance without REDIS_SENTINELS: delete this data and repeat the command`,
-      );
-    }
-    await confirm(target, to, [['SET', lock, IMPORTING]]);
-  });
+  using target = await connectToOne(to.master as string, access);
+  const [keys, holder] = await sendAll(target, [
+    ['CLUSTER', 'COUNTKEYSINSLOT', slotOf(partition)],
+    ['GET', lock],
+  ]);
+  if (keys !== 0 && holder !== IMPORTING) {
+    throw new Error(
+      `the cluster already has data in partition ${partition}, perhaps saved by an instance without REDIS_SENTINELS: delete this data and repeat the command`,
+    );
+  }
+  await confirm(target, to, [['SET', lock, IMPORTING]]);
 }
 
 /**
@@ -120,41 +125,37 @@ export async function spreadRecords(master: Redis, space: Keyspace): Promise<voi
 }
 
 /**
- * Imports the partition, or throws. Until the set has marked it as moved, only the set counts. Can be repeated after any
- * interruption. Returns what happened, in one line.
+ * Imports the partition, or throws. The set has the valid data until it marks the partition as moved. Can be repeated after
+ * any interruption. Returns the line to print.
  */
-const importPartition = (
-  resharding: Resharding,
-  partition: number,
-  set: WatchedShard,
-  to: WatchedShard,
-): Promise<string> =>
-  withMasters(resharding, partition, set, to, async (move) => {
-    const { space, source, target, mover } = move;
-    const isReserved = (await target.get(lockOf(move))) === IMPORTING;
-    if ((await source.get(lockOf(move))) === IN_CLUSTER) {
-      await checkCopy(move);
-      if (isReserved) await openInCluster(move, performance.now());
-      return `is at ${to.master}`;
-    }
-    // Another importer has finished, and this one sees a former master of the set.
-    if (!isReserved) throw new Error('the cluster has the partition already');
-    await checkOrder(move);
-    try {
-      await begin(move);
-      await clearPartition(target, space, partition, lockOf(move));
-      return await copyAndHandOver(move, async (lockedAtMs) => {
-        // In one step, because the lock could expire now.
-        const isMarked = await source.eval(MARK_IF_LOCKED, 1, lockOf(move), mover, IN_CLUSTER);
-        if (isMarked === 0) throw new Error('the lock of the partition has expired');
-        await openInCluster(move, lockedAtMs);
-        return performance.now();
-      });
-    } catch (error) {
-      await unlock(move).catch(() => {});
-      throw error;
-    }
-  });
+async function importPartition(resharding: Resharding, partition: number, set: WatchedShard): Promise<string> {
+  const to = resharding.watch.shardOf(partition) as WatchedShard;
+  using move = await openMove(resharding, partition, set, to);
+  const { space, source, target, mover, lock } = move;
+  const isReserved = (await target.get(lock)) === IMPORTING;
+  if ((await source.get(lock)) === IN_CLUSTER) {
+    await checkCopy(move);
+    if (isReserved) await openInCluster(move, performance.now());
+    return `is at ${to.master}`;
+  }
+  // Another importer has finished, and this one sees a former master of the set.
+  if (!isReserved) throw new Error('the cluster has the partition already');
+  await checkOrder(move);
+  try {
+    await begin(move);
+    await clearPartition(target, space, partition, lock);
+    return await copyAndHandOver(move, async (lockedAtMs) => {
+      // In one step, because the lock could expire now.
+      const isMarked = await source.eval(MARK_IF_LOCKED, 1, lock, mover, IN_CLUSTER);
+      if (isMarked === 0) throw new Error('the lock of the partition has expired');
+      await openInCluster(move, lockedAtMs);
+      return performance.now();
+    });
+  } catch (error) {
+    await unlock(move).catch(() => {});
+    throw error;
+  }
+}
 
 /** Throws if items wait for others with the same order key, which may be in another partition. */
 async function checkOrder({ space, source }: Move): Promise<void> {
@@ -168,20 +169,16 @@ async function checkOrder({ space, source }: Move): Promise<void> {
 }
 
 /** Throws if the partition has moved to another cluster. */
-async function checkCopy({ space, partition, source, target }: Move): Promise<void> {
-  const [before, now] = await Promise.all(
-    [source, target].map((redis) => redis.hget(countsKey(space, partition), 'saved')),
-  );
+async function checkCopy({ source, target, counts }: Move): Promise<void> {
+  const [before, now] = await Promise.all([source.hget(counts, 'saved'), target.hget(counts, 'saved')]);
   if (Number(now) < Number(before)) throw new Error('its items are in another cluster: set REDIS_CLUSTER to that one');
 }
 
 /** Lets the cluster accept saves, once the set has marked the partition as moved. */
-async function openInCluster(move: Move, lockedAtMs: number): Promise<void> {
-  const { from, to, source, target } = move;
-  const lock = lockOf(move);
+async function openInCluster({ from, to, source, target, lock }: Move, lockedAtMs: number): Promise<void> {
   // On all replicas, or a failover could give the partition back to the set.
   await confirm(source, from, [['SET', lock, IN_CLUSTER]]);
-  // Instances may use the set for this time after the lock. The lock in the cluster expires even if this process dies.
+  // Instances may use the set for LOCKS_MAX_AGE_MS after it was locked. An expiry opens the cluster even if this process dies.
   const restMs = Math.max(1, Math.ceil(lockedAtMs + LOCKS_MAX_AGE_MS - performance.now()));
   await confirm(target, to, [['EVAL', EXPIRE_IF_IMPORTING, 1, lock, restMs]]);
   await sleep(restMs);

@@ -9,33 +9,31 @@ import { allPartitions } from '../redis/data/shards.ts';
 import { AGREEMENT_MS, handOver, idOf, setSlot } from './hand-over.ts';
 import { ask, type Command, nodesSeenBy, sendAll } from './node-connection.ts';
 import { clearPartition } from './partition-copy.ts';
-import { begin, connectToMove, copyAndHandOver, type Resharding, unlock, withMasters } from './transfer.ts';
+import { begin, connectToMove, copyAndHandOver, openMove, type Resharding, unlock } from './transfer.ts';
 
 /**
  * Moves the partition, or throws and leaves it where it is. Can be repeated after any interruption, with a new copy.
- * Until the target has the slot, only the source counts. Returns what happened, in one line.
+ * The source has the valid data until the target has the slot. Returns the line to print.
  */
-export function movePartition(resharding: Resharding, partition: number, to: WatchedShard): Promise<string> {
-  const { watch, space } = resharding;
-  return withMasters(resharding, partition, watch.shardOf(partition), to, async (move) => {
-    const { source, target } = move;
-    const [sourceId, targetId] = [await idOf(source), await idOf(target)];
-    try {
-      await begin(move);
-      await learnOwner(target, partition, sourceId);
-      // Fails if the target has the slot. So nothing is deleted there.
-      await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
-      await clearPartition(target, space, partition);
-      const moved = await copyAndHandOver(move, (lockedAtMs) => handOver(move, targetId, lockedAtMs));
-      await removeCopy(source, space, partition, targetId).catch(() => {});
-      return moved;
-    } catch (error) {
-      // Does nothing if the target has the slot, or if another process moves it.
-      const takeBack = async () => (await unlock(move)) && removeCopy(target, space, partition, sourceId);
-      await takeBack().catch(() => {});
-      throw error;
-    }
-  });
+export async function movePartition(resharding: Resharding, partition: number, to: WatchedShard): Promise<string> {
+  using move = await openMove(resharding, partition, resharding.watch.shardOf(partition), to);
+  const { space, source, target } = move;
+  const [sourceId, targetId] = [await idOf(source), await idOf(target)];
+  try {
+    await begin(move);
+    await learnOwner(target, partition, sourceId);
+    // Fails if the target has the slot. So nothing is deleted there.
+    await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
+    await clearPartition(target, space, partition);
+    const moved = await copyAndHandOver(move, (lockedAtMs) => handOver(move, targetId, lockedAtMs));
+    await removeCopy(source, space, partition, targetId).catch(() => {});
+    return moved;
+  } catch (error) {
+    // Does nothing if the target has the slot, or if another process moves it.
+    const takeBack = async () => (await unlock(move)) && removeCopy(target, space, partition, sourceId);
+    await takeBack().catch(() => {});
+    throw error;
+  }
 }
 
 /**
@@ -60,8 +58,8 @@ async function removeCopy(master: Redis, space: Keyspace, partition: number, own
 }
 
 /**
- * Removes what interrupted moves have left at a master that does not have the partitions. With it, the master could neither
- * leave the cluster nor become a replica.
+ * Removes the partial copies that interrupted moves have left at this master. With them, it could neither leave the cluster
+ * nor become a replica.
  */
 export async function removeCopies({ watch, access, space }: Resharding, address: string): Promise<void> {
   const nodes = await nodesSeenBy(address, access);
@@ -72,8 +70,8 @@ export async function removeCopies({ watch, access, space }: Resharding, address
   const count = others.map(({ partition }): Command => ['CLUSTER', 'COUNTKEYSINSLOT', slotOf(partition)]);
   const counts = await ask(address, access, count);
   for (const { partition, ownerId } of others.filter((_, i) => counts[i] !== 0)) {
-    const master = await connectToMove(partition, address, access);
-    await removeCopy(master, space, partition, ownerId).finally(() => master.disconnect());
+    using master = await connectToMove(partition, address, access);
+    await removeCopy(master, space, partition, ownerId);
   }
   // While a master imports a slot, it ignores who has it.
   const stopImports = others.map(({ partition }) => setSlot(partition, 'STABLE'));

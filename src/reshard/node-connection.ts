@@ -11,7 +11,7 @@ const COMMAND_SILENCE_MS = 10_000;
  * Never reconnects: a node that restarted or was replaced may have other data than the part that was copied before. Throws
  * if the node does not answer.
  */
-export async function connectToOne(address: string, access: StoreAccess): Promise<Redis> {
+export async function connectToOne(address: string, access: StoreAccess): Promise<Redis & Disposable> {
   const client = newClient('shards', nodeIn(access, address), COMMAND_SILENCE_MS, {
     lazyConnect: true,
     enableReadyCheck: false,
@@ -21,17 +21,7 @@ export async function connectToOne(address: string, access: StoreAccess): Promis
   // Commands fail with the same error.
   client.on('error', () => {});
   await client.connect();
-  return client;
-}
-
-/** Connects to one node for this work. */
-export async function withNode<T>(address: string, access: StoreAccess, work: (node: Redis) => Promise<T>): Promise<T> {
-  const node = await connectToOne(address, access);
-  try {
-    return await work(node);
-  } finally {
-    node.disconnect();
-  }
+  return Object.assign(client, { [Symbol.dispose]: () => client.disconnect() });
 }
 
 export type Command = readonly [name: string, ...args: (string | number | Buffer)[]];
@@ -47,14 +37,17 @@ export function sendAll(
   return repliesOf(pipeline);
 }
 
-/** The same for a slot that the node imports: ASKING counts for one command only. */
+/** Like `sendAll`, for a slot that the node imports. Each command needs its own ASKING. */
 export async function sendImported(redis: Redis, commands: readonly Command[]): Promise<unknown[]> {
   const asking = commands.flatMap((command): Command[] => [['ASKING'], command]);
   return (await sendAll(redis, asking)).filter((_, i) => i % 2 === 1);
 }
 
-export const ask = (address: string, access: StoreAccess, commands: readonly Command[]): Promise<unknown[]> =>
-  withNode(address, access, (node) => sendAll(node, commands));
+/** Sends the commands on a new connection. */
+export async function ask(address: string, access: StoreAccess, commands: readonly Command[]): Promise<unknown[]> {
+  using node = await connectToOne(address, access);
+  return await sendAll(node, commands);
+}
 
 /** All nodes, as the one at this address sees them. */
 export async function nodesSeenBy(address: string, access: StoreAccess): Promise<ClusterNode[]> {

@@ -56,7 +56,7 @@ export class PartitionCopy {
 
   /** Copies all but the items of the last moment. */
   async copyMost(): Promise<void> {
-    // An empty log, because the last id of one without items has to be set, too.
+    // Creates an empty log: XSETID needs one, even if the partition has no items.
     await sendImported(this.#target, [
       ['XADD', this.#items, '0-1', 'c', ''],
       ['XDEL', this.#items, '0-1'],
@@ -66,7 +66,7 @@ export class PartitionCopy {
     // Redis 7.4 and later search only the slot of this pattern, others all keys.
     const records = `${recordKeyPrefix(this.#space, this.#partition)}*`;
     for await (const names of keysLike(this.#source, records)) await this.#copyRecords(names);
-    // The copied index has these.
+    // The items that the copied index has; then newer ones, until few are left.
     while ((await this.#copyItems(last?.[0] ?? '0-0')) > 0);
     while ((await this.#copyItems()) >= ENTRIES_PER_READ / 10);
     await this.#copyNewRecords();
@@ -105,15 +105,14 @@ export class PartitionCopy {
     for (const names of chunksOf(keys, KEYS_PER_DUMP)) {
       const dump = names.map((name): Command => ['DUMP', name]);
       const dumps = (await sendAll(this.#source, dump, 'callBuffer')) as (Buffer | null)[];
-      const restore = dumps.map((value, i) => value && (['RESTORE', names[i]!, 0, value, 'REPLACE'] as const));
-      await sendImported(
-        this.#target,
-        restore.filter((command) => command !== null),
+      const restore = dumps.flatMap((value, i): Command[] =>
+        value ? [['RESTORE', names[i]!, 0, value, 'REPLACE']] : [],
       );
+      await sendImported(this.#target, restore);
     }
   }
 
-  /** Copies the next items with their ids. Those until `indexed` are in the index already. Returns how many. */
+  /** Copies the next items, and returns how many. With `indexed`: only up to this id, and without their index entries. */
   async #copyItems(indexed?: string): Promise<number> {
     const { entries } = await readLog(this.#source, this.#space, {
       partition: this.#partition,
@@ -206,7 +205,7 @@ export async function clearPartition(master: Redis, space: Keyspace, partition: 
     ...smallKeys(space, partition),
     ...indexKeys(space, partition),
   ];
-  // Replicas can have keys that their master has not (redis#11084), and delete them only if the master does.
+  // Replicas can have keys that their master lacks (redis#11084). The SET in `remove` makes the DEL reach them.
   const names = known.filter((name) => name !== kept);
   for (const some of chunksOf(names, NAMES_PER_DELETE)) await remove(some);
   for (;;) {

@@ -12,7 +12,7 @@ import { VIEW_OF_INSTANCES } from '../redis/masters/times.ts';
 import { joinShard, removeShard, takeEmptySlots, until } from './cluster-members.ts';
 import { importSet } from './import-set.ts';
 import { movePartition, removeCopies } from './move-partition.ts';
-import { ask, keysLike, nodesSeenBy, withNode } from './node-connection.ts';
+import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
 import { moveWithRetries, type Resharding } from './transfer.ts';
 
 export const SHARDS_HELP = `npm run shards                      lists the shards with their partitions
@@ -55,9 +55,8 @@ export async function runShardsCommand(
   say: (line: string) => void,
 ): Promise<void> {
   const [command = 'list', nodes = '', ...more] = args;
-  const isValid = /^(add|remove)$/.test(command)
-    ? nodes.includes(':')
-    : args.length < 2 && /^(list|import)$/.test(command);
+  const needsNodes = command === 'add' || command === 'remove';
+  const isValid = needsNodes ? nodes.includes(':') : args.length < 2 && (command === 'list' || command === 'import');
   if (!isValid || more.length > 0) throw new Error(SHARDS_HELP);
   const access = accessOf({ ...config, REDIS_SENTINELS: undefined });
   const member = await memberOf(config, access);
@@ -80,7 +79,7 @@ export async function runShardsCommand(
   const space = await spaceOf(config.REDIS_KEY_PREFIX, first, access);
   const watch = await watchAll(access, space.partitions, 'not every partition has a master');
   const resharding = { watch, access, space, say };
-  if (/^(add|remove)$/.test(command)) await checkPrefixes(space, first, access);
+  if (needsNodes) await checkPrefixes(space, first, access);
   if (command === 'add') await add(nodes.split(','), member, resharding);
   if (command === 'remove') await remove(nodes, resharding);
   if (set !== null) await importSet(set, resharding);
@@ -114,21 +113,20 @@ async function spaceOf(prefix: string, master: string, access: StoreAccess): Pro
 async function checkPrefixes(space: Keyspace, master: string, access: StoreAccess): Promise<void> {
   const own = metaKey(space, 0);
   const name = own.slice(space.prefix.length);
-  await withNode(master, access, async (node) => {
-    for await (const found of keysLike(node, `*${name}`)) {
-      const other = found.find((key) => key !== own);
-      if (other === undefined) continue;
-      const prefix = other.slice(0, -name.length);
-      throw new Error(`another service has data here (REDIS_KEY_PREFIX=${prefix}): this command would lose it`);
-    }
-  });
+  using node = await connectToOne(master, access);
+  for await (const found of keysLike(node, `*${name}`)) {
+    const other = found.find((key) => key !== own);
+    if (other === undefined) continue;
+    const prefix = other.slice(0, -name.length);
+    throw new Error(`another service has data here (REDIS_KEY_PREFIX=${prefix}): this command would lose it`);
+  }
 }
 
 async function add(nodes: readonly string[], member: string, resharding: Resharding): Promise<void> {
   const { watch, access, say } = resharding;
   await joinShard(nodes, member, access);
   const shardOfThem = (): WatchedShard | undefined => watch.shards.find((shard) => nodes.includes(shard.master ?? ''));
-  // A master needs a slot to be seen as one.
+  // The watch sees only masters with slots.
   if (shardOfThem() === undefined) await giveOneSlot(nodes[0] as string, resharding);
   await until('the new master is unknown to the others', () => {
     const shard = shardOfThem();
@@ -138,7 +136,7 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
   await level(watch.shards.filter(hasReplicas), resharding);
 }
 
-/** Gives a master a slot without data. Its former master has more, or none had it. */
+/** Gives a master a slot without data. Takes it from the largest group of such slots: those of one master, or unowned ones. */
 async function giveOneSlot(master: string, { watch, access, space }: Resharding): Promise<void> {
   const nodes = await nodesSeenBy(watch.shards[0]?.master as string, access);
   const byOwner = Map.groupBy(slotsWithoutPartition(space), (slot) => nodes.find((node) => hasSlot(node, slot)));
@@ -148,7 +146,7 @@ async function giveOneSlot(master: string, { watch, access, space }: Resharding)
 
 async function remove(node: string, resharding: Resharding): Promise<void> {
   const { watch, access, space, say } = resharding;
-  // Without slots, if an earlier attempt was interrupted at the end.
+  // Undefined if an interrupted attempt has already taken all its slots.
   const leaving = watch.shards.find((shard) => nodesOf(shard).has(node));
   const others = watch.shards.filter((shard) => shard !== leaving);
   const remaining = others[0]?.master ?? node;
@@ -172,24 +170,24 @@ async function remove(node: string, resharding: Resharding): Promise<void> {
 }
 
 /**
- * Moves partitions, one at a time, until these shards have the same number of them and `leaving` has none. Then removes what
- * earlier attempts have left.
+ * Moves partitions, one at a time, until these shards have the same number of them and `leaving` has none. Then removes the
+ * partial copies of earlier attempts.
  */
 async function level(shards: readonly WatchedShard[], resharding: Resharding, leaving?: WatchedShard): Promise<void> {
-  const { watch, access, space } = resharding;
+  const { watch, access } = resharding;
   if (shards.length === 0) throw new Error('no other master has replicas');
   for (;;) {
     const sizes = shards
-      .map((shard) => ({ shard, partitions: partitionsOf(shard, watch, space) }))
+      .map((shard) => ({ shard, partitions: partitionsOf(shard, resharding) }))
       .toSorted((a, b) => a.partitions.length - b.partitions.length);
     const [smallest, largest] = [sizes[0]!, sizes.at(-1)!];
-    const left = leaving === undefined ? [] : partitionsOf(leaving, watch, space);
+    const left = leaving === undefined ? [] : partitionsOf(leaving, resharding);
     const isLevel = largest.partitions.length - smallest.partitions.length < 2;
     const partition = left[0] ?? (isLevel ? undefined : largest.partitions.at(-1));
     if (partition === undefined) break;
     const to = smallest.shard;
     await moveWithRetries(resharding, partition, async () => {
-      // After a failure, the target can have it nevertheless.
+      // A failed attempt may have moved it nevertheless.
       if (watch.shardOf(partition) === to) return `is at ${to.master}`;
       return movePartition(resharding, partition, to);
     });
@@ -203,7 +201,7 @@ async function level(shards: readonly WatchedShard[], resharding: Resharding, le
 const nodesOf = ({ lastPoll }: WatchedShard): ReadonlySet<string> => lastPoll?.known ?? new Set();
 /** Saves need a replica. */
 const hasReplicas = (shard: WatchedShard): boolean => nodesOf(shard).size > 1;
-const partitionsOf = (shard: WatchedShard, watch: MasterWatch, space: Keyspace): number[] =>
+const partitionsOf = (shard: WatchedShard, { watch, space }: Resharding): number[] =>
   allPartitions(space).filter((partition) => watch.shardOf(partition) === shard);
 
 function slotsWithoutPartition(space: Keyspace): number[] {
@@ -211,8 +209,8 @@ function slotsWithoutPartition(space: Keyspace): number[] {
   return Array.from({ length: SLOTS }, (_, slot) => slot).filter((slot) => !used.has(slot));
 }
 
-function describe(shard: WatchedShard, { watch, space }: Resharding): string {
-  const partitions = partitionsOf(shard, watch, space);
+function describe(shard: WatchedShard, resharding: Resharding): string {
+  const partitions = partitionsOf(shard, resharding);
   const replicas = nodesOf(shard).size - 1;
   return `${shard.master}: ${replicas} replicas, ${partitions.length} partitions${partitions.length > 0 ? ` (${partitions.join(' ')})` : ''}`;
 }

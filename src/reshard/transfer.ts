@@ -1,6 +1,5 @@
 // Copies a partition to another master under load, and locks it for the last part. The caller then hands it over.
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { retryUntil } from '../items/retry.ts';
 import type { MasterWatch } from '../redis/masters/master-watch.ts';
@@ -14,18 +13,17 @@ import { ERASED, MOVING, PartitionCopy } from './partition-copy.ts';
 /** If the mover dies, the partition accepts saves again after this time. Longer than a failover. */
 const LOCK_MS = 10_000;
 /** The last part is copied within this time, or the move fails. Much less than LOCK_MS, because clocks of nodes differ. */
-const MAX_LOCKED_MS = 3_000;
+export const MAX_LOCKED_MS = 3_000;
 const ACK_TIMEOUT_MS = 500;
 /** Longer than a failover. */
 const CONFIRM_MS = 15_000;
 /** Much longer than a failover. */
 const RETRY_TIMEOUT_MS = 120_000;
 const REPORT_EVERY_MS = 10_000;
-export const LOOK_EVERY_MS = 20;
 
 export type Resharding = {
   readonly watch: MasterWatch;
-  /** Leads to all nodes as the same user. */
+  /** The same user for all nodes. */
   readonly access: StoreAccess;
   readonly space: Keyspace;
   readonly say: (line: string) => void;
@@ -37,9 +35,11 @@ export type Move = Resharding & {
   readonly to: WatchedShard;
   readonly source: Redis;
   readonly target: Redis;
-  readonly copy: PartitionCopy;
-  /** A random name of this process. */
+  /** A random name of this attempt. The lock has it as its value. */
   readonly mover: string;
+  /** The keys of the lock and the counts of the partition. */
+  readonly lock: string;
+  readonly counts: string;
 };
 
 /** Retries until a move succeeds: it fails while a master or replica is down. `move` returns the line to print. */
@@ -61,30 +61,31 @@ export async function moveWithRetries(
   });
 }
 
-/** Connects to both masters for this move. */
-export async function withMasters<T>(
+/** Connects to both masters. */
+export async function openMove(
   resharding: Resharding,
   partition: number,
   from: WatchedShard | null,
   to: WatchedShard,
-  work: (move: Move) => Promise<T>,
-): Promise<T> {
+): Promise<Move & Disposable> {
   const { access, space } = resharding;
   if (from === null || from.master === null || to.master === null) throw new Error('a master is unknown');
-  using connections = new DisposableStack();
-  const connectTo = async (master: string): Promise<Redis> =>
-    connections.adopt(await connectToMove(partition, master, access), (node) => node.disconnect());
-  const source = await connectTo(from.master);
-  const target = await connectTo(to.master);
-  const copy = new PartitionCopy(space, partition, source, target);
-  return await work({ ...resharding, partition, from, to, source, target, copy, mover: randomUUID() });
+  using opening = new DisposableStack();
+  const source = opening.use(await connectToMove(partition, from.master, access));
+  const target = opening.use(await connectToMove(partition, to.master, access));
+  const keys = { lock: partitionLockKey(space, partition), counts: countsKey(space, partition) };
+  return Object.assign(opening.move(), resharding, keys, { partition, from, to, source, target, mover: randomUUID() });
 }
 
 /**
  * Connects to a master, and closes the connections of other processes that move this partition. One of them could be paused
  * now, and delete the partition later, when it has moved.
  */
-export async function connectToMove(partition: number, master: string, access: StoreAccess): Promise<Redis> {
+export async function connectToMove(
+  partition: number,
+  master: string,
+  access: StoreAccess,
+): Promise<Redis & Disposable> {
   const node = await connectToOne(master, access);
   const name = `items-shards-${partition}`;
   const [, clients] = await sendAll(node, [
@@ -92,30 +93,25 @@ export async function connectToMove(partition: number, master: string, access: S
     ['CLIENT', 'LIST'],
   ]);
   const movers = String(clients).matchAll(new RegExp(`^id=(\\d+) .* name=${name} `, 'gm'));
-  // Redis leaves out the connection that asks.
-  await sendAll(
-    node,
-    [...movers].map(([, id = '']) => ['CLIENT', 'KILL', 'ID', id]),
-  );
+  // CLIENT KILL skips our own connection.
+  const kills = [...movers].map(([, id = '']): Command => ['CLIENT', 'KILL', 'ID', id]);
+  await sendAll(node, kills);
   return node;
 }
 
-export const lockOf = ({ space, partition }: Move): string => partitionLockKey(space, partition);
-export const extendLock = (move: Move): Command[] => [['PEXPIRE', lockOf(move), LOCK_MS]];
-const countsOf = ({ space, partition }: Move): string => countsKey(space, partition);
+export const extendLock = ({ lock }: Move): Command => ['PEXPIRE', lock, LOCK_MS];
 
 /**
- * Lets the source list what changes from now on, and waits until no other process has locked the partition. One that has
- * begun to move it, but has not locked it yet, will fail.
+ * Makes the source record erasures and new idempotency keys from now on, and waits until the partition is unlocked. Another
+ * process that has begun to move it, but has not locked it yet, will fail.
  */
-export async function begin(move: Move): Promise<void> {
-  const { source, mover, space, partition } = move;
-  await source.hset(countsOf(move), MOVING, mover);
-  const deadlineMs = performance.now() + 2 * LOCK_MS;
-  while ((await source.exists(lockOf(move))) === 1) {
-    if (performance.now() > deadlineMs) throw new Error('another process moves this partition');
-    await sleep(LOOK_EVERY_MS);
-  }
+export async function begin({ source, mover, space, partition, lock, counts }: Move): Promise<void> {
+  await source.hset(counts, MOVING, mover);
+  const locked = new Error('another process moves this partition');
+  const checkUnlocked = async (): Promise<void> => {
+    if ((await source.exists(lock)) === 1) throw locked;
+  };
+  await retryUntil(performance.now() + 2 * LOCK_MS, checkUnlocked, (error) => error === locked);
   const newRecords = newRecordsKey(space, partition);
   await sendAll(source, [
     ['DEL', newRecords],
@@ -123,33 +119,26 @@ export async function begin(move: Move): Promise<void> {
   ]);
 }
 
-/** Throws if a partition has been locked for too long. `sinceMs` is monotonic. */
-export function checkLockTime(sinceMs: number): void {
-  if (performance.now() - sinceMs > MAX_LOCKED_MS) throw new Error('the last part of the copy took too long');
-}
-
 /**
- * Copies everything, and locks the partition for the last part. `handOver` gets the monotonic time of the lock, and returns that
- * since when the target has the partition. Returns what happened, in one line.
+ * Copies everything, and locks the partition for the last part. `handOver` gets the time of the lock, and returns the time at
+ * which the target got the partition; both are monotonic. Returns the line to print.
  */
-export async function copyAndHandOver(
-  move: Move,
-  handOver: (lockedAtMs: number) => number | Promise<number>,
-): Promise<string> {
-  const { space, partition, from, to, source, target, copy, mover, say } = move;
+export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number) => Promise<number>): Promise<string> {
+  const { space, partition, from, to, source, target, mover, lock, counts, say } = move;
+  const copy = new PartitionCopy(space, partition, source, target);
   const history = await historyOf(source);
   const report = (): void => say(`partition ${partition}: ${copy.copied} items copied so far`);
   const reports = setInterval(report, REPORT_EVERY_MS);
   await copy.copyMost().finally(() => clearInterval(reports));
 
-  const isLocked = await source.set(lockOf(move), mover, 'PX', LOCK_MS, 'NX');
+  const isLocked = await source.set(lock, mover, 'PX', LOCK_MS, 'NX');
   const lockedAtMs = performance.now();
   const deadlineMs = lockedAtMs + MAX_LOCKED_MS;
-  if (isLocked === null || (await source.hget(countsOf(move), MOVING)) !== mover) {
+  if (isLocked === null || (await source.hget(counts, MOVING)) !== mover) {
     throw new Error('another process moves this partition');
   }
   // On all replicas, so that the partition stays locked after a failover of the source, too.
-  await confirm(source, from, extendLock(move), deadlineMs);
+  await confirm(source, from, [extendLock(move)], deadlineMs);
   await copy.copyRest();
   if ((await historyOf(source)) !== history) throw new Error('the source was replaced and may have had other items');
   await confirm(target, to, [['ASKING'], ['SET', feedMarkKey(space, partition), '1']], deadlineMs);
@@ -164,7 +153,7 @@ async function historyOf(source: Redis): Promise<string> {
   return /^master_replid:\w+/m.exec(info)?.[0] ?? '';
 }
 
-/** Repeats the commands until each replica that could be promoted has what they write, by the rule for saves. */
+/** Repeats the commands until every promotable replica has their writes, as for a save. */
 export async function confirm(
   redis: Redis,
   shard: WatchedShard,
@@ -182,13 +171,12 @@ export async function confirm(
   await retryUntil(deadlineMs, attempt, () => redis.status === 'ready');
 }
 
-/** Unlocks the source after a failure, and ends its lists. Returns false if another process moves the partition by now. */
-export async function unlock(move: Move): Promise<boolean> {
-  const { source, mover, space, partition } = move;
-  if ((await source.get(lockOf(move))) === mover) await source.del(lockOf(move));
-  if ((await source.hget(countsOf(move), MOVING)) !== mover) return false;
+/** Unlocks the source after a failure, and undoes `begin`. Returns false if another process moves the partition by now. */
+export async function unlock({ source, mover, space, partition, lock, counts }: Move): Promise<boolean> {
+  if ((await source.get(lock)) === mover) await source.del(lock);
+  if ((await source.hget(counts, MOVING)) !== mover) return false;
   await source.del(newRecordsKey(space, partition));
-  const fields = await source.hkeys(countsOf(move));
-  await source.hdel(countsOf(move), MOVING, ...fields.filter((field) => field.startsWith(ERASED)));
+  const fields = await source.hkeys(counts);
+  await source.hdel(counts, MOVING, ...fields.filter((field) => field.startsWith(ERASED)));
   return true;
 }
