@@ -1,4 +1,4 @@
-// Erases items in Redis; alone knows the arguments and replies of the erase script.
+// Erases items: reads the identity of the item, then runs erase-item.lua, and retries both until the result is confirmed.
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
@@ -7,7 +7,7 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { formatItemId, type ItemPosition } from '../../items/item.ts';
 import type { EraseOutcome } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
-import { type AckObserver, ConfirmedScript, type ConfirmingConnection } from '../confirm/confirmed-script.ts';
+import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import { countsKey, indexKey, itemsKey, partitionKeys, partitionLockKey, placeOf } from '../data/keys.ts';
 import { isBefore, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
@@ -26,6 +26,8 @@ const MAX_WAITING = 200;
  * Repeated ones mean damaged data.
  */
 const MAX_DISAGREEMENTS = 3;
+/** No entry has this id. */
+const NO_ITEM = '0-0';
 
 type ItemErasureDeps = {
   readonly shards: Shards;
@@ -34,7 +36,10 @@ type ItemErasureDeps = {
   readonly deadlineMs: number;
 };
 
-type Attempt = EraseOutcome | 'disagree' | { readonly reason: UnconfirmedReason; readonly mayBeErased: boolean };
+/** `foreign`: the item is in another space. */
+type Outcome = EraseOutcome | 'foreign';
+/** What earlier attempts have found. `mayBeErased`: one got no confirmation, but may have erased the item. */
+type History = { mayBeErased: boolean; disagreements: number };
 
 export class RedisItemErasure {
   readonly #deps: ItemErasureDeps;
@@ -48,84 +53,64 @@ export class RedisItemErasure {
     this.#script = new ConfirmedScript(ERASE_SCRIPT, deps.observer);
   }
 
-  /** See `ItemErasure`. `foreign`: the item is in another space. It takes as long as if there were none. */
-  async erase(position: ItemPosition, space = ''): Promise<EraseOutcome | 'foreign'> {
+  /** See `ItemErasure`. A foreign item takes as long as an absent one. */
+  async erase(position: ItemPosition, ofSpace = ''): Promise<Outcome> {
     if (position.partition >= this.#deps.shards.space.partitions) return 'absent';
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
-    this.#waiting++;
-    try {
-      return await this.#eraseUntil(performance.now() + this.#deps.deadlineMs, position, space);
-    } finally {
-      this.#waiting--;
-    }
-  }
-
-  #eraseUntil(deadlineMs: number, position: ItemPosition, ofSpace: string): Promise<EraseOutcome | 'foreign'> {
-    let mayBeErased = false;
-    let disagreements = 0;
-    let failure = notErased('timeout');
-    const attempt = async (): Promise<EraseOutcome | 'foreign'> => {
+    const deadlineMs = performance.now() + this.#deps.deadlineMs;
+    const history = { mayBeErased: false, disagreements: 0 };
+    let lastFailure: Error = notErased('timeout');
+    const attempt = (): Promise<Outcome> => {
       // It may have waited for its turn until now.
-      if (performance.now() >= deadlineMs) throw failure;
-      const result = await this.#attempt(position, ofSpace);
-      if (result === 'foreign') return result;
-      // An earlier attempt without a reply may have erased it.
-      if (result === 'erased' || result === 'absent') return mayBeErased ? 'erased' : result;
-      if (result !== 'disagree') {
-        mayBeErased ||= result.mayBeErased;
-        failure = notErased(result.reason);
-      } else if (++disagreements < MAX_DISAGREEMENTS) {
-        failure = notErased('other_master');
-      } else {
-        throw new Error(`the index does not name the item ${formatItemId(position)} that the log has`);
-      }
-      throw failure;
+      if (performance.now() >= deadlineMs) throw lastFailure;
+      return this.#attempt(position, ofSpace, history);
     };
-    return retryUntil(
-      deadlineMs,
-      () => this.#turns(attempt),
-      (error) => error instanceof ServiceFailure,
-    );
+    const isTemporary = (error: Error): boolean => {
+      lastFailure = error;
+      return error instanceof ServiceFailure;
+    };
+    this.#waiting++;
+    return retryUntil(deadlineMs, () => this.#turns(attempt), isTemporary).finally(() => this.#waiting--);
   }
 
-  async #attempt(position: ItemPosition, ofSpace: string): Promise<Attempt | 'foreign'> {
+  /** Throws `ServiceFailure` if another attempt can succeed. */
+  async #attempt(position: ItemPosition, ofSpace: string, history: History): Promise<Outcome> {
+    const { space } = this.#deps.shards;
     const { partition, ms, seq } = position;
-    const { shards } = this.#deps;
-    const { space } = shards;
-    const items = itemsKey(space, partition);
-    const id = `${ms}-${seq}`;
-    let at: ConfirmingConnection;
-    let identity: Identity | null;
-    let isForeign: boolean;
-    try {
-      at = shards.shardOf(partition).commits;
-      // On the connection of the script, because another one may lead to a former master with another item under this id.
-      const [entry] = (await at.redis.xrange(items, id, id)) as StreamEntry[];
-      identity =
-        entry === undefined
-          ? await this.#findExpired(at.redis, position)
-          : await this.#identityIn(at.redis, position, entry);
-      isForeign =
-        entry === undefined
-          ? identity !== null && !isMarkedFor(identity.hex, ofSpace)
-          : spaceOf(sourceIn(entry[1])) !== ofSpace;
-      if (isForeign) identity = null;
-    } catch (error) {
-      return { reason: reasonOf(error as Error), mayBeErased: false };
+    const { at, identity, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
+      throw notErased(reasonOf(error));
+    });
+    const erasable = isForeign ? null : identity;
+    const index = indexKey(space, partition, erasable === null ? 0 : placeOf(space, erasable).bucket);
+    const keys = [itemsKey(space, partition), index, countsKey(space, partition), partitionLockKey(space, partition)];
+    const args = [isForeign ? NO_ITEM : `${ms}-${seq}`, erasable?.digest ?? ''];
+    const result = await this.#script.run(at, { keys, args });
+    if (result.kind !== 'confirmed') {
+      history.mayBeErased ||= result.mayHaveRun && erasable !== null;
+      throw notErased(result.reason);
     }
-    const bucket = identity === null ? 0 : placeOf(space, identity).bucket;
-    const keys = [
-      items,
-      indexKey(space, partition, bucket),
-      countsKey(space, partition),
-      partitionLockKey(space, partition),
-    ];
-    const result = await this.#script.run(at, { keys, args: [isForeign ? NO_ITEM : id, identity?.digest ?? ''] });
-    if (result.kind === 'confirmed') return isForeign ? 'foreign' : (result.reply as Attempt);
-    return { reason: result.reason, mayBeErased: result.mayHaveRun && identity !== null };
+    if (isForeign) return 'foreign';
+    if (result.reply !== 'disagree') return history.mayBeErased ? 'erased' : (result.reply as EraseOutcome);
+    if (++history.disagreements < MAX_DISAGREEMENTS) throw notErased('other_master');
+    throw new Error(`the index does not name the item ${formatItemId(position)} that the log has`);
   }
 
-  /** The identity under which the index has an item. That of an event depends on what other sources had saved before. */
+  /** Reads on the connection of the script, because another one may lead to a former master with another item under this id. */
+  async #read(position: ItemPosition, ofSpace: string) {
+    const { shards } = this.#deps;
+    const { partition, ms, seq } = position;
+    const at = shards.shardOf(partition).commits;
+    const id = `${ms}-${seq}`;
+    const [entry] = (await at.redis.xrange(itemsKey(shards.space, partition), id, id)) as StreamEntry[];
+    if (entry === undefined) {
+      const identity = await this.#findExpired(at.redis, position);
+      return { at, identity, isForeign: identity !== null && !isMarkedFor(identity.hex, ofSpace) };
+    }
+    const identity = await this.#identityIn(at.redis, position, entry);
+    return { at, identity, isForeign: spaceOf(sourceIn(entry[1])) !== ofSpace };
+  }
+
+  /** The identity of an item in the index. An event has one of two, see `Identity.shared`. */
   async #identityIn(redis: Redis, { partition }: ItemPosition, [id, fields]: StreamEntry): Promise<Identity> {
     const { space } = this.#deps.shards;
     const [item, source] = [savedItem(fields), sourceIn(fields)];
@@ -149,9 +134,6 @@ export class RedisItemErasure {
     return null;
   }
 }
-
-/** No entry has this id. */
-const NO_ITEM = '0-0';
 
 const notErased = (reason: UnconfirmedReason): ServiceFailure =>
   new ServiceFailure(failureOf(reason), `not erased: ${reason}`);
