@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs';
 import type { Identity } from '../../items/content.ts';
 import type { AnswerTally, CountedAnswer, Repeat } from '../../items/ports.ts';
+import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, partitionLockKey, partitionOf, repeatsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 
 const SCRIPT = readFileSync(new URL('add-answers.lua', import.meta.url), 'utf8');
 /** Collects many responses into one write. */
-const WRITE_DELAY_MS = 300;
-const RETRY_DELAY_MS = 1_000;
+const WRITE_INTERVAL_MS = 300;
 /** Items of a partition in one write. Under a flood of duplicates, the others are only counted. */
 const MAX_NOTED = 100;
 /** Notes of a partition, about 40 bytes each. */
 const MAX_KEPT = 10_000;
-/** Redis logs each attempt that it does not allow. */
+/** Notes pause for this time if the ACL forbids them, because Redis logs each rejected command. */
 const PAUSE_AFTER_REFUSAL_MS = 60_000;
 
 type Answers = Record<CountedAnswer, number> & { readonly repeats: Map<string, { all: number; differing: number }> };
@@ -23,18 +23,17 @@ export class RedisAnswerTally implements AnswerTally {
   readonly #shards: Shards;
   /** By partition. */
   #unwritten = new Map<number, Answers>();
-  #timer: NodeJS.Timeout | null = null;
-  #isClosed = false;
+  readonly #writes: PollLoop;
   #notesFromMs = 0;
 
   constructor(shards: Shards) {
     this.#shards = shards;
+    this.#writes = new PollLoop(async () => this.#write(), WRITE_INTERVAL_MS);
   }
 
   add(identity: Identity, answer: CountedAnswer, repeat?: Repeat): void {
     const answers = this.#answersIn(partitionOf(this.#shards.space, identity));
     answers[answer]++;
-    this.#writeAfter(WRITE_DELAY_MS);
     if (repeat === undefined) return;
     const { repeats } = answers;
     const noted = repeats.get(repeat.id) ?? { all: 0, differing: 0 };
@@ -45,8 +44,7 @@ export class RedisAnswerTally implements AnswerTally {
 
   /** Writes the rest without waiting, before anything else on this connection. */
   close(): void {
-    this.#isClosed = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#writes.close();
     this.#write();
   }
 
@@ -59,12 +57,8 @@ export class RedisAnswerTally implements AnswerTally {
     return answers;
   }
 
-  #writeAfter(delayMs: number): void {
-    if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#write(), delayMs).unref();
-  }
-
+  /** Does not wait, so that a silent shard delays no other. */
   #write(): void {
-    this.#timer = null;
     const unwritten = this.#unwritten;
     this.#unwritten = new Map();
     for (const [partition, answers] of unwritten) void this.#writeAt(partition, answers);
@@ -81,11 +75,10 @@ export class RedisAnswerTally implements AnswerTally {
       const isNoted = await commands.eval(SCRIPT, keys.length, ...keys, ...args);
       if (isNoted === 0) this.#notesFromMs = performance.now() + PAUSE_AFTER_REFUSAL_MS;
     } catch {
-      // Only the numbers are worth another attempt.
+      // The next write retries the counts, but not the notes.
       const answers = this.#answersIn(partition);
       answers.duplicates += duplicates;
       answers.replayed += replayed;
-      this.#writeAfter(RETRY_DELAY_MS);
     }
   }
 }
