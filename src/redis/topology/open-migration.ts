@@ -1,9 +1,12 @@
 // Opens a Sentinel set and the Redis Cluster to which its partitions move, see docs/cluster.md.
-import type { Redis } from 'ioredis';
 import { PollLoop } from '../../poll-loop.ts';
-import { IN_CLUSTER, partitionLockKey, type StoredKeyspace } from '../data/keys.ts';
+import { IN_CLUSTER, partitionLockKey } from '../data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { openMasters, type Topology, type TopologyObserver, type TopologySettings } from './open-masters.ts';
+
+const POLL_INTERVAL_MS = 50;
+/** Instances trust polled locks for this time, so the cluster accepts saves only after it. */
+export const LOCKS_MAX_AGE_MS = 300;
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMigration(settings: TopologySettings, observer: TopologyObserver): Topology {
@@ -13,23 +16,39 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   const set = openMasters({ ...settings, access: { ...access, target: target.from, isMigrating: true } }, observer);
   const cluster = openMasters({ ...settings, access: { ...access, target: target.to, isMigrating: true } }, observer);
   const [former] = set.shards.all as readonly [Shard];
-  const moved = new MovedPartitions(former.commands, space);
+
+  /** The lock of each partition in the set: null, IN_CLUSTER, or the process that moves it now. */
+  let locks: readonly (string | null)[] = [];
+  let polledAtMs = Number.NEGATIVE_INFINITY;
+  const polls = new PollLoop(async (startedAtMs) => {
+    const partitions = allPartitions({ partitions: space.possiblePartitions });
+    const names = partitions.map((partition) => partitionLockKey(space, partition));
+    const reply = await former.commands.mget(names).catch(() => null);
+    if (reply !== null) [locks, polledAtMs] = [reply, startedAtMs];
+  }, POLL_INTERVAL_MS);
+  const hasMoved = (partition: number): boolean => locks[partition] === IN_CLUSTER;
+  const hasBegun = (): boolean => locks.includes(IN_CLUSTER);
+  const isComplete = (): boolean => locks.every((lock) => lock === IN_CLUSTER);
 
   const shards: Shards = {
     space,
     isCluster: true,
     get all() {
-      return [...(moved.isComplete ? [] : [former]), ...(moved.isEmpty ? [] : cluster.shards.all)];
+      return [...(isComplete() ? [] : [former]), ...(hasBegun() ? cluster.shards.all : [])];
     },
-    shardOf: (partition) => (moved.placeOf(partition) === 'cluster' ? cluster.shards.shardOf(partition) : former),
+    shardOf(partition) {
+      if (hasMoved(partition)) return cluster.shards.shardOf(partition);
+      if (locks[partition] === null && performance.now() - polledAtMs <= LOCKS_MAX_AGE_MS) return former;
+      throw new Error(`CLUSTERDOWN partition ${partition} is being moved, or the Sentinel set does not respond`);
+    },
     partitionsOf: (shard) =>
       shard === former
-        ? allPartitions(space).filter((partition) => !moved.has(partition))
-        : cluster.shards.partitionsOf(shard).filter((partition) => moved.has(partition)),
+        ? allPartitions(space).filter((partition) => !hasMoved(partition))
+        : cluster.shards.partitionsOf(shard).filter(hasMoved),
   };
   const both = [set, cluster];
   /** Those with partitions. */
-  const used = (): readonly Topology[] => (moved.isEmpty ? [set] : moved.isComplete ? [cluster] : both);
+  const used = (): readonly Topology[] => (!hasBegun() ? [set] : isComplete() ? [cluster] : both);
   return {
     shards,
     setup: {
@@ -59,55 +78,8 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
     },
     setReports: () => both.flatMap((topology) => topology.setReports()),
     async close(graceMs) {
-      moved.close();
+      polls.close();
       await Promise.all(both.map((topology) => topology.close(graceMs)));
     },
   };
-}
-
-const POLL_INTERVAL_MS = 50;
-/** Instances use polled locks for up to this time. The cluster accepts saves only after it. */
-export const LOCKS_MAX_AGE_MS = 300;
-
-/** Which partitions of the Sentinel set are in the cluster by now. */
-class MovedPartitions {
-  readonly #polls: PollLoop;
-  /** The lock of each partition in the set: null, IN_CLUSTER, or the process that moves it now. */
-  #locks: readonly (string | null)[] = [];
-  #polledAtMs = Number.NEGATIVE_INFINITY;
-
-  /** Polls the master of the set until closed. */
-  constructor(master: Redis, space: StoredKeyspace) {
-    this.#polls = new PollLoop(async (askedAtMs) => {
-      const partitions = allPartitions({ partitions: space.possiblePartitions });
-      const names = partitions.map((partition) => partitionLockKey(space, partition));
-      const locks = await master.mget(names).catch(() => null);
-      if (locks !== null) [this.#locks, this.#polledAtMs] = [locks, askedAtMs];
-    }, POLL_INTERVAL_MS);
-  }
-
-  /** Where the partition is now. Throws CLUSTERDOWN, as Redis does, while that is unknown. */
-  placeOf(partition: number): 'set' | 'cluster' {
-    if (this.has(partition)) return 'cluster';
-    const isInSet = this.#locks[partition] === null && performance.now() - this.#polledAtMs <= LOCKS_MAX_AGE_MS;
-    if (isInSet) return 'set';
-    throw new Error(`CLUSTERDOWN partition ${partition} is being moved, or the Sentinel set does not respond`);
-  }
-
-  /** Whether the cluster had the partition at the last poll. */
-  has(partition: number): boolean {
-    return this.#locks[partition] === IN_CLUSTER;
-  }
-
-  get isEmpty(): boolean {
-    return !this.#locks.includes(IN_CLUSTER);
-  }
-
-  get isComplete(): boolean {
-    return this.#locks.every((lock) => lock === IN_CLUSTER);
-  }
-
-  close(): void {
-    this.#polls.close();
-  }
 }
