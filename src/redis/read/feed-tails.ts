@@ -1,4 +1,4 @@
-// The last acknowledged entry of each partition, and the entries before it, for all readers of the feed.
+// Polls the tail of each partition, which is its last confirmed entry. All readers of the feed share the tails and the reads.
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import type { StreamPosition } from '../../items/ports.ts';
@@ -29,12 +29,12 @@ type FeedPart = {
 };
 
 /**
- * The number of items that were ever saved in a partition, and its tail then. Counts for one connection only, because a new
- * one may lead to another master.
+ * The tail of a partition, and its count of saved items at that time. Valid for one connection only, because a new one may
+ * lead to another master.
  */
 type Known = { readonly saved: string; readonly tail: StreamPosition; readonly connection: object };
 
-/** Confirms new items by the rule for saves, and reads them on the same connection. */
+/** Confirms new items like a save, and reads them on the same connection. */
 export class FeedTails {
   readonly #shards: Shards;
   readonly #script = new ConfirmedScript(TAIL_SCRIPT, UNOBSERVED);
@@ -129,9 +129,9 @@ export class FeedTails {
     }
   }
 
-  /** How far the contents of each partition have expired; null if the store does not respond. */
-  expired(): Promise<readonly (StreamPosition | null)[] | null> {
-    return readExpired(this.#shards).catch(() => null);
+  /** The newest expired item of each partition; empty if the store does not respond. */
+  expired(): Promise<readonly (StreamPosition | null)[]> {
+    return readExpired(this.#shards).catch(() => []);
   }
 
   /**
@@ -189,7 +189,7 @@ export class FeedTails {
     const replies = (await reads.exec()) as [error: Error | null, saved: string | null][];
     return partitions.filter((partition, i) => {
       const [error, saved] = replies[i] as (typeof replies)[number];
-      // The script finds the tails of the other partitions.
+      // A moved partition must not fail the poll: the script skips it, and confirms the others.
       if (error !== null && reasonOf(error) !== 'moved') throw error;
       return error !== null || (saved ?? '0') !== this.#knownOf(partition)?.saved;
     });

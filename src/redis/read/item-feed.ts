@@ -29,7 +29,7 @@ export class RedisItemFeed implements ItemFeed {
 
   async skipExpired({ order, positions }: ListCursor): Promise<ListCursor | null> {
     // If Redis does not respond, the reader finds missing items later.
-    const expired = (await this.#tails.expired()) ?? [];
+    const expired = await this.#tails.expired();
     const isMissed = (at: StreamPosition | null, partition: number): boolean =>
       at !== null && isBefore(at, expired[partition] ?? null);
     if (!positions.some(isMissed)) return null;
@@ -68,7 +68,7 @@ class Reader implements FeedReader {
   async next(waitMs: number): Promise<readonly FeedEvent[] | null> {
     const untilMs = performance.now() + waitMs;
     while (!this.#hasEnded) {
-      const partition = this.#partitionBehind(this.#tails.all);
+      const partition = this.#partitionBehind();
       let pauseMs = untilMs - performance.now();
       if (partition !== null) {
         const events = await this.#read(partition);
@@ -94,11 +94,12 @@ class Reader implements FeedReader {
   }
 
   isAtEnd(sinceMs: number): boolean {
-    return this.#tails.areCheckedSince(sinceMs) && this.#partitionBehind(this.#tails.all) === null;
+    return this.#tails.areCheckedSince(sinceMs) && this.#partitionBehind() === null;
   }
 
   /** The next partition with unread items. Partitions take turns. */
-  #partitionBehind(tails: readonly (StreamPosition | null)[]): number | null {
+  #partitionBehind(): number | null {
+    const tails = this.#tails.all;
     for (let step = 1; step <= tails.length; step++) {
       const partition = (this.#lastPartition + step) % tails.length;
       if (isBefore(this.#positions[partition] ?? null, tails[partition] ?? null)) return partition;

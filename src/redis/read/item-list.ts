@@ -4,7 +4,7 @@ import type { ItemPage, ListCursor, ListOptions, ListOrder, StreamPosition } fro
 import { spaceOf } from '../../items/space.ts';
 import { itemOf, positionOf, sourceIn, isBefore, readExpired } from '../data/stream-entry.ts';
 import { readEach, type Shards } from '../data/shards.ts';
-import { type LogRange, type ReadEntry, readLog, wholeEntry } from './read-log.ts';
+import { type ReadEntry, readLog, wholeEntry } from './read-log.ts';
 
 // Read a little more than an even share of each partition, to avoid a second round trip.
 const MIN_CHUNK = 4;
@@ -27,8 +27,8 @@ type PartitionLog = {
 };
 
 /**
- * Up to `limit` items of a space after the cursor, of one source or all; fewer if they exceed 8 MiB. The cursor has a position for each
- * partition. Ids only grow within a partition, so a listing skips nothing that is saved meanwhile. It also has items that are not acknowledged yet.
+ * Up to `limit` items after the cursor; fewer if they exceed 8 MiB. Includes items that are not acknowledged yet. The cursor
+ * has a position for each partition, where ids only grow, so a listing skips nothing that is saved meanwhile.
  */
 export async function listItems(
   shards: Shards,
@@ -48,7 +48,7 @@ export async function listItems(
   let bytes = 0;
   let hasMore = true;
   for (let entries = 0; entries < MAX_READ; entries++) {
-    // Only to know whether there is another page.
+    // A full page reads on only to find out whether there is a next one.
     const isFull = items.length >= limit || bytes >= PAGE_BYTES;
     await refill(shards, logs, order, isFull ? 1 : chunk);
     const log = logWithNextEntry(logs, order);
@@ -56,7 +56,7 @@ export async function listItems(
     if (log === null) break;
     const { partition } = log;
     const [read] = log.entries as [ReadEntry];
-    // It is too large to be read for its space alone.
+    // A large entry counts as visible: reading it only for its space would cost too much.
     if (isFull && read.length === 1 && ofSpace === '') break;
     const entry = await wholeEntry(shards.shardOf(partition).pages, space, partition, read);
     const isVisible = entry !== null && spaceOf(sourceIn(entry[1])) === ofSpace;
@@ -70,7 +70,7 @@ export async function listItems(
   }
   const next = hasMore ? { order, positions: logs.map(({ taken }) => taken) } : null;
   // In descending order, expired items are missing only after the last page.
-  // In a space, this would show when others saved.
+  // A space gets no gap, because its time would show when others saved.
   const isGapPossible = ofSpace === '' && (order === 'asc' || next === null);
   const expiredUntilMs = isGapPossible ? await findGap(shards, order === 'asc' ? positions : []) : undefined;
   return { items, next, expiredUntilMs };
@@ -79,31 +79,25 @@ export async function listItems(
 /** When the newest of the expired items after these positions was saved; undefined if there are none. */
 async function findGap(shards: Shards, positions: ListCursor['positions']): Promise<number | undefined> {
   const expired = await readExpired(shards);
-  return expired
-    .filter((newest, partition) => isBefore(positions[partition] ?? null, newest))
-    .reduce<number | undefined>((latest = 0, newest) => Math.max(latest, newest?.ms ?? 0), undefined);
+  const missed = expired.filter((newest, partition) => isBefore(positions[partition] ?? null, newest));
+  return missed.length === 0 ? undefined : Math.max(...missed.map((newest) => newest?.ms ?? 0));
 }
 
-/** Reads on in each log whose entries are used up. Which entry is next is known only if each log has one. */
+/** Reads more of each log that has no entries left. The merge needs the next entry of every log. */
 async function refill(shards: Shards, logs: readonly PartitionLog[], order: ListOrder, count: number): Promise<void> {
   const empty = logs.filter(({ entries, exhausted }) => entries.length === 0 && !exhausted);
   if (empty.length === 0) return;
   const [start, end] = order === 'asc' ? ['-', '+'] : ['+', '-'];
   const maxBytes = Math.floor(PAGE_BYTES / shards.space.partitions);
-  const ranges = empty.map(({ partition, read }): LogRange => {
-    const first = read === null ? start : `(${read.ms}-${read.seq}`;
-    return { partition, order, first, last: end, count, maxBytes };
-  });
   const partitions = empty.map(({ partition }) => partition);
-  const parts = await readEach(shards, 'pages', partitions, (redis, _partition, i) =>
-    readLog(redis, shards.space, ranges[i] as LogRange),
-  );
-  empty.forEach((log, i) => {
-    const { entries = [], isLast = true } = parts[i] ?? {};
-    log.entries.push(...entries);
-    log.exhausted = isLast;
-    const last = entries.at(-1);
-    if (last !== undefined) log.read = positionOf(last[0], log.partition);
+  await readEach(shards, 'pages', partitions, async (redis, partition) => {
+    const log = logs[partition] as PartitionLog;
+    const first = log.read === null ? start : `(${log.read.ms}-${log.read.seq}`;
+    const part = await readLog(redis, shards.space, { partition, order, first, last: end, count, maxBytes });
+    log.entries.push(...part.entries);
+    log.exhausted = part.isLast;
+    const last = part.entries.at(-1);
+    if (last !== undefined) log.read = positionOf(last[0], partition);
   });
 }
 

@@ -64,7 +64,8 @@ export class RedisItemStore implements ItemStore {
     if (this.#listings.pendingCount >= MAX_WAITING_LISTINGS) {
       throw new ServiceFailure('overloaded', 'too many listings wait');
     }
-    const deadlineMs = this.#readDeadlineMs();
+    // The wait for a turn counts.
+    const deadlineMs = performance.now() + this.#retryForMs;
     return this.#listings(async () => {
       if (options.isWanted?.() === false) return { items: [], next: null };
       return this.#read(() => listItems(this.#shards, from, limit, options), deadlineMs);
@@ -75,15 +76,11 @@ export class RedisItemStore implements ItemStore {
     return this.#read(() => readCounts(this.#shards));
   }
 
-  #readDeadlineMs(): number {
-    return performance.now() + this.#retryForMs;
-  }
-
   #readIn<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {
     return this.#read(() => read(this.#shards.shardOf(partition).pages));
   }
 
-  async #read<T>(attempt: () => Promise<T>, deadlineMs = this.#readDeadlineMs()): Promise<T> {
+  async #read<T>(attempt: () => Promise<T>, deadlineMs = performance.now() + this.#retryForMs): Promise<T> {
     try {
       return await retryUntil(deadlineMs, attempt, (error) => reasonOf(error) !== 'other');
     } catch (error) {
@@ -92,14 +89,12 @@ export class RedisItemStore implements ItemStore {
   }
 }
 
-const COUNTED = ['saved', 'duplicates', 'replayed', 'deleted'] as const;
-
 /** Adds up the counts of all partitions. Throws the errors of ioredis. */
 async function readCounts(shards: Shards): Promise<ItemCounts> {
   const { space } = shards;
   const replies = await readEach(shards, 'commands', allPartitions(space), (redis, partition) =>
     Promise.all([
-      redis.hmget(countsKey(space, partition), ...COUNTED, 'expired'),
+      redis.hmget(countsKey(space, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'expired'),
       redis.xlen(itemsKey(space, partition)),
     ]),
   );
