@@ -1,4 +1,4 @@
-// Finds setup problems of a Sentinel set or a Redis Cluster in the reports of those who elect its masters. No I/O.
+// Finds setup problems of a Sentinel set or a Redis Cluster in the reports of its voters: Sentinels or masters. No I/O.
 import { isIP } from 'node:net';
 import { addressOf } from '../connection/connection-options.ts';
 import type { NodeInfo } from '../connection/node-info.ts';
@@ -8,7 +8,7 @@ import { certain, nodeQueryProblem, queryProblem, type SetupProblem, uncertain }
 
 /** With a keeper, Sentinels query nodes every second, otherwise every 10 s. */
 const INFO_AGE_WITHOUT_KEEPER_MS = 5_000;
-/** With fewer masters, the others are no majority when one is gone. */
+/** With fewer masters, no majority is left when one fails. */
 const MIN_VOTERS = 3;
 /** Keeps the text short. */
 const MAX_LISTED = 10;
@@ -83,10 +83,10 @@ function sentinelProblems({ asked, answers, voters }: Poll, { masterName, hasTls
     problems.push(uncertain('sentinels', 'warns', text));
   }
   // A single silent Sentinel is a temporary fault, not a setup problem.
-  return answers.length * 2 > voters ? withoutEffect(problems) : problems;
+  return answers.length * 2 > voters ? asWarnings(problems) : problems;
 }
 
-const withoutEffect = (problems: readonly SetupProblem[]): SetupProblem[] =>
+const asWarnings = (problems: readonly SetupProblem[]): SetupProblem[] =>
   problems.map((problem) => ({ ...problem, effect: 'warns' }));
 
 function storeProblem(address: string, { message }: Error): SetupProblem {
@@ -120,12 +120,12 @@ export type ClusterFacts = {
   readonly polls: readonly Poll[];
   /** Partitions whose slot belongs to no node. */
   readonly unowned: readonly number[];
-  /** Also of each node in REDIS_CLUSTER while no master was found. */
+  /** While no master is known, these are the replies of the nodes in REDIS_CLUSTER. */
   readonly infos: Infos;
   readonly hasTls: boolean;
 };
 
-/** Problems of single shards keep no instance from starting, as long as another shard can save. */
+/** Problems of single shards only warn while another shard can save. */
 export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts): SetupProblem[] {
   const [first] = polls;
   if (first === undefined) return withoutMasters(infos, hasTls);
@@ -161,7 +161,7 @@ export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts)
     problems.push(uncertain('cluster', 'warns', text));
   }
   const canSave = byShard.some((found) => found.every(({ effect }) => effect === 'warns'));
-  return canSave ? withoutEffect(problems) : problems;
+  return canSave ? asWarnings(problems) : problems;
 }
 
 function withoutMasters(infos: Infos, hasTls: boolean): SetupProblem[] {

@@ -104,7 +104,7 @@ function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, isOnDisk: 
   // Valkey also reports the version of Redis that it is compatible with.
   const valkey = fields.get('valkey_version');
   const redis = fields.get('redis_version') ?? '7';
-  // Our scripts write to several slots. When it restarts, it puts all keys of such a write into one slot
+  // Our scripts write to several slots. At a restart, these versions load all keys of such a write into one slot
   // (valkey-io/valkey#2995).
   if (isCluster && /^9\.0\.[01]$/.test(valkey ?? '')) {
     add(

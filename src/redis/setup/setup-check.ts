@@ -10,12 +10,12 @@ import { rejectedWrite, type SetupProblem } from './setup-problem.ts';
 /** The interval while there are problems, because the start waits for it. */
 const INTERVAL_WITH_PROBLEMS_MS = 250;
 const INTERVAL_MS = 1_000;
-/** The interval without problems. Settings can change at any time. */
+/** How often the nodes are queried without problems. Their settings can change at any time. */
 const INFO_INTERVAL_MS = 30_000;
 const INFO_INTERVAL_WITH_PROBLEMS_MS = 1_000;
 /** Report uncertain problems after this time. It is longer than a failover or the start of a set. */
 const REPORT_AFTER_MS = 10_000;
-/** The sign of a missing keeper can disappear for 10 s. */
+/** Forget uncertain problems after this time, because the sign of a missing keeper can disappear for 10 s. */
 const FORGET_AFTER_MS = 11_000;
 
 type SetupSettings = {
@@ -33,12 +33,12 @@ export class SetupCheck {
   readonly #history = new Map<SetupProblem['kind'], ProblemHistory>();
   /** The last reply of each node, or the reason if it never replied. */
   #infos: ReadonlyMap<string, NodeInfo | Error> = new Map();
-  #askedAtMs = Number.NEGATIVE_INFINITY;
-  #askedOf = '';
-  #refused: SetupProblem | null = null;
+  /** The last query of the nodes. `members` are the masters and nodes at that time: a change makes the next query due. */
+  #lastQuery = { atMs: Number.NEGATIVE_INFINITY, members: '' };
+  #rejectedWrite: SetupProblem | null = null;
   #current: readonly SetupProblem[] | null = null;
   #hasPassed = false;
-  #fitsData = false;
+  #hasLayout = false;
   readonly #checks: PollLoop;
 
   /**
@@ -61,7 +61,7 @@ export class SetupCheck {
 
   get allowsSaves(): boolean {
     return (
-      this.#fitsData &&
+      this.#hasLayout &&
       this.savesForbiddenBy === null &&
       [...this.#infos.values()].some((info) => !(info instanceof Error))
     );
@@ -80,12 +80,12 @@ export class SetupCheck {
   }
 
   /**
-   * Allows saves once the layout of the data is known, and written where it was missing: null. Otherwise reports why Redis
-   * rejected that. With another layout, an instance would not find existing items, and would save them again.
+   * Call it with null once the layout of the data is known and written, or with the error of that attempt. Saves wait for it:
+   * with another layout, an instance would not find existing items, and would save them again.
    */
   hasLayout(error: Error | null): void {
-    this.#fitsData ||= error === null;
-    this.#refused = error && rejectedWrite(error);
+    this.#hasLayout ||= error === null;
+    this.#rejectedWrite = error && rejectedWrite(error);
   }
 
   close(): void {
@@ -95,9 +95,9 @@ export class SetupCheck {
   async #check(): Promise<number> {
     const polls = this.#polls();
     const nodes = this.#nodesIn(polls);
-    // Sentinels that do not know the set name no nodes, but say why.
+    // A poll without nodes is checked, too: it has the errors of Sentinels that do not know the set.
     if (nodes.length > 0 || polls.length > 0) {
-      await this.#askNodes(nodes, polls.map(({ confirmed }) => confirmed?.master).join());
+      await this.#queryIfDue(nodes, polls);
       this.#record(this.#problemsIn(polls), performance.now());
     }
     return this.obstacles?.length === 0 ? INTERVAL_MS : INTERVAL_WITH_PROBLEMS_MS;
@@ -111,39 +111,38 @@ export class SetupCheck {
     return polls.flatMap(({ known }) => [...known]);
   }
 
-  async #askNodes(nodes: readonly string[], masters: string): Promise<void> {
-    const nowMs = performance.now();
-    const isWrong = this.obstacles?.length !== 0;
-    const isDue = nowMs - this.#askedAtMs >= (isWrong ? INFO_INTERVAL_WITH_PROBLEMS_MS : INFO_INTERVAL_MS);
-    const askedOf = [masters, ...nodes.toSorted()].join();
-    if (!isDue && askedOf === this.#askedOf) return;
+  async #queryIfDue(nodes: readonly string[], polls: readonly Poll[]): Promise<void> {
+    const atMs = performance.now();
+    const intervalMs = this.obstacles?.length === 0 ? INFO_INTERVAL_MS : INFO_INTERVAL_WITH_PROBLEMS_MS;
+    const members = [...polls.map(({ confirmed }) => confirmed?.master), ...nodes.toSorted()].join();
+    if (atMs - this.#lastQuery.atMs < intervalMs && members === this.#lastQuery.members) return;
     const { access } = this.#settings;
-    const asked = nodes.map(async (node) => {
+    const replies = nodes.map(async (node) => {
       const info = await askInfo(access.target.kind === 'standalone' ? access : nodeIn(access, node));
       const before = this.#infos.get(node) ?? info;
       return [node, info instanceof Error && !(before instanceof Error) ? before : info] as const;
     });
-    this.#infos = new Map(await Promise.all(asked));
-    [this.#askedAtMs, this.#askedOf] = [nowMs, askedOf];
+    this.#infos = new Map(await Promise.all(replies));
+    this.#lastQuery = { atMs, members };
   }
 
   #problemsIn(polls: readonly Poll[]): SetupProblem[] {
-    const { access, acks, isOnDisk } = this.#settings;
-    const { target, tlsCa } = access;
-    const hasTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
+    const { access, isOnDisk } = this.#settings;
     const ofNodes = [...this.#infos].flatMap(([node, info]) =>
-      info instanceof Error ? [] : nodeProblems(node, info, target.kind === 'cluster', isOnDisk),
+      info instanceof Error ? [] : nodeProblems(node, info, access.target.kind === 'cluster', isOnDisk),
     );
-    const problemsOf = (): SetupProblem[] => {
-      if (target.kind === 'standalone') {
-        return [...this.#infos.values()].flatMap((info) => urlProblems(info, Number(acks), hasTls));
-      }
-      if (target.kind !== 'sentinel') {
-        return clusterProblems({ polls, unowned: this.#unowned(), infos: this.#infos, hasTls });
-      }
-      return polls.flatMap((poll) => setProblems(poll, this.#infos, { masterName: target.masterName, acks, hasTls }));
-    };
-    return [...ofNodes, ...problemsOf(), ...(this.#refused === null ? [] : [this.#refused])];
+    return [...ofNodes, ...this.#topologyProblems(polls), ...(this.#rejectedWrite ? [this.#rejectedWrite] : [])];
+  }
+
+  #topologyProblems(polls: readonly Poll[]): SetupProblem[] {
+    const { access, acks } = this.#settings;
+    const { target, tlsCa } = access;
+    const infos = this.#infos;
+    const hasTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
+    if (target.kind === 'standalone')
+      return [...infos.values()].flatMap((info) => urlProblems(info, Number(acks), hasTls));
+    if (target.kind !== 'sentinel') return clusterProblems({ polls, unowned: this.#unowned(), infos, hasTls });
+    return polls.flatMap((poll) => setProblems(poll, infos, { masterName: target.masterName, acks, hasTls }));
   }
 
   #record(problems: readonly SetupProblem[], nowMs: number): void {

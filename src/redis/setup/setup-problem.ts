@@ -25,7 +25,7 @@ export const SETUP_PROBLEMS = [
 
 export type SetupProblem = StoreProblem & {
   readonly kind: (typeof SETUP_PROBLEMS)[number];
-  /** Others could be temporary, and are reported only if they last. */
+  /** An uncertain problem could be temporary, and is reported only if it lasts. */
   readonly isCertain: boolean;
 };
 
@@ -78,7 +78,7 @@ export function rejectedWrite({ message }: Error): SetupProblem {
 }
 
 function why(reason: string, hasTls: boolean): string {
-  // What ioredis says to a command between two connections.
+  // The error of ioredis for a command while it reconnects.
   const message = /stream isn't writeable/i.test(reason) ? 'the connection is closed' : reason;
   if (/ENOTFOUND|EAI_AGAIN/.test(message)) return `its name is not known here (${message})`;
   if (/DB index/.test(message)) return `it has no such database (${message})`;
