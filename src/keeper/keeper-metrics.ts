@@ -26,7 +26,7 @@ export function createKeeperMetrics(
   );
   return {
     ...common,
-    looks: set.counter(
+    polls: set.counter(
       'keeper_polls_total',
       'Polls in which the Sentinels agreed on a master that confirmed its role.',
     ),

@@ -47,7 +47,7 @@ const IDLE_TOLERANCE_MS = 15_000;
 
 /**
  * Starts the keeper and resolves when its port listens. /readyz is ready once the keeper sees the set, or all shards of a
- * cluster, and a replica could replace each master that has any.
+ * cluster, and each master with replicas has a promotable one.
  */
 export async function startKeeper(config: KeeperConfig, version: string, logger: Logger): Promise<Running> {
   await using undo = new AsyncDisposableStack();
@@ -65,13 +65,13 @@ export async function startKeeper(config: KeeperConfig, version: string, logger:
   async function handle(poll: Poll, shard?: string): Promise<void> {
     const keeper = keepers.get(shard) ?? new Keeper(new SetNodes(access, config.DURABILITY === 'disk'), observer);
     keepers.set(shard, keeper);
-    if (poll.confirmed !== null) metrics.looks.inc();
+    if (poll.confirmed !== null) metrics.polls.inc();
     readiness.storeResponded(poll.confirmed !== null);
     await keeper.update(poll);
     const all = [...keepers.values()];
     const next = spread.update(keepers, performance.now());
     if (next !== null) await all.find(({ states }) => states.has(next))?.promote(next);
-    // Before that, nothing could replace the masters, so starting the set should wait for it.
+    // The start of the set waits for this: until now, a failed master could not be replaced.
     if (all.some(({ canFailOver }) => canFailOver) && all.every(({ canFailOver, isAlone }) => canFailOver || isAlone)) {
       readiness.started();
     }

@@ -1,7 +1,7 @@
 // Finds a replica that the Sentinels do not promote, although it has all items. No I/O.
 //
-// They refuse a replica that lost its master more than ten times `down-after-milliseconds` before they noticed, because it
-// could be old. If all were paused when the master died, they never promote one. The keeper knows that it was in sync.
+// Sentinels reject a replica as outdated if it lost its master more than ten times `down-after-milliseconds` before they
+// noticed. So if all were paused when the master died, they never promote one. The keeper knows which were in sync.
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { MAX_GAP_MS, SILENT_FOR_MS } from '../redis/masters/times.ts';
 
@@ -26,7 +26,7 @@ export class LateFailover {
     }
     const last = this.#last;
     const isDown = answers.filter(({ master, nodes }) => master === last?.master && nodes.get(master)?.isDown === true);
-    // While anybody else saw the master, it could acknowledge saves without a replica.
+    // If a Sentinel saw the master later than we did, saves may have been acknowledged without these replicas.
     const latestMs = (last?.atMs ?? 0) + SILENT_FOR_MS + MAX_GAP_MS;
     const wasSeenLater = answers.some(({ masterSilentMs = 0 }) => askedAtMs - masterSilentMs > latestMs);
     if (confirmed !== null || last === null || isDown.length * 2 <= voters || wasSeenLater) {

@@ -15,7 +15,7 @@ export type NodeState = {
   readonly follows: string | null;
   /** 0: it is not promoted. */
   readonly priority: number;
-  /** Whether its data is on disk. After a full copy, a replica first rewrites its append-only file. */
+  /** Whether it rewrites its append-only file. After a full copy, its data is on disk only when that has ended. */
   readonly isRewriting: boolean;
 };
 
@@ -24,11 +24,11 @@ export class SetNodes {
   readonly #access: StoreAccess;
   readonly #isCluster: boolean;
   readonly #isOnDisk: boolean;
-  /** Keeps a replica from being promoted. */
+  /** The Redis setting that keeps a replica from being promoted. */
   readonly #setting: string;
   readonly #clients = new Map<string, Redis>();
 
-  /** `isOnDisk`: for `DURABILITY=disk`, has the nodes write to the disk before each reply. */
+  /** `isOnDisk`: for `DURABILITY=disk`. Makes the nodes write to disk before each reply. */
   constructor(access: StoreAccess, isOnDisk = false) {
     this.#access = access;
     this.#isOnDisk = isOnDisk;
@@ -46,7 +46,7 @@ export class SetNodes {
     try {
       const queries = this.#client(node).pipeline();
       queries.call('ROLE').call('CONFIG', 'GET', this.#setting).call('INFO', 'persistence');
-      // A node forgets it when it restarts. Until then, no save is confirmed.
+      // At each read, because a restart resets it. No save is confirmed until it is set again.
       if (this.#isOnDisk) queries.call('CONFIG', 'SET', 'appendfsync', 'always');
       const [role, priority, persistence] = await repliesOf(queries);
       const [kind, host, port] = role as [string, string, number];
@@ -111,8 +111,8 @@ export class SetNodes {
     const { tlsCa, username = 'default', password } = this.#access;
     const options = { ...QUERY_OPTIONS, connectionName: '', disableClientInfo: true };
     const client = newClient('keeper', nodeIn({ tlsCa }, node), 0, options);
-    // Not as options, because ioredis 6 would wait for their replies before it sends our command. A paused node must find
-    // that command when it resumes.
+    // Login and name are not options, because ioredis 6 would wait for their replies before it sends our command. A paused
+    // node must find that command when it resumes.
     client.on('ready', () => {
       if (password !== undefined) client.auth(username, password).catch(() => {});
       client.client('SETNAME', 'items-keeper').catch(() => {});

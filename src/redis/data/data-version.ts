@@ -4,8 +4,8 @@ import type { Layout } from './keys.ts';
 /** The format of the data. A test opens the data of every release with it. */
 const DATA_VERSION = 5;
 /**
- * It has one hash for all partitions, and all records of idempotency keys in one slot. Both stay there, so that instances of
- * its release can work beside newer ones.
+ * Format 2 has one meta hash for all partitions, and all records of idempotency keys in one slot. Such data keeps both, so
+ * that old instances can work beside new ones.
  */
 const FORMER_VERSION = 2;
 

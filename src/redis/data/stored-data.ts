@@ -32,7 +32,7 @@ type Found = { readonly partition: number; readonly meta: Meta; readonly lock: s
 
 export class StoredData {
   readonly #options: StoredDataOptions;
-  /** The connections that lead to this data. A new one could lead to other data at the same address. */
+  /** The connections that `problemAt` has checked. After a reconnect, the same address could have other data. */
   readonly #checked = new WeakSet<object>();
   /** When `ops/redis/backup.sh` last made a backup, in seconds since 1970; 0 if it is not known. */
   lastBackup = 0;
@@ -68,7 +68,7 @@ export class StoredData {
     return null;
   }
 
-  /** Returns why this connection cannot be used for saves: it may lead to other data, which would get items in wrong places. */
+  /** Returns why this connection cannot be used for saves, or null. In data with another layout, items would be misplaced. */
   async problemAt(redis: Redis, partition: number): Promise<UnconfirmedReason | null> {
     const { space } = this.#options;
     const { stream } = redis;
@@ -88,7 +88,7 @@ export class StoredData {
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {
     const { shards, space } = this.#options;
-    // Only commands that the user has on the Redis nodes of earlier releases, too.
+    // HGETALL, because the ACL of earlier releases allows no other read of this key.
     return `used ${file}` in (await shards.shardOf(0).commands.hgetall(metaKey(space, 0)));
   }
 
@@ -141,7 +141,7 @@ export class StoredData {
     }
   }
 
-  /** Without any layout, only all partitions together prove that there is no data. */
+  /** Every partition must respond first, because a silent one could have data with another layout. */
   async #createLayout(found: readonly Found[]): Promise<Layout> {
     const { whenEmpty } = this.#options;
     const responding = new Set(found.map(({ partition }) => partition));

@@ -11,12 +11,12 @@ const BUSY_PAUSE_MS = 50;
 const IDLE_PAUSE_MS = 30_000;
 
 /**
- * The time of day. If the clock jumps ahead while the process runs, this one does not, and contents are not removed too soon.
- * After a correction or a suspended machine, it is late until the next start.
+ * The wall-clock time without forward jumps, so that contents are not removed too soon. After a corrected clock or a suspended
+ * machine, it lags until the process restarts.
  */
 const steadyNowMs = (): number => Math.floor(Math.min(Date.now(), performance.timeOrigin + performance.now()));
 
-/** Every instance runs one. They need not know each other: what one has removed, the next one does not find. */
+/** Every instance runs one. They need no coordination, because the script is idempotent. */
 export class ContentExpiry {
   readonly #shards: Shards;
   readonly #retentionMs: number;

@@ -24,7 +24,7 @@ type Waiting = KeyClaim & {
 export class KeyClaims {
   readonly #shards: Shards;
   readonly #script: ScriptWhenFull;
-  /** For each shard to which claims are being sent: those that wait. */
+  /** The claims that wait for the next batch. A shard has an entry only while `#sendAll` is due or running. */
   readonly #gathering = new Map<Shard, Waiting[]>();
   #waiting = 0;
 
