@@ -29,11 +29,8 @@ const app = await buildApp({
   readiness: new Readiness(0),
   isTrustedProxy: trustedProxies(['loopback']),
   nowMs: () => performance.now(),
-  save: async ({ item, source }) => ({
-    kind: 'saved',
-    item: itemAt({ ms: 1_763_712_000_000, seq: seq++, partition: 7 }, item, source),
-  }),
-  submit: unused,
+  submit: ({ item, source }, waiter) =>
+    waiter({ kind: 'saved', item: itemAt({ ms: 1_763_712_000_000, seq: seq++, partition: 7 }, item, source) }),
   store: { find: unused, list: unused, lookup: unused, counts: unused },
   erasure: { erase: unused },
   maxContentBytes: 1_048_576,

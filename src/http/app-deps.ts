@@ -1,6 +1,6 @@
 // What the applications need from outside. Each route takes its part.
 import type { KeyCheck } from '../access/keyring.ts';
-import type { SaveOutcome, SaveRequest, Waiter } from '../items/save.ts';
+import type { SaveRequest, Waiter } from '../items/save.ts';
 import type { ItemErasure, ItemFeed, ItemStore } from '../items/ports.ts';
 import type { AuditLog } from '../observability/audit-log.ts';
 import type { CommonMetrics } from '../observability/common-metrics.ts';
@@ -45,8 +45,7 @@ export type SubscriptionDeps = {
 export type AppDeps = OpsDeps &
   StatusDeps & {
     readonly metrics: Metrics;
-    /** Both are methods of `SaveQueue`. */
-    readonly save: (request: SaveRequest) => Promise<SaveOutcome>;
+    /** See `SaveQueue`. */
     readonly submit: (request: SaveRequest, waiter: Waiter) => void;
     readonly store: ItemStore;
     readonly erasure: ItemErasure;

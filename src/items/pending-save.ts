@@ -7,8 +7,8 @@ import { isRepeatable } from './request-token.ts';
 import type { SaveOutcome, SaveRequest, SaveStep, Waiter } from './save.ts';
 
 type Waiting = { readonly request: SaveRequest; readonly waiter: Waiter };
-/** Called before each response; `null` is a failure. */
-type OnAnswer = (identity: Identity, outcome: SaveOutcome | null) => void;
+/** Called before each response. */
+type OnAnswer = (identity: Identity, result: SaveOutcome | Error) => void;
 
 /** The verdicts that answer requests. */
 type Decision = Extract<Verdict, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
@@ -81,7 +81,7 @@ export class PendingSave {
    * null if no request is left.
    */
   settle(result: Verdict | Error, sentMs: number, nowMs: number, maxBusyMs: number): SaveStep | null {
-    if (result instanceof Error) return this.#fail(result);
+    if (result instanceof Error) return this.#answerAll(result);
     switch (result.kind) {
       case 'saved':
       case 'duplicate':
@@ -95,9 +95,9 @@ export class PendingSave {
         this.#unknown = result;
         return this.#pause('retry', nowMs);
       case 'full':
-        return this.#fail(this.#fullFailure);
+        return this.#answerAll(this.#fullFailure);
       case 'damaged':
-        return this.#fail(
+        return this.#answerAll(
           new Error(`the index names item ${formatItemId(result.position)}, which the log does not have`),
         );
     }
@@ -110,7 +110,7 @@ export class PendingSave {
       const { failure, detail } = this.#unknown ?? NOT_SENT;
       const expired = this.#waiting.filter(isExpired);
       this.#waiting = this.#waiting.filter((one) => !isExpired(one));
-      for (const { waiter } of expired) this.#reject(waiter, new ServiceFailure(failure, detail));
+      for (const { waiter } of expired) this.#respond(waiter, new ServiceFailure(failure, detail));
     }
     return this.#waiting.length === 0;
   }
@@ -126,8 +126,7 @@ export class PendingSave {
     for (const one of this.#waiting.splice(0)) {
       const outcome = this.#outcomeOf(one.request, decision);
       if (outcome === 'undecided') this.#waiting.push(one);
-      else if (outcome === 'full') this.#reject(one.waiter, this.#fullFailure);
-      else this.#resolve(one.waiter, outcome);
+      else this.#respond(one.waiter, outcome);
     }
     return this.#rest();
   }
@@ -135,12 +134,11 @@ export class PendingSave {
   /** Another instance took too long. */
   #giveUp(): SaveStep | null {
     this.#busySinceMs = null;
-    for (const { waiter } of this.#waiting.splice(0)) this.#resolve(waiter, { kind: 'busy' });
-    return this.#rest();
+    return this.#answerAll({ kind: 'busy' });
   }
 
-  #fail(error: Error): SaveStep | null {
-    for (const { waiter } of this.#waiting.splice(0)) this.#reject(waiter, error);
+  #answerAll(result: SaveOutcome | Error): SaveStep | null {
+    for (const { waiter } of this.#waiting.splice(0)) this.#respond(waiter, result);
     return this.#rest();
   }
 
@@ -154,24 +152,19 @@ export class PendingSave {
     return new ServiceFailure(this.#unknown === null ? 'storage-full' : 'not-replicated', 'the store is full');
   }
 
-  #resolve(waiter: Waiter, outcome: SaveOutcome): void {
-    this.#onAnswer(this.identity, outcome);
-    waiter.resolve(outcome);
+  #respond(waiter: Waiter, result: SaveOutcome | Error): void {
+    this.#onAnswer(this.identity, result);
+    waiter(result);
   }
 
-  #reject(waiter: Waiter, error: Error): void {
-    this.#onAnswer(this.identity, null);
-    waiter.reject(error);
-  }
-
-  /** `undecided`: the request needs another commit. `full`: the store has no room for its idempotency key. */
-  #outcomeOf(request: SaveRequest, decision: Decision): SaveOutcome | 'undecided' | 'full' {
+  /** `undecided`: the request needs another commit. */
+  #outcomeOf(request: SaveRequest, decision: Decision): SaveOutcome | Error | 'undecided' {
     const { token, formerToken, tokenKind, item: sent } = request;
     // A request without an idempotency key needs no claim: if another request saved the item, this one is a duplicate.
     const needsClaim = tokenKind === 'key' || decision.kind === 'key_reused';
     if (needsClaim && !this.#claims.some((claim) => claim.token === token)) return 'undecided';
     if (decision.kind === 'key_reused' || decision.reused.includes(token)) return { kind: 'key_reused' };
-    if (decision.unrecorded.includes(token)) return 'full';
+    if (decision.unrecorded.includes(token)) return this.#fullFailure;
     if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position) };
     const item = itemAt(decision.position, decision.item, decision.source);
     if (token !== decision.token && formerToken !== decision.token) {

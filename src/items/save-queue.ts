@@ -74,23 +74,22 @@ export class SaveQueue {
   }
 
   /**
-   * Saves an item. Throws `ServiceFailure`: `overloaded` if too many saves wait, `draining` after `close`, or the last
-   * failure of the store at the deadline. Repeating the request is safe.
-   */
-  async save(request: SaveRequest): Promise<SaveOutcome> {
-    this.#checkOpen();
-    const { claimKey } = this.#deps.store;
-    if (claimKey !== null && request.tokenKind === 'key' && !(await claimKey(request))) return { kind: 'key_reused' };
-    return new Promise((resolve, reject) => this.submit(request, { resolve, reject }));
-  }
-
-  /**
-   * Like `save`, for requests without an idempotency key. Without promises, streams take a fifth less CPU. Throws
-   * `overloaded` and `draining`.
+   * Saves an item. The waiter can get a `ServiceFailure`, even before this returns: `overloaded` if too many saves wait,
+   * `draining` after `close`, or the last failure of the store at the deadline. Repeating the request is safe.
    */
   submit(request: SaveRequest, waiter: Waiter): void {
-    this.#checkOpen();
-    if (this.#isFullFor(request.identity)) throw new ServiceFailure('overloaded', 'too many saves are waiting');
+    const { claimKey } = this.#deps.store;
+    if (claimKey === null || request.tokenKind !== 'key') return this.#add(request, waiter);
+    const refusal = this.#refusal();
+    if (refusal !== null) return waiter(refusal);
+    claimKey(request).then((isFree) => (isFree ? this.#add(request, waiter) : waiter({ kind: 'key_reused' })), waiter);
+  }
+
+  #add(request: SaveRequest, waiter: Waiter): void {
+    const refusal = this.#refusal();
+    if (refusal !== null) return waiter(refusal);
+    if (this.#isFullFor(request.identity))
+      return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
     const inFlight = this.#byIdentity.get(request.identity.hex);
     if (inFlight !== undefined) {
       this.#pending++;
@@ -101,7 +100,7 @@ export class SaveQueue {
     const lane = this.#laneOf(request.identity);
     // Reject at once what would fail at its deadline.
     if (lane.waitMs > request.deadlineMs - this.#deps.clock.nowMs())
-      throw new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late');
+      return waiter(new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late'));
     this.#pending++;
     const save = new PendingSave(request, waiter, this.#onAnswer);
     this.#byIdentity.set(save.identity.hex, save);
@@ -114,12 +113,12 @@ export class SaveQueue {
     if (this.#pending > 0) await new Promise<void>((resolve) => this.#idle.add(resolve));
   }
 
-  #checkOpen(): void {
-    if (this.#closed) throw new ServiceFailure('draining', 'this instance is shutting down');
+  /** Why no save is accepted, or null. */
+  #refusal(): ServiceFailure | null {
+    if (this.#closed) return new ServiceFailure('draining', 'this instance is shutting down');
     // Fail at once, because only an operator can solve these problems.
     const { savesForbiddenBy } = this.#deps.store.setup;
-    if (savesForbiddenBy !== null)
-      throw new ServiceFailure('store-unavailable', `nothing is saved: ${savesForbiddenBy.text}`);
+    return savesForbiddenBy && new ServiceFailure('store-unavailable', `nothing is saved: ${savesForbiddenBy.text}`);
   }
 
   #isFullFor(identity: Identity): boolean {
@@ -128,11 +127,11 @@ export class SaveQueue {
     return this.#pending >= maxPendingSaves || (this.#lanes.size > 1 && this.#laneOf(identity).isFailing);
   }
 
-  readonly #onAnswer = (identity: Identity, outcome: SaveOutcome | null): void => {
-    if (outcome?.kind === 'duplicate' || outcome?.kind === 'replayed') {
-      const answer = outcome.kind === 'duplicate' ? 'duplicates' : 'replayed';
-      const contentDiffers = 'contentDiffers' in outcome && outcome.contentDiffers === true;
-      this.#deps.store.tally.add(identity, answer, { id: outcome.item.id, contentDiffers });
+  readonly #onAnswer = (identity: Identity, result: SaveOutcome | Error): void => {
+    if (!(result instanceof Error) && (result.kind === 'duplicate' || result.kind === 'replayed')) {
+      const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
+      const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
+      this.#deps.store.tally.add(identity, answer, { id: result.item.id, contentDiffers });
     }
     this.#pending--;
     if (this.#pending === 0) for (const wake of this.#idle) wake();

@@ -19,7 +19,7 @@ export type SaveRequest = {
   readonly token: string;
   readonly tokenKind: TokenKind;
   /** The token that the first release gave to the same item of the same request. */
-  readonly formerToken?: string;
+  readonly formerToken?: string | undefined;
   readonly deadlineMs: number;
   /** Absent unless the request is traced. */
   readonly trace?: SaveTrace | undefined;
@@ -32,8 +32,5 @@ export type SaveOutcome =
   | { readonly kind: 'duplicate'; readonly item: Item | ExpiredItem; readonly contentDiffers?: boolean | undefined }
   | { readonly kind: 'busy' | 'key_reused' };
 
-/** A waiting request. One of the two is called once, and must not throw. */
-export interface Waiter {
-  resolve(outcome: SaveOutcome): void;
-  reject(error: Error): void;
-}
+/** Called once with the result of a request. Must not throw. Not a promise, because those took a fifth of the CPU of a stream. */
+export type Waiter = (result: SaveOutcome | Error) => void;

@@ -131,7 +131,6 @@ export async function start(
     feed: store.feed,
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
-    save: (request) => queue.save(request),
     submit: (request, waiter) => queue.submit(request, waiter),
     partitions: () => store.partitions(),
     cursorSecret: () => store.deliveries.receiptSecret(),

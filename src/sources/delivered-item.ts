@@ -13,21 +13,23 @@ export type DeliveredBody = {
   readonly text: string;
   readonly type: string;
   readonly kind: 'json' | 'form' | 'multipart' | 'text';
+  /** Of a multipart form, see `withFields`. */
+  readonly fields?: string | null;
 };
 
 /** `lacksKey` means that the deduplication key is missing, so that the content is compared. */
 export type DeliveredItem = { readonly item: NewItem; readonly lacksKey: boolean };
 
 /** The items of a delivery: the elements that the source names, or else the whole body. */
-export async function itemsOf(
+export function itemsOf(
   source: Source,
   delivery: Pick<Delivery, 'headers' | 'id'>,
   body: DeliveredBody,
-): Promise<readonly DeliveredItem[]> {
-  const json = source.items === null ? null : await membersOf(body);
+): readonly DeliveredItem[] {
+  const json = source.items === null ? null : membersOf(body);
   const elements = json === null ? [] : elementsAt(json, source.items ?? []);
-  if (elements.length === 0) return [await itemOf(source, delivery, body)];
-  return Promise.all(elements.map((text, index) => itemOf(source, delivery, { text, type: '', kind: 'json' }, index)));
+  if (elements.length === 0) return [itemOf(source, delivery, body)];
+  return elements.map((text, index) => itemOf(source, delivery, { text, type: '', kind: 'json' }, index));
 }
 
 /** The values at the path. If it leads to a single list, its elements. Forms can have JSON in a field. */
@@ -41,17 +43,16 @@ function elementsAt(json: string, path: readonly string[]): string[] {
 }
 
 /** `index` is the place in the delivery. It tells items apart whose key is the same for all of them. */
-async function itemOf(
+function itemOf(
   source: Source,
   delivery: Pick<Delivery, 'headers' | 'id'>,
   body: DeliveredBody,
   index?: number,
-): Promise<DeliveredItem> {
+): DeliveredItem {
   const { ignored, isNotice } = source;
   const keyOf = (places: readonly KeyPlace[]): string | null =>
     keyAt(places, delivery, json, places.some((place) => 'path' in place) ? undefined : index);
-  const readsBody = ignored.length > 0 || isNotice !== undefined || source.key?.some((place) => 'path' in place);
-  const json = readsBody === true ? await membersOf(body) : null;
+  const json = hasKeyInBody(source) ? membersOf(body) : null;
   const hasNoVersion = json !== null && isNotice?.(json) === true;
   const ownKey = hasNoVersion ? keyOf(EACH) : source.key && keyOf(source.key);
   const rest = ignored.length === 0 || json === null ? null : keyOfRest(json, ignored);
@@ -71,11 +72,14 @@ async function itemOf(
   return { item: { content: contentOf(body), details }, lacksKey: source.key !== null && ownKey === null };
 }
 
+const hasKeyInBody = ({ ignored, isNotice, key }: Source): boolean =>
+  ignored.length > 0 || isNotice !== undefined || key?.some((place) => 'path' in place) === true;
+
 /** An event that was fetched from its sender, as if it had been delivered. Null if it lacks the key of the source. */
-export async function fetchedItem(source: Source, { content, details }: NewItem): Promise<NewItem | null> {
+export function fetchedItem(source: Source, { content, details }: NewItem): NewItem | null {
   if (details.dedupKey !== undefined) return { content, details };
   const body = { kind: content.kind === 'json' ? 'json' : 'text', type: '', text: content.text } as const;
-  const { item, lacksKey } = await itemOf(source, { headers: {}, id: '' }, body);
+  const { item, lacksKey } = itemOf(source, { headers: {}, id: '' }, body);
   return lacksKey ? null : { content, details: item.details };
 }
 
@@ -106,12 +110,16 @@ function contentOf({ text, kind }: DeliveredBody): Content {
 const MAX_PARTS = 1_000;
 
 /** The body as JSON with members, or null. Many senders declare JSON as a form or as text/plain. */
-async function membersOf(body: DeliveredBody): Promise<string | null> {
-  const { text, kind } = body;
+function membersOf({ text, kind, fields = null }: DeliveredBody): string | null {
   if (/^\s*[[{]/.test(text) && parsed(text) !== undefined) return text;
   if (kind === 'form') return JSON.stringify(parse(text, '&', '=', { maxKeys: 0, decodeURIComponent: unescaped }));
-  const parts = partsOfForm(body);
-  return parts === null || parts.length > MAX_PARTS ? null : multipartFields(body);
+  return fields;
+}
+
+/** Reads the fields of a multipart form, if the source needs them. Call it before `itemsOf`, which cannot wait. */
+export async function withFields(source: Source, body: DeliveredBody): Promise<DeliveredBody> {
+  const parts = source.items !== null || hasKeyInBody(source) ? partsOfForm(body) : null;
+  return parts === null || parts.length > MAX_PARTS ? body : { ...body, fields: await multipartFields(body) };
 }
 
 /** The fields of a multipart form (RFC 7578) as JSON. Null if it is invalid or contains packed data. */

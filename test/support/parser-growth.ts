@@ -10,7 +10,7 @@ const { NdjsonLines } = await import('../../src/http/save/ndjson-lines.ts');
 const { idempotencyKeyOf } = await import('../../src/http/server/request-headers.ts');
 const { readPreferences } = await import('../../src/http/server/prefer.ts');
 const { keyAt, keyOfRest } = await import('../../src/sources/dedup-key.ts');
-const { itemsOf } = await import('../../src/sources/delivered-item.ts');
+const { itemsOf, withFields } = await import('../../src/sources/delivered-item.ts');
 const { SENDERS } = await import('../../src/sources/senders.ts');
 const signatures = await import('../../src/sources/signatures.ts');
 const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-json.ts');
@@ -95,12 +95,11 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   [
     'a multipart form',
     mixed(['\r\n--b\r\nContent-Disposition: form-data; name="a"\r\n\r\n', '--b', '\r\n', 'a', '"', ';']),
-    (text) =>
-      itemsOf(
-        source({ key: [{ path: ['id'] }] }),
-        delivery({}),
-        body('multipart', `--b${text}\r\n--b--\r\n`, 'multipart/form-data; boundary=b'),
-      ),
+    async (text) => {
+      const keyed = source({ key: [{ path: ['id'] }] });
+      const form = body('multipart', `--b${text}\r\n--b--\r\n`, 'multipart/form-data; boundary=b');
+      return itemsOf(keyed, delivery({}), await withFields(keyed, form));
+    },
   ],
   [
     'lines of a stream',

@@ -73,9 +73,14 @@ export function setUp(world: World = {}) {
   };
   /** Saves a text. Returns the kind of the outcome, or the code of the error. */
   const save = (text: string, options?: RequestOptions): Promise<string> =>
-    outcomeOf(queue.save(request(text, options)));
+    outcomeOf(saveIn(queue, request(text, options)));
   return { clock, store, redis, queue, request, save, seen, counted };
 }
+
+export const saveIn = (queue: SaveQueue, request: SaveRequest): Promise<SaveOutcome> =>
+  new Promise((resolve, reject) =>
+    queue.submit(request, (result) => (result instanceof Error ? reject(result) : resolve(result))),
+  );
 
 export const outcomeOf = (saving: Promise<SaveOutcome>): Promise<string> =>
   saving.then(

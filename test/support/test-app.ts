@@ -201,12 +201,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     readiness,
     isTrustedProxy: (address) => address === PROXY_ADDRESS,
     nowMs: () => performance.now(),
-    save: items.save,
-    submit: (request, waiter) =>
-      void items.save(request).then(
-        (outcome) => waiter.resolve(outcome),
-        (error: Error) => waiter.reject(error),
-      ),
+    submit: (request, waiter) => void items.save(request).then(waiter, waiter),
     store: items.store,
     erasure: items.erasure,
     feed: new MemoryFeed(PARTITIONS),

@@ -1,6 +1,6 @@
 // Saves the items of one batch or stream independently.
 import type { FastifyRequest } from 'fastify';
-import type { NewItem } from '../../items/content.ts';
+import { type Identity, identityOf, type NewItem } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, Waiter } from '../../items/save.ts';
@@ -9,13 +9,12 @@ import type { SaveMetricOutcome } from '../../observability/metrics.ts';
 import { fetchedItem } from '../../sources/delivered-item.ts';
 import type { Source } from '../../sources/source-file.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { auditSave } from '../server/audit.ts';
 import { toProblem } from '../server/error-handler.ts';
 import type { Preferences } from '../server/prefer.ts';
 import { ProblemError } from '../server/problems.ts';
 import { type BatchCounts, type BatchResult, failureResult, resultOf } from './batch-result.ts';
 import type { SentItem } from './item-body.ts';
-import { readRequestIds, rejectIfNew, saveRequest, visibleTo } from './save-request.ts';
+import { outcomeOf, readRequestIds, rejectIfNew, saveAndRecord, saveRequest, visibleTo } from './save-request.ts';
 
 export type BatchSaveOptions = {
   readonly mode: 'batch' | 'stream';
@@ -60,118 +59,87 @@ export class BatchSave {
   }
 
   /** Saves the next items, and resolves with their results. `read` returns an item or throws its problem. */
-  async save<T>(sent: Iterable<T>, read: (one: T) => SentItem): Promise<readonly BatchResult[]> {
+  save<T>(sent: Iterable<T>, read: (one: T) => SentItem): Promise<readonly BatchResult[]> {
     const { rateLimit } = this.#deps;
-    const saves: ItemSave[] = [];
-    const all = Promise.withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<readonly BatchResult[]>();
+    const results: BatchResult[] = [];
+    const first = this.#nextNumber;
+    // This loop counts as one.
     let running = 1;
     const finish = (): void => {
-      if (--running === 0) all.resolve();
+      if (--running === 0) resolve(results);
     };
     for (const one of sent) {
       running++;
-      const save = new ItemSave(this, this.#nextNumber++, finish);
-      saves.push(save);
+      const number = this.#nextNumber++;
+      const waiter: Waiter = (result) => {
+        results[number - first] = this.#resultOf(result);
+        finish();
+      };
       const waitMs = rateLimit?.charge(this.#request) ?? 0;
       // Slow down streams. A batch is charged afterwards.
       this.isDelayed = waitMs > 0 && this.#options.mode === 'stream';
-      if (this.isDelayed) void rateLimit?.pause(waitMs).then(() => this.#begin(one, read, save));
-      else this.#begin(one, read, save);
+      if (this.isDelayed) void rateLimit?.pause(waitMs).then(() => this.#begin(one, read, number, waiter));
+      else this.#begin(one, read, number, waiter);
     }
     finish();
-    await all.promise;
-    return saves.map(({ result }) => result);
+    return promise;
   }
 
-  #begin<T>(one: T, read: (one: T) => SentItem, save: ItemSave): void {
-    const { keys } = this.#deps;
-    try {
-      if (keys?.isStillValid(this.#request.caller) === false)
-        throw new ProblemError('unauthorized', 'this API key is no longer valid');
-      const item = read(one);
-      if (item.problem === undefined && this.#options.events === null) return this.#submit(item, save);
-      this.#checked(item)
-        .then((checked) => this.#submit(checked, save))
-        .catch((error: Error) => save.reject(error));
-    } catch (error) {
-      save.reject(error as Error);
-    }
-  }
-
-  /** The item as it is saved. Throws a problem if it cannot be saved. */
-  async #checked(item: SentItem): Promise<NewItem> {
+  #begin<T>(one: T, read: (one: T) => SentItem, number: number, waiter: Waiter): void {
     const { events } = this.#options;
-    if (events === null) {
-      await rejectIfNew(item, this.#source, this.#deps);
-      return item;
+    try {
+      if (this.#deps.keys?.isStillValid(this.#request.caller) === false)
+        throw new ProblemError('unauthorized', 'this API key is no longer valid');
+      const item = events === null ? read(one) : eventOf(read(one), events);
+      if (item.problem === undefined) return this.#submit(item, number, waiter);
+      rejectIfNew(item, this.#source, this.#deps)
+        .then(() => this.#submit(item, number, waiter))
+        .catch((error: Error) => this.#reject(error, waiter));
+    } catch (error) {
+      this.#reject(error as Error, waiter);
     }
-    if (item.problem !== undefined) throw item.problem;
-    const event = await fetchedItem(events, item).catch(() => null);
-    if (event !== null) return event;
-    const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
-    throw new ProblemError('validation-failed', detail);
   }
 
-  #submit(item: NewItem, save: ItemSave): void {
-    let wanted = saveRequest(item, this.#source, this.#tokenOf(save.number), this.#deps);
-    const { hex } = wanted.identity;
-    // In a batch, the token depends on how often the item occurred before, so a retry may change the order. In a stream,
-    // it depends on the number of the line.
-    if (this.#options.mode === 'batch') {
-      const times = this.#times.get(hex) ?? 0;
-      this.#times.set(hex, times + 1);
-      wanted = { ...wanted, ...this.#tokenOf(times), formerToken: wanted.token };
-    }
-    save.digest = hex;
-    save.startedMs = this.#deps.nowMs();
-    this.#deps.submit(wanted, save);
+  /** For an item that does not reach the save queue. */
+  #reject(error: Error, waiter: Waiter): void {
+    const outcome = error instanceof ProblemError ? 'invalid' : 'failed';
+    this.#deps.metrics.itemSaves.inc({ outcome, mode: this.#options.mode });
+    waiter(error);
   }
 
-  settled(outcome: SaveOutcome, save: ItemSave): BatchResult {
-    this.#record(outcome.kind, save, outcome);
-    return resultOf(visibleTo(this.#request.caller, outcome), this.#options.form);
+  #submit(item: NewItem, number: number, waiter: Waiter): void {
+    const { mode } = this.#options;
+    const identity = identityOf(item, this.#source);
+    // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
+    // before, so a retry may change the order.
+    const byNumber = this.#tokenOf(number);
+    const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
+    const formerToken = mode === 'stream' ? undefined : byNumber.token;
+    const wanted = saveRequest(identity, item, this.#source, token, this.#deps, undefined, formerToken);
+    saveAndRecord(wanted, mode, this.#request, this.#deps, waiter);
   }
 
-  failed(error: Error, save: ItemSave): BatchResult {
-    if (!(error instanceof ServiceFailure || error instanceof ProblemError)) this.bug ??= error;
-    this.#record(error instanceof ProblemError ? 'invalid' : 'failed', save);
-    return failureResult(toProblem(error));
+  /** Counts an item, and returns how often it occurred before. */
+  #count({ hex }: Identity): number {
+    const times = this.#times.get(hex) ?? 0;
+    this.#times.set(hex, times + 1);
+    return times;
   }
 
-  #record(outcome: SaveMetricOutcome, { digest, startedMs }: ItemSave, result?: SaveOutcome): void {
-    const { metrics, nowMs, auditLog } = this.#deps;
-    this.counts[COUNTED_AS[outcome] ?? 'failed']++;
-    metrics.itemSaves.inc({ outcome, mode: this.#options.mode });
-    // It never reached the save queue.
-    if (digest === undefined) return;
-    auditSave(auditLog, this.#request, { digest, outcome, result });
-    metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
+  #resultOf(result: SaveOutcome | Error): BatchResult {
+    this.counts[COUNTED_AS[outcomeOf(result)] ?? 'failed']++;
+    if (!(result instanceof Error)) return resultOf(visibleTo(this.#request.caller, result), this.#options.form);
+    if (!(result instanceof ServiceFailure || result instanceof ProblemError)) this.bug ??= result;
+    return failureResult(toProblem(result));
   }
 }
 
-/** One item until its result is known. Not closures, which use more memory for the thousand items of a stream. */
-class ItemSave implements Waiter {
-  result!: BatchResult;
-  /** Set when the item enters the save queue. */
-  digest: string | undefined;
-  startedMs = 0;
-  readonly number: number;
-  readonly #batch: BatchSave;
-  readonly #finish: () => void;
-
-  constructor(batch: BatchSave, number: number, finish: () => void) {
-    this.#batch = batch;
-    this.number = number;
-    this.#finish = finish;
-  }
-
-  resolve(outcome: SaveOutcome): void {
-    this.result = this.#batch.settled(outcome, this);
-    this.#finish();
-  }
-
-  reject(error: Error): void {
-    this.result = this.#batch.failed(error, this);
-    this.#finish();
-  }
+/** The item as an event of this source. Throws a problem if it cannot be one. */
+function eventOf(item: SentItem, source: Source): SentItem {
+  if (item.problem !== undefined) throw item.problem;
+  const event = fetchedItem(source, item);
+  if (event !== null) return event;
+  const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
+  throw new ProblemError('validation-failed', detail);
 }

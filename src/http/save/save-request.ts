@@ -1,17 +1,16 @@
-// Creates the save request for an item and its HTTP request.
-import type { FastifyRequest } from 'fastify';
+// What all routes that save have in common: the request to the save queue, and the records of its outcome.
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Caller } from '../../access/keyring.ts';
-import { identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
+import { type Identity, identityOf, type NewItem } from '../../items/content.ts';
 import { withoutOrigin } from '../../items/item.ts';
-import type { SaveOutcome, SaveRequest, SaveTrace } from '../../items/save.ts';
-import { type RequestIds, requestToken, type RequestToken } from '../../items/request-token.ts';
-import type { SAVE_MODES } from '../../observability/metrics.ts';
+import type { SaveOutcome, SaveRequest, SaveTrace, Waiter } from '../../items/save.ts';
+import type { RequestToken } from '../../items/request-token.ts';
+import type { SAVE_MODES, SaveMetricOutcome } from '../../observability/metrics.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { auditSave } from '../server/audit.ts';
+import { audit } from '../server/audit.ts';
 import { sourceOf } from '../server/authentication.ts';
 import { ProblemError } from '../server/problems.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../server/request-headers.ts';
-import { saveTraceOf } from '../server/request-trace.ts';
 import type { SentItem } from './item-body.ts';
 
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */
@@ -28,15 +27,24 @@ export const proxyAttemptOf = ({ socket, headers }: FastifyRequest, { isTrustedP
   isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
 
 export function saveRequest(
+  identity: Identity,
   item: NewItem,
   source: string,
   { token, tokenKind }: RequestToken,
   deps: AppDeps,
   trace?: SaveTrace,
-  identify = identityOf,
+  formerToken?: string,
 ): SaveRequest {
-  const deadlineMs = deps.nowMs() + deps.saveDeadlineMs;
-  return { identity: identify(item, source), item, source, token, tokenKind, deadlineMs, trace };
+  return {
+    identity,
+    item,
+    source,
+    token,
+    tokenKind,
+    formerToken,
+    deadlineMs: deps.nowMs() + deps.saveDeadlineMs,
+    trace,
+  };
 }
 
 /** Throws the problem of an item that cannot be saved, unless it is saved already. */
@@ -51,30 +59,38 @@ export function visibleTo(caller: Caller | null, outcome: SaveOutcome): SaveOutc
   return mayRead ? outcome : { ...outcome, item: withoutOrigin(outcome.item) };
 }
 
-/** Saves one item, and records its outcome in the metrics, the audit log and the log line of the request. */
-export async function saveAndRecord(
-  item: NewItem,
-  ids: RequestIds,
+export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
+  result instanceof Error ? 'failed' : result.kind;
+
+/** Saves one item, and records its outcome in the metrics and the audit log. `client` is the name of a webhook source. */
+export function saveAndRecord(
+  save: SaveRequest,
   mode: (typeof SAVE_MODES)[number],
   request: FastifyRequest,
-  deps: AppDeps,
-  facts: { readonly source?: string; readonly lacksKey?: boolean } = {},
-): Promise<SaveOutcome> {
-  const identify = mode === 'source' ? identityOfEvent : identityOf;
-  const wanted = saveRequest(item, ids.source, requestToken(ids), deps, saveTraceOf(request), identify);
-  const digest = wanted.identity.hex;
-  const startedMs = deps.nowMs();
-  let result: SaveOutcome | undefined;
+  { submit, nowMs, metrics, auditLog }: AppDeps,
+  waiter: Waiter,
+  client?: string,
+): void {
+  const startedMs = nowMs();
+  submit(save, (result) => {
+    const outcome = outcomeOf(result);
+    if (auditLog !== null) {
+      const itemId = 'item' in result ? result.item.id : undefined;
+      audit(auditLog, request, { digest: save.identity.hex, outcome, client, event: 'save', itemId });
+    }
+    metrics.itemSaves.inc({ outcome, mode });
+    metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
+    waiter(result);
+  });
+}
+
+/** Responds to a result. Errors, also those of `respond`, go to the error handlers, as if the route had thrown them. */
+export function respondTo<T>(result: T | Error, reply: FastifyReply, respond: (result: T) => unknown): void {
   try {
-    result = await deps.save(wanted);
-    return result;
-  } finally {
-    const outcome = result?.kind ?? 'failed';
-    request.trace?.saved();
-    request.saveLog = { outcome, digest, ...facts };
-    auditSave(deps.auditLog, request, { digest, outcome, result, client: facts.source });
-    deps.metrics.itemSaves.inc({ outcome, mode });
-    deps.metrics.itemSaveDuration.observe({ outcome }, (deps.nowMs() - startedMs) / 1_000);
+    if (result instanceof Error) void reply.send(result);
+    else respond(result);
+  } catch (error) {
+    void reply.send(error);
   }
 }
 

@@ -1,13 +1,25 @@
 // POST /v1/items: saves one item.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { identityOf, type NewItem } from '../../items/content.ts';
+import { type RequestIds, requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
 import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { preferenceApplied, readPreferences } from '../server/prefer.ts';
 import { sendProblem } from '../server/problems.ts';
+import { saveTraceOf } from '../server/request-trace.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../server/responses.ts';
 import { readItem } from './item-body.ts';
-import { readRequestIds, rejectIfNew, saveAndRecord, unsavedProblem, visibleTo } from './save-request.ts';
+import {
+  outcomeOf,
+  readRequestIds,
+  rejectIfNew,
+  respondTo,
+  saveAndRecord,
+  saveRequest,
+  unsavedProblem,
+  visibleTo,
+} from './save-request.ts';
 
 export async function saveRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
   const { metrics } = deps;
@@ -24,14 +36,27 @@ export async function saveRoute(app: FastifyInstance, deps: AppDeps): Promise<vo
         throw error;
       },
     },
-    async (request, reply) => {
+    (request, reply) => {
       const ids = readRequestIds(request, deps);
       const item = readItem(request.body, deps.maxContentBytes);
-      if (item.problem !== undefined) await rejectIfNew(item, ids.source, deps);
-      const outcome = await saveAndRecord(item, ids, 'single', request, deps);
-      return respondToSave(visibleTo(request.caller, outcome), request, reply);
+      if (item.problem === undefined) return save(item, ids, reply, deps);
+      return rejectIfNew(item, ids.source, deps).then(() => {
+        save(item, ids, reply, deps);
+        return reply;
+      });
     },
   );
+}
+
+function save(item: NewItem, ids: RequestIds, reply: FastifyReply, deps: AppDeps): void {
+  const { request } = reply;
+  const identity = identityOf(item, ids.source);
+  const wanted = saveRequest(identity, item, ids.source, requestToken(ids), deps, saveTraceOf(request));
+  saveAndRecord(wanted, 'single', request, deps, (result) => {
+    request.trace?.saved();
+    request.saveLog = { outcome: outcomeOf(result), digest: identity.hex };
+    respondTo(result, reply, (outcome) => respondToSave(visibleTo(request.caller, outcome), request, reply));
+  });
 }
 
 const headersOf = (item: Item | ExpiredItem) => ({

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
 import { PUSH_HEADER } from '../../access/keyring.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { itemsOf } from '../../sources/delivered-item.ts';
+import { type DeliveredBody, itemsOf, withFields } from '../../sources/delivered-item.ts';
 import type { Delivery } from '../../sources/delivery.ts';
 import { answerToCheck, type Echo } from '../../sources/echo.ts';
 import type { Source } from '../../sources/source-file.ts';
@@ -14,7 +14,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { pathOf } from '../server/responses.ts';
 import { type Body, checkItemCount, checkItemSize, eventInQuery, NO_BODY, readBody } from './delivered-body.ts';
 import { isAlwaysNew, saveDelivered, type StoredOutcome } from './delivery-save.ts';
-import { proxyAttemptOf } from './save-request.ts';
+import { proxyAttemptOf, respondTo } from './save-request.ts';
 
 const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
 
@@ -64,24 +64,31 @@ export async function sourceRoutes(app: FastifyInstance, deps: AppDeps): Promise
   /** Some senders check a new address with a GET; most accept any 200. Others deliver with GET. */
   const isCheck = (request: FastifyRequest): boolean =>
     request.method === 'HEAD' || (request.method === 'GET' && eventInQuery(request.url, find(request)) === null);
-  const receive = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+  const receive = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> | undefined => {
     const source = sourceOf(request);
     // Like an unknown source.
     if (request.caller !== null && spaceIn(request) !== (source.space ?? '')) throw noSource();
     const body = (request.body as Body | undefined) ?? NO_BODY;
     const delivery = deliveryOf(request, body, proxyAttemptOf(request, deps));
     const open = answerToCheck(source, delivery, null) ?? (isCheck(request) ? NO_EVENT : undefined);
-    if (open !== undefined) return sendEcho(reply, open);
+    if (open !== undefined) return void sendEcho(reply, open);
     const secret = provenSecret(source, delivery, body);
     if (secret === null) throw app.failedLogin(request, forged(source), source.name);
     const proven = answerToCheck(source, delivery, secret);
-    if (proven !== undefined) return sendEcho(reply, proven);
+    if (proven !== undefined) return void sendEcho(reply, proven);
     const event = (body.unpacked.length === 0 ? eventInQuery(request.url, source) : null) ?? readBody(body, request);
     if (source.items === null) checkItemSize(event.text, deps.maxContentBytes);
     else checkItemCount(event.text);
-    const found = await itemsOf(source, delivery, event);
-    for (const { item } of found) checkItemSize(item.content.text, deps.maxContentBytes);
-    return respondToDelivery(await saveDelivered(found, source, request, deps), source, reply);
+    if (event.kind !== 'multipart') return void save(source, delivery, event, reply);
+    return withFields(source, event).then((form) => save(source, delivery, form, reply));
+  };
+  const save = (source: Source, delivery: Delivery, body: DeliveredBody, reply: FastifyReply): FastifyReply => {
+    const items = itemsOf(source, delivery, body);
+    for (const { item } of items) checkItemSize(item.content.text, deps.maxContentBytes);
+    saveDelivered(items, source, reply.request, deps, (result) =>
+      respondTo(result, reply, (stored) => respondToDelivery(stored, source, reply)),
+    );
+    return reply;
   };
   app.get('/v1/sources/:source', options, receive);
   app.post('/v1/sources/:source', options, receive);

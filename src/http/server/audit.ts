@@ -1,6 +1,5 @@
 // Writes the audit events of routes.
 import type { FastifyRequest } from 'fastify';
-import type { SaveOutcome } from '../../items/save.ts';
 import type { AuditEvent, AuditLog } from '../../observability/audit-log.ts';
 
 type What = Omit<AuditEvent, 'requestId' | 'address' | 'keyId'>;
@@ -10,16 +9,4 @@ export function audit(log: AuditLog | null, request: FastifyRequest, what: What)
   if (log === null) return;
   const { caller, id: requestId, ip: address } = request;
   log.record({ ...what, requestId, address, client: caller?.client ?? what.client, keyId: caller?.keyId });
-}
-
-/** Records a save. `result` is undefined if it failed. */
-export function auditSave(
-  log: AuditLog | null,
-  request: FastifyRequest,
-  save: Pick<What, 'digest' | 'outcome' | 'client'> & { result: SaveOutcome | undefined },
-): void {
-  if (log === null) return;
-  const { result, ...what } = save;
-  const itemId = result !== undefined && 'item' in result ? result.item.id : undefined;
-  audit(log, request, { ...what, event: 'save', itemId });
 }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { FaultPoint } from '../../../src/redis/save/save-store.ts';
 import { LOCK_TTL_MS } from '../../support/fake-store.ts';
 import { newItem } from '../../support/new-item.ts';
-import { holdCommits, LOCK_WAIT_MS, setUp } from '../../support/save-queue.ts';
+import { holdCommits, LOCK_WAIT_MS, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
 const ELSEWHERE = { position: { ms: 1, seq: 1, partition: 1 }, item: newItem('held'), source: 'x', token: 'y' };
@@ -54,7 +54,7 @@ describe('a content that is locked elsewhere', () => {
   test('gets its response when the other instance has saved it, however long the lock stays', async () => {
     const { queue, request, clock, lock, saveElsewhere, holder } = setUpHeld();
     lock();
-    const held = queue.save(request('held'));
+    const held = saveIn(queue, request('held'));
     await clock.advance(300);
     saveElsewhere();
     await clock.advance(200);
@@ -129,7 +129,7 @@ describe('a content that is locked elsewhere', () => {
   test('is found as saved if our own lock was taken over meanwhile', async () => {
     const { queue, request, store, clock, lock, unlock, saveElsewhere } = setUpHeld();
     const open = holdCommits(store);
-    const slow = queue.save(request('held'));
+    const slow = saveIn(queue, request('held'));
     await settle();
     // Our lock expired, and another instance locked, saved and released.
     lock('thief');

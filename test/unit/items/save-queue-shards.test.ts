@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SaveCommand, Verdict } from '../../../src/items/ports.ts';
-import { DEADLINE_MS, holdCommits, outcomeOf, setUp } from '../../support/save-queue.ts';
+import { DEADLINE_MS, holdCommits, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
 const RUNS = Number(process.env['SIMULATION_RUNS'] ?? 100);
@@ -46,7 +46,7 @@ function setUpShards(maxPendingSaves = 100) {
   const save = (text: string): Promise<string> => {
     const saving = request(text);
     texts.set(saving.identity.hex, text);
-    return outcomeOf(queue.save(saving));
+    return outcomeOf(saveIn(queue, saving));
   };
   return { ...world, faults, moved, commits, save };
 }

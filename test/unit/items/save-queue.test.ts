@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { ItemDetails } from '../../../src/items/content.ts';
 import type { OpenStore } from '../../../src/items/ports.ts';
 import type { SaveOutcome } from '../../../src/items/save.ts';
-import { holdCommits, setUp } from '../../support/save-queue.ts';
+import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
 type ClaimKey = NonNullable<OpenStore['claimKey']>;
@@ -56,14 +56,10 @@ describe('group commit', () => {
 test('a waiter is called once, after the commit, and can save the same content again during the call', async () => {
   const { queue, request, seen } = setUp();
   const told: string[] = [];
-  const reject = (error: Error): void => void told.push(error.message);
-  const again = { reject, resolve: ({ kind }: SaveOutcome) => void told.push(kind) };
-  queue.submit(request('a'), {
-    reject,
-    resolve(outcome) {
-      again.resolve(outcome);
-      queue.submit(request('a'), again);
-    },
+  const tell = (result: SaveOutcome | Error): void => void told.push('kind' in result ? result.kind : result.message);
+  queue.submit(request('a'), (result) => {
+    tell(result);
+    queue.submit(request('a'), tell);
   });
   expect(told).toEqual([]);
   await vi.waitFor(() => expect(told).toEqual(['saved', 'duplicate']), { timeout: 20_000 });
@@ -73,7 +69,7 @@ test('a waiter is called once, after the commit, and can save the same content a
 describe('the same content', () => {
   test('joins the running save: one request saves it, the others are duplicates', async () => {
     const { queue, request, store, seen } = setUp();
-    const outcomes = await Promise.all(Array.from({ length: 5 }, () => queue.save(request('same'))));
+    const outcomes = await Promise.all(Array.from({ length: 5 }, () => saveIn(queue, request('same'))));
     expect(outcomes.map(({ kind }) => kind)).toEqual(['saved', 'duplicate', 'duplicate', 'duplicate', 'duplicate']);
     expect(new Set(outcomes.map((outcome) => ('item' in outcome ? outcome.item.id : null))).size).toBe(1);
     expect([store.commits.length, seen.joined]).toEqual([1, 4]);
@@ -120,7 +116,7 @@ describe('the same content', () => {
     await save('before', { key: 'used' });
     const delivered = request('same');
     const item = { ...delivered.item, details };
-    const saves = await Promise.all([save('same', { key: 'used' }), queue.save({ ...delivered, item })]);
+    const saves = await Promise.all([save('same', { key: 'used' }), saveIn(queue, { ...delivered, item })]);
     expect(saves).toMatchObject(['key_reused', { kind: 'saved', item: { details } }]);
     expect(redis.saved.get(delivered.identity.hex)?.item).toEqual(item);
   });
@@ -158,8 +154,8 @@ describe('a store', () => {
     const claimKey = vi.fn<ClaimKey>(async () => true);
     const { queue, request, store } = setUp({ parts: { claimKey, setup: { savesForbiddenBy } } });
     const failure = { code: 'store-unavailable', message: 'nothing is saved: Redis may evict items' };
-    await expect(queue.save(request('a', { key: 'new' }))).rejects.toMatchObject(failure);
-    expect(() => queue.submit(request('a'), { resolve: () => {}, reject: () => {} })).toThrow(failure.message);
+    await expect(saveIn(queue, request('a', { key: 'new' }))).rejects.toMatchObject(failure);
+    await expect(saveIn(queue, request('a'))).rejects.toMatchObject(failure);
     expect([claimKey.mock.calls, store.commits]).toEqual([[], []]);
   });
 });
