@@ -50,24 +50,28 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
   ]);
 }
 
+/**
+ * Only routes with their own body parsers are plugins. Fastify gives each plugin its own classes for requests and replies,
+ * and V8 is slow with more than four.
+ */
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
   const addAllowedMethods = await prepareForClients(app, deps);
-  await app.register(saveRoute, deps);
+  await saveRoute(app, deps);
   await app.register(batchRoute, deps);
   await app.register(sourceRoutes, deps);
-  await app.register(lookupRoute, deps);
-  await app.register(readRoutes, deps);
-  await app.register(eraseRoute, deps);
-  await app.register(feedRoute, deps);
-  await app.register(subscriptionRoutes, deps);
-  await app.register(documentRoutes);
-  await app.register(problemPages);
-  await app.register(frontPage, { hasStatus: deps.status !== null, hasItems: deps.subscriptions !== null });
+  await lookupRoute(app, deps);
+  await readRoutes(app, deps);
+  await eraseRoute(app, deps);
+  await feedRoute(app, deps);
+  await subscriptionRoutes(app, deps);
+  await documentRoutes(app);
+  await problemPages(app);
+  await frontPage(app, { hasStatus: deps.status !== null, hasItems: deps.subscriptions !== null });
   const showsReasons = (): boolean => deps.servesMetrics && deps.keys?.areRequired() !== true;
-  await app.register(healthRoutes, { ...deps, showsReasons });
-  if (deps.servesMetrics) await app.register(metricsRoute, deps);
-  await app.register(statusRoutes, deps);
+  await healthRoutes(app, { ...deps, showsReasons });
+  if (deps.servesMetrics) await metricsRoute(app, deps);
+  await statusRoutes(app, deps);
   addAllowedMethods();
   return app;
 }
@@ -91,11 +95,11 @@ export async function buildOpsApp(
 ): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
   const addAllowedMethods = await prepare(app, deps, { corsOrigins: null, tracer: null });
-  await app.register(problemPages);
-  await app.register(healthRoutes, { ...deps, showsReasons: () => true });
-  await app.register(metricsRoute, { ...deps, ...status });
-  if (status !== undefined) await app.register(statusRoutes, status);
-  if (status?.targets !== undefined) await app.register(allMetricsRoute, { ...status, targets: status.targets });
+  await problemPages(app);
+  await healthRoutes(app, { ...deps, showsReasons: () => true });
+  await metricsRoute(app, { ...deps, ...status });
+  if (status !== undefined) await statusRoutes(app, status);
+  if (status?.targets !== undefined) await allMetricsRoute(app, { ...status, targets: status.targets });
   addAllowedMethods();
   return app;
 }
