@@ -6,9 +6,11 @@ import {
   connectToWatch,
   type ConnectionObserver,
   follow,
+  holdWrites,
   leave,
   peerOf,
   reasonOf,
+  sendHeld,
 } from '../connection/connect.ts';
 import type { SentinelTarget, StoreAccess } from '../connection/connection-options.ts';
 import { type MasterRole, parseRole } from './in-sync.ts';
@@ -132,10 +134,11 @@ export class SentinelVoters implements Voters {
 
   /** How a Sentinel sees the set, or why that failed. */
   async #askSentinel(sentinel: Redis): Promise<SentinelReply | Error> {
+    holdWrites(sentinel);
     if (this.#setsPace) sentinel.call('SENTINEL', 'DEBUG', ...PACE).catch(() => {});
     const name = this.#masterName;
     try {
-      const [id, address, master, replicas, others, info] = await Promise.all([
+      const replies = Promise.all([
         sentinel.call('SENTINEL', 'MYID') as Promise<string>,
         // During a failover, the leading Sentinel names the new master here up to a second earlier.
         sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name) as Promise<[string, string]>,
@@ -144,6 +147,8 @@ export class SentinelVoters implements Voters {
         sentinel.call('SENTINEL', 'SENTINELS', name) as Promise<string[][]>,
         sentinel.call('INFO', 'sentinel') as Promise<string>,
       ]);
+      sendHeld(sentinel);
+      const [id, address, master, replicas, others, info] = await replies;
       return {
         id,
         others: new Map(others.map((fields) => [valueIn(fields, 'runid'), addressIn(fields)])),
