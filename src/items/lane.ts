@@ -6,6 +6,10 @@ import type { Clock, SaveStore, Verdict } from './ports.ts';
 const MAX_COMMIT_ITEMS = 500;
 /** Of all contents, in characters. */
 const MAX_COMMIT_LENGTH = 1_048_576;
+/** A commit of this many waits for no further saves, because it costs little more per item than a larger one. */
+const ENOUGH_SAVES = 100;
+/** How long a commit waits while further saves keep arriving. */
+const MAX_GATHERING_MS = 5;
 /** If this many saves wait, the next commit is sent before the reply to the last one, so that the store has work meanwhile. */
 const MIN_SAVES_AHEAD = 12;
 const MAX_COMMITS = 2;
@@ -63,14 +67,20 @@ export class Lane {
     this.#commitSoon();
   }
 
-  /** Commits after all input that has already arrived, so that commits contain more items and cost less per item. */
-  #commitSoon(): void {
+  /** Commits after the first turn of the event loop that adds no save, because larger commits cost less per item. */
+  #commitSoon(sinceMs?: number): void {
     if (this.#isCommitDue || !this.#canCommit) return;
     this.#isCommitDue = true;
-    this.#deps.clock.afterArrivals(() => {
+    const { clock } = this.#deps;
+    const dueSinceMs = sinceMs ?? clock.nowMs();
+    const before = this.#saves.length;
+    clock.afterArrivals(() => {
       this.#isCommitDue = false;
       if (!this.#canCommit) return;
-      const batch = this.#takeBatch(this.#deps.clock.nowMs());
+      const nowMs = clock.nowMs();
+      const isGrowing = this.#saves.length > before && this.#saves.length < ENOUGH_SAVES;
+      if (isGrowing && nowMs - dueSinceMs < MAX_GATHERING_MS) return this.#commitSoon(dueSinceMs);
+      const batch = this.#takeBatch(nowMs);
       if (batch.length > 0) void this.#commit(batch);
     });
   }

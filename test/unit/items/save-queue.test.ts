@@ -4,7 +4,7 @@ import type { ItemDetails } from '../../../src/items/content.ts';
 import type { OpenStore } from '../../../src/items/ports.ts';
 import type { SaveOutcome } from '../../../src/items/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
-import { settle } from '../../support/virtual-clock.ts';
+import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 
 type ClaimKey = NonNullable<OpenStore['claimKey']>;
 
@@ -20,6 +20,28 @@ describe('group commit', () => {
     open();
     expect(await Promise.all(saves)).toEqual(['saved', 'saved', 'saved', 'saved']);
     expect(seen.batches).toEqual([1, 3]);
+  });
+
+  test.each([
+    ['until a turn adds none', 20, 0, 20],
+    ['until it has a hundred', 150, 0, 100],
+    ['for 5 ms at most', 20, 2, 4],
+  ])('a commit waits for saves that arrive in each turn of the event loop, %s', async (_, arrivals, turnMs, size) => {
+    const turns: (() => void)[] = [];
+    let nowMs = 0;
+    const clock = Object.assign(new VirtualClock(), {
+      nowMs: () => nowMs,
+      afterArrivals: (work: () => void) => void turns.push(work),
+    });
+    const { save, store } = setUp({ clock, maxPendingSaves: 1_000 });
+    void save('0');
+    for (let i = 1; turns.length > 0; i++) {
+      if (i < arrivals) void save(`${i}`);
+      nowMs += turnMs;
+      turns.shift()?.();
+    }
+    await settle();
+    expect(store.commits[0]).toHaveLength(size);
   });
 
   test('a batch is limited in items and bytes, also when short contents are decided and longer ones remain', async () => {
