@@ -5,6 +5,10 @@ import { connect, type ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions, type SentinelConnector } from 'ioredis';
 import type { ConnectionName } from './connect.ts';
 
+// ioredis 6.0.0 has a class that extends String. That leaves String.prototype in a slow mode of V8, in which `charCodeAt` takes
+// six times as long in the whole process. A loop over an object with this prototype restores the fast mode.
+for (const _ in Object.create(String.prototype));
+
 type Address = { readonly host: string; readonly port: number };
 
 /** Parses `host:port`. Redis and Sentinel write IPv6 addresses without brackets. */
