@@ -62,7 +62,7 @@ export function itemJson(item: Item | ExpiredItem): string {
 const contentJson = ({ kind, text }: Content): string => (kind === 'string' ? JSON.stringify(text) : text);
 
 function detailsJson(details: ItemDetails): string {
-  const json = JSON.stringify(details);
+  const json = details === NO_DETAILS ? '{}' : JSON.stringify(details);
   return json === '{}' ? '' : `,${json.slice(1, -1)}`;
 }
 

@@ -40,14 +40,13 @@ export const newItem = z
   .strictObject({ content: sentContent, dedupKey: dedupKey.optional() }, 'must be an object with the member content')
   .meta({ id: 'NewItem' });
 
+type Posted = z.input<typeof newItem>;
+
 /** `problem`: why it is rejected if it is new. Earlier versions saved such items, whose duplicates still get a 409. */
 export type SentItem = NewItem & { readonly problem?: ProblemError };
 
 /** Room for the other parts of a body, in characters and in JSON values. */
 const AROUND_CONTENT = { length: 4_096, values: 16 };
-
-/** How most bodies begin: with the content as their only member. The rest is its JSON. */
-const ONLY_CONTENT = '{"content":';
 
 /**
  * Parses the item in a body. Its content has at most `maxContentBytes` in UTF-8. Throws a `malformed-json` or
@@ -63,22 +62,7 @@ export function readItem(text: string | undefined, maxContentBytes: number): Sen
   ) {
     throw tooLarge('', maxContentBytes);
   }
-  return onlyContentIn(text, maxContentBytes) ?? itemFrom(readJson(text), text ?? '', maxContentBytes);
-}
-
-/** The item in a body without other members, in a quarter of the time; null for other bodies. */
-function onlyContentIn(text = '', maxContentBytes: number): SentItem | null {
-  // Lines of Windows files end with CR.
-  const end = text.length - (text.endsWith('\r') ? 2 : 1);
-  if (!text.startsWith(ONLY_CONTENT) || text[end] !== '}') return null;
-  const json = text.slice(ONLY_CONTENT.length, end);
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch {
-    return null;
-  }
-  return itemWith(value, json.trim(), maxContentBytes);
+  return itemFrom(readJson(text), text ?? '', maxContentBytes);
 }
 
 /** The body of a batch. Items are validated one by one, see `itemFrom`. */
@@ -127,16 +111,13 @@ export function readJson(text: string | undefined): unknown {
  * pointer to the item in the body. Throws a `validation-failed` problem.
  */
 function itemFrom(value: unknown, text: string, maxContentBytes: number, at = ''): SentItem {
-  const { content: sent, ...details } = parseBody(newItem, value, at);
-  const { start, end } = onlyPart(partsOf(text), 'content', at);
-  return itemWith(sent, text.slice(start, end), maxContentBytes, at, details);
-}
-
-/** `json` is the text of the content. */
-function itemWith(value: unknown, json: string, maxContentBytes: number, at = '', details = NO_DETAILS): SentItem {
+  const parts = typeof value === 'object' && value !== null && 'content' in value ? partsOf(text) : [];
+  const { sent, details } = membersOf(value, parts, at);
+  const { start, end } = onlyPart(parts, 'content', at);
+  const json = text.slice(start, end);
   // A lone surrogate has no UTF-8 form, so the content keeps its JSON notation.
   const content: Content =
-    typeof value === 'string' && value.isWellFormed() ? { kind: 'string', text: value } : { kind: 'json', text: json };
+    typeof sent === 'string' && sent.isWellFormed() ? { kind: 'string', text: sent } : { kind: 'json', text: json };
   // UTF-8 never takes fewer bytes than a string has UTF-16 units, so most texts need no second pass.
   if (content.text.length > maxContentBytes || Buffer.byteLength(content.text) > maxContentBytes) {
     throw tooLarge(at, maxContentBytes);
@@ -146,13 +127,21 @@ function itemWith(value: unknown, json: string, maxContentBytes: number, at = ''
   return { content, details, problem: invalid({ pointer: `${at}/content`, detail }) };
 }
 
-/** The member with this name. Throws a `validation-failed` problem if any member occurs twice: parsers differ in which one counts. */
+/** Validates the members of an item. Most have only a content, which can be any value. */
+function membersOf(value: unknown, parts: readonly Part[], at: string) {
+  if (parts.length === 1 && parts[0]?.name === 'content')
+    return { sent: (value as Posted).content, details: NO_DETAILS };
+  const { content: sent, ...details } = parseBody(newItem, value, at);
+  return { sent, details };
+}
+
+/**
+ * The member with this name. Throws a `validation-failed` problem if any member occurs twice: parsers differ in which one counts.
+ * Call it after the names are validated, so that there are few different ones.
+ */
 function onlyPart(parts: readonly Part[], name: string, at = ''): Part {
-  const seen = new Set<string | null>();
-  for (const part of parts) {
-    if (seen.has(part.name)) throw invalid({ pointer: `${at}/${part.name}`, detail: 'occurs more than once' });
-    seen.add(part.name);
-  }
+  const repeated = parts.find((part, i) => parts.findIndex((other) => other.name === part.name) < i);
+  if (repeated !== undefined) throw invalid({ pointer: `${at}/${repeated.name}`, detail: 'occurs more than once' });
   const found = parts.find((part) => part.name === name);
   if (found === undefined) throw new Error(`a checked body has no member ${name}`);
   return found;

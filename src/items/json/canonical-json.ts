@@ -1,14 +1,27 @@
 // Creates the canonical form of a JSON text, to compare values.
-import { tokensOf } from './json-scan.ts';
+import {
+  CLOSE_ARRAY,
+  CLOSE_OBJECT,
+  endOfValue,
+  nextToken,
+  OPEN_ARRAY,
+  OPEN_OBJECT,
+  QUOTE,
+  stringAt,
+} from './json-scan.ts';
+
+/** A member of an object: its decoded name, and its canonical text, which begins with the name. */
+type Member = { readonly name: string; text: string };
 
 /** An open object or array during the scan. */
 type Open = {
-  /** The decoded names of the members; null for an array. */
-  readonly names: string[] | null;
-  /** Finished members or elements, in canonical form. */
-  readonly parts: string[];
-  /** The name of the next value with its colon; empty before it, and in an array. */
-  name: string;
+  readonly outer: Open | null;
+  /** Null for an array. */
+  readonly members: Member[] | null;
+  /** The member whose value is next. */
+  member: Member | null;
+  /** Of an array, in canonical form. Joined with `+`, because `join` would copy the inner text again at each level. */
+  elements: string;
 };
 
 /**
@@ -16,53 +29,56 @@ type Open = {
  * cannot represent keep their digits, see `canonicalNumber`. Iterative, so nesting has no limit.
  */
 export function canonicalJson(text: string): string | null {
-  const root: Open = { names: null, parts: [], name: '' };
-  const open = [root];
-  let inside = root;
-  for (const token of tokensOf(text)) {
-    let value: string | null = token;
-    if (token.startsWith('"')) {
-      const isPlain = !token.includes('\\');
-      const decoded = isPlain ? token.slice(1, -1) : (JSON.parse(token) as string);
-      if (!isPlain && !decoded.isWellFormed()) return null;
-      if (!isPlain) value = JSON.stringify(decoded);
-      if (inside.names !== null && inside.name === '') {
-        inside.names.push(decoded);
-        inside.name = `${value}:`;
-        continue;
-      }
-    } else if (token === '{' || token === '[') {
-      inside = { names: token === '{' ? [] : null, parts: [], name: '' };
-      open.push(inside);
+  let inside: Open = { outer: null, members: null, member: null, elements: '' };
+  for (let at = nextToken(text, 0), end = 0; at < text.length; at = nextToken(text, end)) {
+    const code = text.charCodeAt(at);
+    let value: string | null;
+    end = at + 1;
+    if (code === OPEN_OBJECT || code === OPEN_ARRAY) {
+      inside = { outer: inside, members: code === OPEN_OBJECT ? [] : null, member: null, elements: '' };
       continue;
-    } else if (token === '}' || token === ']') {
-      value = inside.names === null ? `[${listOf(inside.parts)}]` : canonicalObject(inside.names, inside.parts);
-      open.pop();
-      inside = open.at(-1) ?? root;
-    } else if (NUMBER.test(token)) {
-      value = canonicalNumber(token);
+    } else if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) {
+      value = inside.members === null ? `[${inside.elements}]` : canonicalObject(inside.members);
+      inside = inside.outer ?? inside;
+    } else {
+      end = endOfValue(text, at);
+      value = code === QUOTE ? canonicalString(text.slice(at, end)) : canonicalWord(text.slice(at, end));
     }
     if (value === null) return null;
-    inside.parts.push(inside.name + value);
-    inside.name = '';
+    if (inside.members === null) {
+      inside.elements += inside.elements === '' ? value : `,${value}`;
+    } else if (inside.member === null) {
+      inside.member = { name: stringAt(text, at, end), text: value };
+      inside.members.push(inside.member);
+    } else {
+      inside.member.text += `:${value}`;
+      inside.member = null;
+    }
   }
-  return root.parts[0] ?? '';
+  return inside.elements;
 }
+
+function canonicalString(written: string): string | null {
+  if (!written.includes('\\')) return written;
+  const decoded = JSON.parse(written) as string;
+  return decoded.isWellFormed() ? JSON.stringify(decoded) : null;
+}
+
+const canonicalWord = (written: string): string | null =>
+  written === 'true' || written === 'false' || written === 'null' ? written : canonicalNumber(written);
 
 /** Sorts members by UTF-16 code units (RFC 8785, section 3.2.3). Returns null if a name is repeated. */
-function canonicalObject(names: readonly string[], parts: readonly string[]): string | null {
-  const isSorted = names.every((name, i) => i === 0 || (names[i - 1] as string) < name);
-  if (isSorted) return `{${listOf(parts)}}`;
-  const order = [...names.keys()].toSorted((a, b) => ((names[a] as string) < (names[b] as string) ? -1 : 1));
-  if (order.some((at, i) => names[at] === names[order[i + 1] ?? -1])) return null;
-  return `{${listOf(order.map((at) => parts[at] as string))}}`;
-}
-
-/** Like `join`, which would copy the inner text again at each level. V8 links long strings instead. */
-function listOf(parts: readonly string[]): string {
-  let text = parts[0] ?? '';
-  for (let i = 1; i < parts.length; i++) text += `,${parts[i]}`;
-  return text;
+function canonicalObject(members: Member[]): string | null {
+  const isSorted = members.every(({ name }, i) => i === 0 || (members[i - 1] as Member).name < name);
+  if (!isSorted) members.sort((a, b) => (a.name < b.name ? -1 : 1));
+  let text = '{';
+  let previous: string | null = null;
+  for (const member of members) {
+    if (member.name === previous) return null;
+    text += previous === null ? member.text : `,${member.text}`;
+    previous = member.name;
+  }
+  return `${text}}`;
 }
 
 /** The digits needed to represent any double exactly. */

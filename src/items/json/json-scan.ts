@@ -1,25 +1,78 @@
 // Scans JSON text without parsing it.
 
-const BACKSLASH = '\\'.charCodeAt(0);
+const codeOf = (char: string): number => char.charCodeAt(0);
+export const QUOTE = codeOf('"');
+export const OPEN_OBJECT = codeOf('{');
+export const OPEN_ARRAY = codeOf('[');
+export const CLOSE_OBJECT = codeOf('}');
+export const CLOSE_ARRAY = codeOf(']');
+const BACKSLASH = codeOf('\\');
+const COMMA = codeOf(',');
+const COLON = codeOf(':');
+const SPACE = codeOf(' ');
 
-// Regular expressions, because Node 24.21 does not optimise loops over characters here.
-/** Structure, the first quote of a string, or a number or word. Set `lastIndex` before each use. */
-const TOKEN = /[^\s"[\]{},:]+|["[\]{}]/g;
-/** The same with whole strings, if none has escapes. */
-const PLAIN_TOKENS = /"[^"]*"|[^\s"[\]{},:]+|[[\]{}]/g;
-const VALUE_START = /[",[{]/g;
+// Expressions pass over long runs ten times as fast as loops. Set `lastIndex` before each use.
+const SEPARATORS = /[\s,:]*/y;
+const WORD = /[^\s,:\]}]*/y;
 const BRACKET = /["[\]{}]/g;
+const VALUE_START = /[",[{]/g;
 
-/** The strings, numbers, words and brackets of a valid JSON text. One search for all is four times as fast as one for each. */
-export function tokensOf(text: string): readonly string[] {
-  if (!text.includes('\\')) return text.match(PLAIN_TOKENS) ?? [];
-  const tokens: string[] = [];
-  TOKEN.lastIndex = 0;
-  for (let match = TOKEN.exec(text); match !== null; match = TOKEN.exec(text)) {
-    if (match[0] === '"') TOKEN.lastIndex = endOfString(text, match.index);
-    tokens.push(text.slice(match.index, TOKEN.lastIndex));
+const opens = (code: number): boolean => code === OPEN_OBJECT || code === OPEN_ARRAY;
+const closes = (code: number): boolean => code === CLOSE_OBJECT || code === CLOSE_ARRAY;
+const separates = (code: number): boolean => code <= SPACE || code === COMMA || code === COLON;
+
+function endOf(run: RegExp, text: string, start: number): number {
+  run.lastIndex = start;
+  run.test(text);
+  return run.lastIndex;
+}
+
+/** The start of the next string, number, word or bracket; the length of the text if there is none. */
+export function nextToken(text: string, from: number): number {
+  // Usually it follows at once, or after a comma or colon.
+  for (let at = from; at < from + 2; at++) if (at >= text.length || !separates(text.charCodeAt(at))) return at;
+  return endOf(SEPARATORS, text, from);
+}
+
+/** The end of the string that begins at `start`; the length of the text if it has none. Takes linear time. */
+export function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end > 0; end = text.indexOf('"', end + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(end - 1 - backslashes) === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return end + 1;
   }
-  return tokens;
+  return text.length;
+}
+
+/** The end of the value that begins at `start`. */
+export function endOfValue(text: string, start: number): number {
+  const first = text.charCodeAt(start);
+  if (first === QUOTE) return endOfString(text, start);
+  return opens(first) ? containerAt(text, start).end : endOf(WORD, text, start + 1);
+}
+
+/** The end and the depth of the first object or array from `start`. */
+function containerAt(text: string, start: number): { readonly end: number; readonly levels: number } {
+  let depth = 0;
+  let levels = 0;
+  BRACKET.lastIndex = start;
+  while (BRACKET.test(text)) {
+    const at = BRACKET.lastIndex - 1;
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) BRACKET.lastIndex = endOfString(text, at);
+    else if (opens(code)) levels = Math.max(levels, ++depth);
+    else if (--depth === 0) return { end: at + 1, levels };
+  }
+  return { end: text.length, levels };
+}
+
+/** The depth of the objects and arrays in a valid JSON text. */
+export const levelsOf = (text: string): number => containerAt(text, 0).levels;
+
+/** The characters of the string from `start` to `end`. */
+export function stringAt(text: string, start: number, end: number): string {
+  const written = text.slice(start + 1, end - 1);
+  return written.includes('\\') ? (JSON.parse(text.slice(start, end)) as string) : written;
 }
 
 /** A member or element, from `start` to `end`. */
@@ -31,45 +84,21 @@ export type Part = { readonly name: string | null; readonly start: number; reado
  */
 export function partsOf(text: string, from = 0): Part[] {
   const parts: Part[] = [];
-  TOKEN.lastIndex = from;
-  const isObject = TOKEN.exec(text)?.[0] === '{';
-  let name: string | null = null;
-  for (let match = TOKEN.exec(text); match !== null; match = TOKEN.exec(text)) {
-    const [token] = match;
-    if (token === '}' || token === ']') break;
-    const start = match.index;
-    const { end } = valueAt(text, start, token);
-    TOKEN.lastIndex = end;
-    if (isObject && name === null) {
-      name = JSON.parse(text.slice(start, end)) as string;
-    } else {
-      parts.push({ name, start, end });
-      name = null;
+  const opening = nextToken(text, from);
+  const isObject = text.charCodeAt(opening) === OPEN_OBJECT;
+  let start = nextToken(text, opening + 1);
+  while (start < text.length && !closes(text.charCodeAt(start))) {
+    let name: string | null = null;
+    if (isObject) {
+      const afterName = endOfString(text, start);
+      name = stringAt(text, start, afterName);
+      start = nextToken(text, afterName);
     }
+    const end = endOfValue(text, start);
+    parts.push({ name, start, end });
+    start = nextToken(text, end);
   }
   return parts;
-}
-
-/** The depth of the objects and arrays in a valid JSON text. */
-export function levelsOf(text: string): number {
-  TOKEN.lastIndex = 0;
-  const first = TOKEN.exec(text);
-  return first === null ? 0 : valueAt(text, first.index, first[0]).levels;
-}
-
-/** The end of the value that begins here, and the depth of its objects and arrays. */
-function valueAt(text: string, start: number, token: string): { readonly end: number; readonly levels: number } {
-  if (token === '"') return { end: endOfString(text, start), levels: 0 };
-  if (token !== '{' && token !== '[') return { end: start + token.length, levels: 0 };
-  let [depth, levels] = [0, 0];
-  BRACKET.lastIndex = start;
-  for (let match = BRACKET.exec(text); match !== null; match = BRACKET.exec(text)) {
-    const [bracket] = match;
-    if (bracket === '"') BRACKET.lastIndex = endOfString(text, match.index);
-    else if (bracket === '{' || bracket === '[') levels = Math.max(levels, ++depth);
-    else if (--depth === 0) return { end: BRACKET.lastIndex, levels };
-  }
-  return { end: text.length, levels };
 }
 
 /** Whether a valid JSON text has more members, elements, objects and arrays than this. */
@@ -78,23 +107,8 @@ export function hasMoreValues(text: string, maxValues: number): boolean {
   VALUE_START.lastIndex = 0;
   while (VALUE_START.test(text)) {
     const at = VALUE_START.lastIndex - 1;
-    if (text[at] === '"') {
-      const end = endOfString(text, at);
-      if (end === 0) return false;
-      VALUE_START.lastIndex = end;
-    } else if (++values > maxValues) {
-      return true;
-    }
+    if (text.charCodeAt(at) === QUOTE) VALUE_START.lastIndex = endOfString(text, at);
+    else if (++values > maxValues) return true;
   }
   return false;
-}
-
-/** The end of the string that begins at `start`, or 0 if it has none. Takes linear time. */
-export function endOfString(text: string, start: number): number {
-  for (let end = text.indexOf('"', start + 1); end > 0; end = text.indexOf('"', end + 1)) {
-    let backslashes = 0;
-    while (text.charCodeAt(end - 1 - backslashes) === BACKSLASH) backslashes++;
-    if (backslashes % 2 === 0) return end + 1;
-  }
-  return 0;
 }
