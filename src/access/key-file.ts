@@ -20,7 +20,9 @@ const SECRET_BYTES = 32;
 export const keyIdOf = (key: string): string | null => KEY.exec(key)?.[1] ?? null;
 
 /** The stored hash. A plain SHA-256 is enough for 256 random bits; slow hashes protect passwords. */
-export const hashOfKey = (key: string): Buffer => hash('sha256', key, 'buffer');
+export const hashOfKey = (key: string): Buffer =>
+  // A hash as a Buffer gets memory of its own, which takes longer than the way through hex.
+  Buffer.from(hash('sha256', key), 'hex');
 
 /** Two keys allow a client to switch without an interruption. */
 const MAX_LIVE_KEYS = 2;

@@ -103,9 +103,11 @@ function entriesOf({ keys }: KeyFile): Map<string, Entry> {
 /** The push workers, for which no operator needs to create a key. */
 export const PUSH_CALLER: Caller = { client: 'push', keyId: 'push', scopes: new Set(['items:deliver']) };
 
-/** Whether this `Authorization` header has the key of the push workers. */
+/** Whether this `Authorization` header has the key of the push workers. Its length is no secret, and spares API keys two hashes. */
 export const isPushKey = (authorization: string | undefined, key: string | undefined): boolean =>
-  key !== undefined && timingSafeEqual(hashOfKey(authorization ?? ''), hashOfKey(`Bearer ${key}`));
+  key !== undefined &&
+  authorization?.length === `Bearer ${key}`.length &&
+  timingSafeEqual(hashOfKey(authorization), hashOfKey(`Bearer ${key}`));
 
 /** Marks requests of the push workers to receivers. */
 export const PUSH_HEADER = 'item-integration-push';

@@ -64,8 +64,9 @@ export function authenticate(
     const { authorization } = request.headers;
     // Without API keys, this is every request.
     if (authorization === undefined && !keys.areRequired() && keys.isUndecided?.() !== true) return;
-    const { scope: given = null, isPage = false } = request.routeOptions.config;
-    const scopes = [typeof given === 'function' ? given(request) : given].flat().filter((scope) => scope !== null);
+    const { scope: given, isPage = false } = request.routeOptions.config;
+    const needed = (typeof given === 'function' ? given(request) : given) ?? [];
+    const scopes = typeof needed === 'string' ? [needed] : needed;
     if (scopes.length === 0 || !keys.areRequired()) {
       // Also without API keys, subscriptions can have a space.
       if (authorization !== undefined && keys.callerOf(authorization) === PUSH_CALLER) request.caller = PUSH_CALLER;
