@@ -140,7 +140,7 @@ const identify: Check = (request, reply) => {
   void reply.header('x-request-id', request.id);
   const { headers } = request.raw;
   const forwardedFor = headers['x-forwarded-for'];
-  if (forwardedFor !== undefined) headers['x-forwarded-for'] = withoutPorts(String(forwardedFor));
+  if (forwardedFor?.includes(':') === true) headers['x-forwarded-for'] = withoutPorts(String(forwardedFor));
 };
 
 /**

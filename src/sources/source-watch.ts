@@ -90,10 +90,10 @@ export class SourceWatch {
   }
 
   #isRepeat(key: string, mark: string, { isDuplicate, differs }: Found): boolean {
-    const before = this.#marks.get(key) ?? this.#olderMarks.get(key);
+    const before = isDuplicate ? (this.#marks.get(key) ?? this.#olderMarks.get(key)) : undefined;
     if (this.#marks.size === MAX_ITEMS) [this.#olderMarks, this.#marks] = [this.#marks, new Map()];
     this.#marks.set(key, mark);
-    return isDuplicate && before !== undefined && (differs || before !== mark || mark === '');
+    return before !== undefined && (differs || before !== mark || mark === '');
   }
 }
 

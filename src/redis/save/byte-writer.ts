@@ -25,24 +25,26 @@ export class ByteWriter {
 
   /** `c` and the number of bytes that the hexadecimal text spells. */
   hex(value: string): void {
+    if (value === '') return;
     this.#makeRoomFor(value.length / 2);
     this.#length += this.#buffer.write(value, this.#length, 'hex');
   }
 
   /** `Bc0`: up to 255 bytes in UTF-8. */
   shortText(value: string): void {
-    this.#makeRoomFor(1 + value.length * BYTES_PER_UNIT);
-    const bytes = this.#buffer.write(value, this.#length + 1);
-    this.#buffer.writeUInt8(bytes, this.#length);
-    this.#length += 1 + bytes;
+    this.#textAfter(1, value);
   }
 
   /** `>I4c0`: a text of any length. */
   text(value: string): void {
-    this.#makeRoomFor(4 + value.length * BYTES_PER_UNIT);
-    const bytes = this.#buffer.write(value, this.#length + 4);
-    this.#buffer.writeUInt32BE(bytes, this.#length);
-    this.#length += 4 + bytes;
+    this.#textAfter(4, value);
+  }
+
+  #textAfter(lengthBytes: number, value: string): void {
+    this.#makeRoomFor(lengthBytes + value.length * BYTES_PER_UNIT);
+    // Most optional texts are empty, and each write is a call into C++.
+    const bytes = value === '' ? 0 : this.#buffer.write(value, this.#length + lengthBytes);
+    this.#length = this.#buffer.writeUIntBE(bytes, this.#length, lengthBytes) + bytes;
   }
 
   #makeRoomFor(bytes: number): void {
