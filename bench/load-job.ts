@@ -5,7 +5,7 @@ export type Work =
   | {
       readonly kind: 'save';
       readonly contentBytes: number;
-      /** An object instead of a string, or the name of a webhook source that gets this object. */
+      /** Instead of a string: `object`, `keyed` for one with a dedupKey, or the name of a webhook source that gets it. */
       readonly as?: string;
     }
   /** Saves `items` strings with one request. */

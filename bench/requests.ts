@@ -27,5 +27,7 @@ export function requestsOf({ work, url, seed }: LoadJob): () => string {
   const nextText = contentsOf(work.contentBytes - AROUND_TEXT, seed);
   const object = (): string => `{"order":"${nextText()}","paid":true,"total":49.9}`;
   if (work.as === 'object') return () => post('/v1/items', `{"content":${object()}}`);
+  const nextKey = contentsOf(0, seed);
+  if (work.as === 'keyed') return () => post('/v1/items', `{"content":${object()},"dedupKey":"${nextKey()}"}`);
   return () => post(`/v1/sources/${work.as}`, object());
 }

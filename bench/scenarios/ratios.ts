@@ -28,14 +28,17 @@ export const ratios: Scenario = {
     const [least, ...others] = await startCandidates(workshop, PEERS, say);
     if (least === undefined) throw new Error('the floor was not started');
     say('saves');
-    const objects: Candidate = { ...ours, name: 'objects', work: { kind: 'save', contentBytes: 100, as: 'object' } };
-    const webhooks: Candidate = { ...ours, name: 'webhooks', work: { kind: 'save', contentBytes: 100, as: SOURCE } };
-    const rows = await compare(SAVES, [ours, objects, webhooks, least, ...others], times, workshop.load);
+    const kinds = ['object', 'keyed', SOURCE].map((as): Candidate => ({
+      ...ours,
+      name: as,
+      work: { kind: 'save', contentBytes: 100, as },
+    }));
+    const rows = await compare(SAVES, [ours, ...kinds, least, ...others], times, workshop.load);
     for (const row of rows) {
       const statuses = Object.keys(Object.assign({}, ...row.samples.map((sample) => sample.statuses)));
       if (statuses.join() !== '201') throw new Error(`${row.candidate} returned ${statuses.join()}`);
     }
-    const [strings, ofObjects, ofWebhooks, floor, ...rest] = rows as [Row, Row, Row, Row, ...Row[]];
+    const [strings, ofObjects, ofKeyed, ofWebhooks, floor, ...rest] = rows as [Row, Row, Row, Row, Row, ...Row[]];
     say('one save at a time');
     const [alone, leastAlone] = (await compare({ ...SAVES, connections: 1 }, [ours, least], times, workshop.load)) as [
       Row,
@@ -48,6 +51,7 @@ export const ratios: Scenario = {
     return [
       comparedRows('CPU of a save, µs: a string', strings, floor, cpuOfAll),
       comparedRows('… an object', ofObjects, floor, cpuOfAll),
+      comparedRows('… an object with a dedupKey', ofKeyed, floor, cpuOfAll),
       comparedRows('… a webhook', ofWebhooks, floor, cpuOfAll),
       ...Object.entries({ api: 'instance', database: 'Redis master', replicas: 'replicas' }).map(([role, name]) =>
         comparedRows(`… a string, only the ${name}`, strings, floor, cpuOfRole(role)),
