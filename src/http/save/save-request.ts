@@ -1,5 +1,5 @@
 // What all routes that save have in common: the request to the save queue, and the records of its outcome.
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest, preHandlerHookHandler } from 'fastify';
 import type { Caller } from '../../access/keyring.ts';
 import { type Identity, identityOf, type NewItem } from '../../items/content.ts';
 import { withoutOrigin } from '../../items/item.ts';
@@ -12,6 +12,12 @@ import { sourceOf } from '../server/authentication.ts';
 import { ProblemError } from '../server/problems.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../server/request-headers.ts';
 import type { SentItem } from './item-body.ts';
+
+/**
+ * Lets the handler wait until all requests of this turn of the event loop have been read. It then runs for many in a row, while
+ * its code is in the cache of the CPU. Only after the body: Node discards an unread one when the client closes its connection.
+ */
+export const afterOtherRequests: preHandlerHookHandler = (_request, _reply, done) => void setImmediate(done);
 
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */
 export function readRequestIds(request: FastifyRequest, deps: AppDeps) {

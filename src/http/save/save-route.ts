@@ -11,6 +11,7 @@ import { saveTraceOf } from '../server/request-trace.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../server/responses.ts';
 import { readItem } from './item-body.ts';
 import {
+  afterOtherRequests,
   outcomeOf,
   readRequestIds,
   rejectIfNew,
@@ -27,6 +28,7 @@ export async function saveRoute(app: FastifyInstance, deps: AppDeps): Promise<vo
     '/v1/items',
     {
       config: { scope: 'items:write', statusCodes: [200, 201, 400, 401, 403, 409, 413, 415, 422, 429, 500, 503, 507] },
+      preHandler: afterOtherRequests,
       errorHandler(error, request) {
         // Before the save, every failure is a mistake in the request.
         if (request.saveLog === null) {

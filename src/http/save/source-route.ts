@@ -14,7 +14,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { pathOf } from '../server/responses.ts';
 import { type Body, checkItemCount, checkItemSize, eventInQuery, NO_BODY, readBody } from './delivered-body.ts';
 import { isAlwaysNew, saveDelivered, type StoredOutcome } from './delivery-save.ts';
-import { proxyAttemptOf, respondTo } from './save-request.ts';
+import { afterOtherRequests, proxyAttemptOf, respondTo } from './save-request.ts';
 
 const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
 
@@ -55,6 +55,7 @@ export async function sourceRoutes(app: FastifyInstance, deps: AppDeps): Promise
       isSigned,
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
+    preHandler: afterOtherRequests,
     errorHandler(error, request) {
       const source = find(request)?.name;
       if (request.saveLog === null && source !== undefined) countRejected(source, error, request, deps);

@@ -152,6 +152,12 @@ test('a client that disconnects before its response has one log line', async () 
   await soon(() => expect(service.lines().filter(({ msg }) => msg === 'request')).toHaveLength(1));
 });
 
+test('the item of a client that closes its connection right after the request is saved', async () => {
+  const { socket } = await open();
+  socket.end(post('{"content":"a"}'), () => socket.destroy());
+  await soon(() => expect(service.items.saves).toHaveLength(1));
+});
+
 describe('408 for a body that is late', () => {
   const head = `${HEAD}Content-Length: 15\r\n\r\n`;
 
