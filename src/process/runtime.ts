@@ -93,6 +93,8 @@ export async function start(
   const sourceWatch = watchSources(metrics, logger);
   if (config.CORS_ORIGINS === '*' && !keys.check.areRequired())
     logger.warn('CORS_ORIGINS is *, and no API key is required: every website can read, save and erase items');
+  if (config.CORS_ORIGINS !== '*' && config.CORS_ORIGINS?.some((origin) => origin.includes('*')) === true)
+    logger.warn('CORS_ORIGINS has a pattern, which matches no origin: list each origin');
   const auditLog = openAudit(config, metrics, logger);
   undo.defer(async () => auditLog?.close());
   const store = openStore(storeSettings(config), observeStore(metrics, logger), hooks);

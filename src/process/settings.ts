@@ -45,9 +45,8 @@ const list = <T extends z.ZodType<unknown, string>>(entry: T) =>
     .transform((text) => text.split(',').map((part) => part.trim()))
     .pipe(z.array(entry).min(1).max(64));
 
-const ORIGINS =
-  'must be * or up to 64 origins as browsers send them (https://app.example, no pattern, no path, no / at the end)';
-const origin = z.string().refine((text) => /^https?:[^*]+$/.test(text) && URL.parse(text)?.origin === text, ORIGINS);
+const ORIGINS = 'must be * or up to 64 origins as browsers send them (https://app.example, no path, no / at the end)';
+const origin = z.string().refine((text) => /^https?:/.test(text) && URL.parse(text)?.origin === text, ORIGINS);
 
 const redisUrl = z
   .url({ protocol: /^rediss?$/, error: 'must be a redis:// or rediss:// URL', abort: true })

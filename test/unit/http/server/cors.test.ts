@@ -68,6 +68,8 @@ describe('CORS_ORIGINS', () => {
     ['*', '*'],
     [`${ORIGIN}, ${LOCAL}`, [ORIGIN, LOCAL]],
     ['http://[::1]:8080', ['http://[::1]:8080']],
+    // It matches no origin, but earlier releases start with it.
+    [`${ORIGIN},https://*.example`, [ORIGIN, 'https://*.example']],
   ])('%s', (text, expected) => {
     expect(load({ ...SENTINELS, CORS_ORIGINS: text }).CORS_ORIGINS).toEqual(expected);
   });
@@ -78,7 +80,7 @@ describe('CORS_ORIGINS', () => {
     ['capitals', 'https://APP.example'],
     ['no scheme', 'app.example'],
     ['null', 'null'],
-    ['a pattern', 'https://*.example'],
+    ['a pattern', '*.example'],
     ['* and another one', `*,${ORIGIN}`],
     ['an empty one', `${ORIGIN},`],
     ['another scheme', 'ftp://app.example'],
