@@ -3,6 +3,7 @@ import { PollLoop } from '../poll-loop.ts';
 import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
 import {
   type InstanceReport,
+  MAX_PROBLEM_LENGTH,
   MAX_PROBLEMS,
   OUTCOMES,
   PAST_SECONDS,
@@ -116,7 +117,7 @@ export class StatusBoard {
     this.#past = [...this.#past, [...OUTCOMES.map((outcome) => rates[outcome]), figures.waiting]].slice(-PAST_SECONDS);
     const own: InstanceReport = {
       ...figures,
-      problems: figures.problems.slice(0, MAX_PROBLEMS),
+      problems: figures.problems.slice(0, MAX_PROBLEMS).map((text) => text.slice(0, MAX_PROBLEM_LENGTH)),
       rates,
       failover: latest(sets().map(({ failover }) => failover)),
       past: this.#past,

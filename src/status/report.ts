@@ -6,6 +6,7 @@ export const OUTCOMES = ['saved', 'duplicate', 'replayed', 'invalid', 'failed'] 
 
 /** Limits the size of a message. */
 export const MAX_PROBLEMS = 6;
+export const MAX_PROBLEM_LENGTH = 512;
 export const PAST_SECONDS = 120;
 
 const count = z.number().nonnegative();
@@ -49,7 +50,7 @@ const instanceReport = z.strictObject({
   /** The deliveries of each source since the start. */
   sources: z.array(sourceCounts).max(200),
   /** Problems of the Redis setup, one sentence each. */
-  problems: z.array(z.string().max(512)).max(MAX_PROBLEMS),
+  problems: z.array(z.string().max(MAX_PROBLEM_LENGTH)).max(MAX_PROBLEMS),
   /** The last failover that it observed. */
   failover: failover.nullable(),
   /** The last seconds, oldest first: the rates in the order of `OUTCOMES`, then the waiting saves. */

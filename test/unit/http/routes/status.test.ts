@@ -5,7 +5,7 @@ import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
 import { MAX_STATUS_VIEWERS } from '../../../../src/http/routes/status-routes.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
 import { StatusBoard } from '../../../../src/status/board.ts';
-import type { Snapshot } from '../../../../src/status/report.ts';
+import { readReport, type Snapshot } from '../../../../src/status/report.ts';
 import { EventStream } from '../../../support/event-stream.ts';
 import { boardDeps } from '../../../support/board-deps.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -63,6 +63,16 @@ test('events arrive in order, each with the complete state', async () => {
   for (let n = 0; n < 3; n++) {
     expect(await stream.nextItem<Snapshot>()).toMatchObject({ reporterId: 'a', instances: [{ name: 'a' }], sets: [] });
   }
+});
+
+test('other instances can read a report with a very long problem', async () => {
+  const deps = boardDeps('b');
+  const { promise: published, resolve: publish } = Promise.withResolvers<string>();
+  const measure = async () => ({ ...(await deps.measure()), problems: ['x'.repeat(2_000)] });
+  const other = new StatusBoard({ ...deps, measure, channel: { ...deps.channel, publish } });
+  const text = await published;
+  other.stop();
+  expect(readReport(text)?.problems).toEqual(['x'.repeat(512)]);
 });
 
 test('one viewer too many is rejected as overloaded, until another one leaves', async () => {
