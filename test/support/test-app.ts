@@ -252,7 +252,11 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
 export async function sharedTestApp(...options: Parameters<typeof createTestApp>): Promise<TestApp> {
   const service = await createTestApp(...options);
   beforeEach(() => service.reset());
-  afterAll(() => service.app.close());
+  afterAll(() => {
+    // After an aborted request, `fetch` leaves an unused connection, for which `close` would wait over a minute.
+    service.app.server.closeAllConnections();
+    return service.app.close();
+  });
   return service;
 }
 
