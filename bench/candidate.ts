@@ -58,7 +58,13 @@ async function startPeer(
 }
 
 /** A peer with its own Redis, which has an append-only file and this many replicas. */
-async function startOnRedis(workshop: Workshop, program: string, replicas: number, name = program): Promise<Candidate> {
+async function startOnRedis(
+  workshop: Workshop,
+  program: string,
+  replicas: number,
+  name = program,
+  settings = {},
+): Promise<Candidate> {
   const host = '127.0.0.1';
   const start = async (node: string, replicaOf?: number) => {
     const port = await workshop.ports.get(node);
@@ -76,7 +82,7 @@ async function startOnRedis(workshop: Workshop, program: string, replicas: numbe
   const master = await start(`${name}-redis`);
   const copies = [];
   for (let i = 1; i <= replicas; i++) copies.push(await start(`${name}-replica-${i}`, master.port));
-  const env = { REDIS_URL: `redis://${host}:${master.port}`, WAIT_REPLICAS: `${replicas}` };
+  const env = { REDIS_URL: `redis://${host}:${master.port}`, WAIT_REPLICAS: `${replicas}`, ...settings };
   const peer = await startPeer(workshop, program, { name, env });
   const pids = { ...peer.pids, database: pidsOf([master.part]) };
   return { ...peer, pids: replicas === 0 ? pids : { ...pids, replicas: pidsOf(copies.map(({ part }) => part)) } };
@@ -90,6 +96,7 @@ export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise
   usual: (workshop) => startOnRedis(workshop, 'usual', 0),
   'usual-replicated': (workshop) => startOnRedis(workshop, 'usual', 2, 'usual-replicated'),
   least: (workshop) => startOnRedis(workshop, 'least', 2),
+  indexed: (workshop) => startOnRedis(workshop, 'least', 2, 'indexed', { INDEXED: '1' }),
   async postgres(workshop) {
     const database = await startPostgres(workshop);
     const peer = await startPeer(workshop, 'postgres', { env: { POSTGRES_URL: database.url } });

@@ -1,6 +1,6 @@
 // The least that a replicated save can cost: an empty POST, and one MSET with one WAIT for all contents that wait. It
-// checks nothing, locks nothing and logs nothing.
-import { randomUUID } from 'node:crypto';
+// checks nothing, locks nothing and logs nothing. With INDEXED, it writes the keys of our service instead of the MSET.
+import { hash, randomUUID } from 'node:crypto';
 import fastify from 'fastify';
 import { Redis } from 'ioredis';
 import { posted, saved } from './schemas.ts';
@@ -8,6 +8,23 @@ import { posted, saved } from './schemas.ts';
 const redis = new Redis(process.env['REDIS_URL'] ?? '');
 const replicas = Number(process.env['WAIT_REPLICAS']);
 const app = fastify();
+
+const isIndexed = process.env['INDEXED'] !== undefined;
+/** A log entry and an index entry for each new content. */
+const INDEX_SCRIPT = `for i = 1, #ARGV, 4 do
+  local log, index, digest, content = unpack(ARGV, i, i + 3)
+  if not redis.call('HGET', index, digest) then
+    redis.call('HSET', index, digest, redis.call('XADD', log, '*', 'c', content, 'm', 's anonymous 0123456789abcdef'))
+  end
+end`;
+const indexSha = String(await redis.script('LOAD', INDEX_SCRIPT));
+
+/** With our default of 12 partitions and 4,096 buckets. */
+function indexArguments(content: string): string[] {
+  const hex = hash('sha256', content);
+  const partition = Number.parseInt(hex.slice(0, 4), 16) % 12;
+  return [`items:{${partition}}`, `index:{${partition}}:${hex.slice(4, 7)}`, hex.slice(7, 27), content];
+}
 
 let waiting: { readonly id: string; readonly content: string; readonly done: () => void }[] = [];
 let isCommitting = false;
@@ -17,7 +34,9 @@ async function commitAll(): Promise<void> {
   while (waiting.length > 0) {
     const batch = waiting;
     waiting = [];
-    const written = redis.mset(batch.flatMap(({ id, content }) => [id, content]));
+    const written = isIndexed
+      ? redis.evalsha(indexSha, 0, ...batch.flatMap(({ content }) => indexArguments(content)))
+      : redis.mset(batch.flatMap(({ id, content }) => [id, content]));
     const copies = await redis.wait(replicas, 1_000);
     await written;
     if (copies < replicas) throw new Error('A replica did not confirm.');
