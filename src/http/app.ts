@@ -11,7 +11,7 @@ import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
 import { documentRoutes } from './routes/document-routes.ts';
 import { feedRoute } from './routes/feed-route.ts';
-import { eraseRoute, lookupRoute, readRoutes } from './routes/item-routes.ts';
+import { itemRoutes } from './routes/item-routes.ts';
 import { healthRoutes, metricsRoute } from './routes/ops-routes.ts';
 import { frontPage, problemPages } from './routes/problem-pages.ts';
 import { statusRoutes } from './routes/status-routes.ts';
@@ -57,21 +57,19 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
   const addAllowedMethods = await prepareForClients(app, deps);
-  await saveRoute(app, deps);
+  saveRoute(app, deps);
   await app.register(batchRoute, deps);
   await app.register(sourceRoutes, deps);
-  await lookupRoute(app, deps);
-  await readRoutes(app, deps);
-  await eraseRoute(app, deps);
-  await feedRoute(app, deps);
+  itemRoutes(app, deps);
+  feedRoute(app, deps);
   await subscriptionRoutes(app, deps);
-  await documentRoutes(app);
-  await problemPages(app);
-  await frontPage(app, { hasStatus: deps.status !== null, hasItems: deps.subscriptions !== null });
+  documentRoutes(app);
+  problemPages(app);
+  frontPage(app, { hasStatus: deps.status !== null, hasItems: deps.subscriptions !== null });
   const showsReasons = (): boolean => deps.servesMetrics && deps.keys?.areRequired() !== true;
-  await healthRoutes(app, { ...deps, showsReasons });
-  if (deps.servesMetrics) await metricsRoute(app, deps);
-  await statusRoutes(app, deps);
+  healthRoutes(app, { ...deps, showsReasons });
+  if (deps.servesMetrics) metricsRoute(app, deps);
+  statusRoutes(app, deps);
   addAllowedMethods();
   return app;
 }
@@ -95,11 +93,11 @@ export async function buildOpsApp(
 ): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
   const addAllowedMethods = await prepare(app, deps, { corsOrigins: null, tracer: null });
-  await problemPages(app);
-  await healthRoutes(app, { ...deps, showsReasons: () => true });
-  await metricsRoute(app, { ...deps, ...status });
-  if (status !== undefined) await statusRoutes(app, status);
-  if (status?.targets !== undefined) await allMetricsRoute(app, { ...status, targets: status.targets });
+  problemPages(app);
+  healthRoutes(app, { ...deps, showsReasons: () => true });
+  metricsRoute(app, { ...deps, ...status });
+  if (status !== undefined) statusRoutes(app, status);
+  if (status?.targets !== undefined) allMetricsRoute(app, { ...status, targets: status.targets });
   addAllowedMethods();
   return app;
 }

@@ -11,10 +11,10 @@ const TIMEOUT_MS = 4_000;
 /** `host` resolves to all containers of a service. */
 export type MetricsTarget = { readonly job: string; readonly host: string; readonly port: number };
 
-export async function allMetricsRoute(
+export function allMetricsRoute(
   app: FastifyInstance,
   { targets, allowedHosts }: { readonly targets: readonly MetricsTarget[]; readonly allowedHosts: readonly string[] },
-): Promise<void> {
+): void {
   installChecks(app, [checkHost(allowedHosts)]);
   app.get('/metrics/all', { config: { isProbe: true } }, async (_request, reply) => {
     const pages = await Promise.all(targets.map(pagesOf));

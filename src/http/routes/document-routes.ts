@@ -52,7 +52,7 @@ const COMPACT = `.response:is([data-code^='4'], [data-code^='5']) :is(.response-
 }
 `;
 
-export async function documentRoutes(app: FastifyInstance): Promise<void> {
+export function documentRoutes(app: FastifyInstance): void {
   const { resolve } = createRequire(import.meta.url);
   const swaggerFile = (name: string): Buffer => readFileSync(resolve(`#swagger-ui/${name}`));
   const script = 'text/javascript; charset=utf-8';

@@ -19,7 +19,7 @@ import { parseQuery } from '../server/validation.ts';
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
 
-export async function feedRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
+export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
   const consumers = new ClientPlaces(maxFeedConsumers);
 

@@ -18,7 +18,13 @@ import { parseQuery } from '../server/validation.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 
-export async function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret }: AppDeps): Promise<void> {
+export function itemRoutes(app: FastifyInstance, deps: AppDeps): void {
+  lookupRoute(app, deps);
+  readRoutes(app, deps);
+  eraseRoute(app, deps);
+}
+
+function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret }: AppDeps): void {
   app.get<{ Params: { id: string } }>(
     '/v1/items/:id',
     { config: { scope: 'items:read', statusCodes: [200, 304, 401, 403, 404, 410, 429, 500, 503] } },
@@ -86,7 +92,7 @@ function startOf(
  * Finds an item by its content or key. All responses contain the canonical form and its SHA-256, so that clients can see
  * why items are equal or not.
  */
-export async function lookupRoute(app: FastifyInstance, { store, maxContentBytes }: AppDeps): Promise<void> {
+function lookupRoute(app: FastifyInstance, { store, maxContentBytes }: AppDeps): void {
   app.post<{ Body: string | undefined }>(
     '/v1/items/lookup',
     { config: { scope: 'items:read', statusCodes: [200, 400, 401, 403, 404, 410, 413, 415, 422, 429, 500, 503] } },
@@ -107,7 +113,7 @@ export async function lookupRoute(app: FastifyInstance, { store, maxContentBytes
   );
 }
 
-export async function eraseRoute(app: FastifyInstance, { erasure, metrics, auditLog }: AppDeps): Promise<void> {
+function eraseRoute(app: FastifyInstance, { erasure, metrics, auditLog }: AppDeps): void {
   app.delete<{ Params: { id: string } }>(
     '/v1/items/:id',
     { config: { scope: 'items:delete', statusCodes: [204, 401, 403, 404, 429, 500, 503] } },

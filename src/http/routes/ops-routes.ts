@@ -21,10 +21,10 @@ const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, stri
  * Registers /livez and /readyz. Neither queries Redis: otherwise its outage would restart all instances. The reasons for a
  * 503 name settings and hosts, so `showsReasons` must be true for operators only.
  */
-export async function healthRoutes(
+export function healthRoutes(
   app: FastifyInstance,
   { readiness, showsReasons }: Pick<OpsDeps, 'readiness'> & { readonly showsReasons: () => boolean },
-): Promise<void> {
+): void {
   const config = { isProbe: true };
   app.get('/livez', { config }, async (_request, reply) => reply.headers(UNCACHED).send({ status: 'alive' }));
   app.get('/readyz', { config }, async (_request, reply) => {
@@ -38,10 +38,10 @@ export async function healthRoutes(
 }
 
 /** Registers /metrics in the Prometheus text format. On the port for clients, it needs an API key once there are spaces. */
-export async function metricsRoute(
+export function metricsRoute(
   app: FastifyInstance,
   { metrics: { registry }, allowedHosts = [], keys }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys'>>,
-): Promise<void> {
+): void {
   installChecks(app, [checkHost(allowedHosts)]);
   const scope = (): Scope | null => (keys?.hasSpaces?.() === true ? 'items:read' : null);
   app.get('/metrics', { config: { isProbe: true, scope } }, async (request, reply) => {

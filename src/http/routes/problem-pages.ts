@@ -11,7 +11,7 @@ const PAGE_HEADERS = {
 };
 const STATUS_CODES = [200, 304];
 
-export async function problemPages(app: FastifyInstance): Promise<void> {
+export function problemPages(app: FastifyInstance): void {
   const codes = Object.keys(PROBLEMS) as ProblemCode[];
   app.get('/problems', { config: { statusCodes: STATUS_CODES } }, fixedResponse(HTML, indexOf(codes), PAGE_HEADERS));
   const pages = new Map<string, FixedResponse>(
@@ -58,10 +58,10 @@ ${content}
 }
 
 /** Registers GET /, with links to the other pages, if they are on this port. */
-export async function frontPage(
+export function frontPage(
   app: FastifyInstance,
   { hasStatus, hasItems }: { readonly hasStatus: boolean; readonly hasItems: boolean },
-): Promise<void> {
+): void {
   const links = [
     ...(hasStatus ? ['<a href="/status">Status</a>: rates, memory, instances and Redis nodes'] : []),
     ...(hasItems ? ['<a href="/item">Subscriptions and items</a>: what is delivered, and what became of an item'] : []),

@@ -16,7 +16,7 @@ export const MAX_STATUS_VIEWERS = 50;
 const fileOf = (name: string): string => readFileSync(new URL(`status-page/${name}`, import.meta.url), 'utf8');
 
 /** Registers the routes. They are not measured, so that viewing the page does not change its figures. */
-export async function statusRoutes(app: FastifyInstance, { status, allowedHosts, times }: StatusDeps): Promise<void> {
+export function statusRoutes(app: FastifyInstance, { status, allowedHosts, times }: StatusDeps): void {
   if (status === null) return;
   // The page needs no API key.
   installChecks(app, [checkHost(allowedHosts)]);

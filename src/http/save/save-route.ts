@@ -22,7 +22,7 @@ import {
   visibleTo,
 } from './save-request.ts';
 
-export async function saveRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
+export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
   const { metrics } = deps;
   app.post<{ Body: string | undefined }>(
     '/v1/items',

@@ -21,7 +21,7 @@ const SEARCH = {
 };
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
-export async function historyRoutes(app: FastifyInstance, deps: Deps): Promise<void> {
+export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/items/:id/deliveries', READ, async (request, reply) => {
     const position = parseItemId((request.params as { readonly id: string }).id);
     const space = spaceIn(request);

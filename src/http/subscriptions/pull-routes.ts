@@ -14,7 +14,7 @@ const MAX_WAIT_MS = 15_000;
 const STATUS_CODES = [200, 400, 401, 403, 404, 413, 415, 422, 429, 500, 503];
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
-export async function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): Promise<void> {
+export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
   const { deliveries, keys } = deps;
   const dispatcher = new Dispatcher({ deliveries, nowMs: Date.now, random: Math.random });
   const waitingPulls = new WaitingPulls(deps);

@@ -32,7 +32,7 @@ const REPORT = {
 };
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
-export async function stateRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): Promise<void> {
+export function stateRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
   const { deliveries, consumers, auditLog, store } = deps;
   const isActive = (name: string): boolean => consumers().has(name);
   /** The name of a subscription that is in the file or was. */

@@ -9,8 +9,8 @@ import { stateRoutes } from './state-routes.ts';
 export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
   if (deps.subscriptions === null) return;
   const all = { ...deps, ...deps.subscriptions };
-  await pullRoutes(app, all);
-  await stateRoutes(app, all);
-  await historyRoutes(app, all);
+  pullRoutes(app, all);
+  stateRoutes(app, all);
+  historyRoutes(app, all);
   await app.register(itemPage, all);
 }
