@@ -92,7 +92,6 @@ async function startOnRedis(
 export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise<Candidate>>> = {
   ours: async (workshop) => instanceOf(await startOurs(workshop)),
   empty: (workshop) => startPeer(workshop, 'empty'),
-  'http-only': (workshop) => startPeer(workshop, 'http-only'),
   usual: (workshop) => startOnRedis(workshop, 'usual', 0),
   'usual-replicated': (workshop) => startOnRedis(workshop, 'usual', 2, 'usual-replicated'),
   least: (workshop) => startOnRedis(workshop, 'least', 2),
