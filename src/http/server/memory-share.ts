@@ -39,7 +39,9 @@ export class MemoryShare {
   }
 
   /** Counts these bytes until the response ends. Throws like `rejectWhenFull`. */
-  hold(bytes: number, answer: Pick<ServerResponse, 'once'>): void {
+  hold(bytes: number, answer: Pick<ServerResponse, 'once' | 'destroyed'>): void {
+    // Its client has left, so it may have ended already.
+    if (answer.destroyed) return;
     this.rejectWhenFull(bytes);
     this.#bytes += bytes;
     answer.once('close', () => (this.#bytes -= bytes));
@@ -73,7 +75,9 @@ export function installResponseShare(app: FastifyInstance): void {
   const answers = new MemoryShare(MAX_RESPONSES_BYTES);
   app.decorate('responseShare', answers);
   app.addHook('onSend', (_request, reply, payload, done) => {
-    if (typeof payload !== 'string' || payload.length <= SMALL_ANSWER_LENGTH) return done(null, payload);
+    const isLarge = typeof payload === 'string' && payload.length > SMALL_ANSWER_LENGTH;
+    // The timer would keep the response for a client that has left.
+    if (!isLarge || reply.raw.destroyed) return done(null, payload);
     try {
       answers.hold(payload.length, reply.raw);
     } catch (error) {

@@ -1,11 +1,13 @@
 // Tests that need a real socket: invalid requests, keep-alive, large bodies, disconnects.
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
-import { sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
+import { settle } from '../../../support/virtual-clock.ts';
 
 const service = await sharedTestApp();
 await service.app.listen({ host: '127.0.0.1', port: 0 });
@@ -152,10 +154,36 @@ test('a client that disconnects before its response has one log line', async () 
   await soon(() => expect(service.lines().filter(({ msg }) => msg === 'request')).toHaveLength(1));
 });
 
-test('the item of a client that closes its connection right after the request is saved', async () => {
-  const { socket } = await open();
-  socket.end(post('{"content":"a"}'), () => socket.destroy());
+test('complete requests are saved, although their proxy has closed the connections while the instance was busy', async () => {
+  await using proxied = await createTestApp({ isTrustedProxy: (address) => address === '127.0.0.1' });
+  const { port: to } = new URL(await proxied.app.listen({ host: '127.0.0.1', port: 0 }));
+  const requests = [
+    ['/v1/items', 'json', '{"content":"a"}'],
+    ['/v1/items/batch', 'json', '{"items":[{"content":"b"}]}'],
+    ['/v1/items/batch', 'x-ndjson', '{"content":"c"}\n'],
+  ].map(
+    ([url, type, body = '']) =>
+      `POST ${url} HTTP/1.1\r\nHost: x\r\nX-Attempt-Id: 1\r\nContent-Type: application/${type}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  );
+  const client = `for (const text of ${JSON.stringify(requests)}) {
+    const socket = require('node:net').connect(${to}, '127.0.0.1').end(text, () => socket.destroy());
+  }`;
+  // Blocks this process, so that it reads each request together with the end of its connection.
+  execFileSync(process.execPath, ['--eval', client]);
+  await soon(() =>
+    expect(proxied.items.saves.map(({ tokenKind }) => tokenKind)).toEqual(requests.map(() => 'attempt')),
+  );
+});
+
+test('large responses for clients that have disconnected hold no memory', async () => {
+  const resolve = service.items.hold();
+  const { socket } = await open(post(JSON.stringify({ content: '\0'.repeat(20_000) })));
   await soon(() => expect(service.items.saves).toHaveLength(1));
+  socket.destroy();
+  await expectAllClosed();
+  resolve();
+  await settle();
+  expect(() => service.app.responseShare.rejectWhenFull(128 * 2 ** 20)).not.toThrow();
 });
 
 describe('408 for a body that is late', () => {
