@@ -50,5 +50,8 @@ test('a replica takes over as master without a failed save, and only if it may b
   });
   redis.keepers[0]!.pause();
   await askRedis(master, ['CONFIG', 'SET', 'cluster-replica-no-failover', 'yes']);
-  expect((await switchTo(master)).stderr).toMatch(/refused: .* has cluster-replica-no-failover yes/);
+  // The other masters learn a moment later that it is a replica now.
+  await expect
+    .poll(async () => (await switchTo(master)).stderr)
+    .toMatch(/refused: .* has cluster-replica-no-failover yes/);
 });
