@@ -5,8 +5,8 @@ import { ProblemError } from './problems.ts';
 import { attemptIdOf } from './request-headers.ts';
 
 /**
- * nginx tries the next instance if a connection breaks, but not after a 503, which can come from an overloaded one. If
- * no instance is ready, the last attempt gets a response. Call it before the checks that respond.
+ * nginx tries the next instance if a connection breaks, but not after a 503: an overloaded service would then get every
+ * request several times. If no instance is ready, the last attempt gets a response. Call it before the checks that respond.
  */
 export function leaveToNextInstance({
   readiness,
