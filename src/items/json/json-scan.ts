@@ -29,7 +29,7 @@ function endOf(run: RegExp, text: string, start: number): number {
 
 /** The start of the next string, number, word or bracket; the length of the text if there is none. */
 export function nextToken(text: string, from: number): number {
-  // Usually it follows at once, or after a comma or colon.
+  // In compact JSON, at most a comma or colon stands before the token.
   for (let at = from; at < from + 2; at++) if (at >= text.length || !separates(text.charCodeAt(at))) return at;
   return endOf(SEPARATORS, text, from);
 }

@@ -88,6 +88,17 @@ test('nothing is acknowledged until all items are stored', async () => {
   expect(await deliverAll('batches', events)).toEqual([201, [true, false, true]]);
 });
 
+test('a large delivery saves 1,000 items at a time, all of them in order', async () => {
+  const events = Array.from({ length: 1_200 }, (_, i) => event(i));
+  const release = service.items.hold();
+  const answer = deliverAll('batches', events);
+  await expect.poll(() => saved().length).toBeGreaterThan(0);
+  expect(saved()).toHaveLength(1_000);
+  release();
+  expect(await answer).toEqual([201, events.map(() => false)]);
+  expect(saved().map(({ dedupKey }) => dedupKey)).toEqual(events.map(({ event_id }) => event_id));
+});
+
 test('too many items, or one that is too large, are a 413', async () => {
   problemOf(await deliver('batches', JSON.stringify(Array(10_001).fill(1))), 413, 'payload-too-large');
   problemOf(await deliver('batches', JSON.stringify([1, 'x'.repeat(1_048_577)])), 413, 'payload-too-large');
