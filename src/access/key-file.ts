@@ -21,7 +21,7 @@ export const keyIdOf = (key: string): string | null => KEY.exec(key)?.[1] ?? nul
 
 /** The stored hash. A plain SHA-256 is enough for 256 random bits; slow hashes protect passwords. */
 export const hashOfKey = (key: string): Buffer =>
-  // A hash as a Buffer gets memory of its own, which takes longer than the way through hex.
+  // Faster than the output encoding `buffer`, which allocates new memory for each hash.
   Buffer.from(hash('sha256', key), 'hex');
 
 /** Two keys allow a client to switch without an interruption. */

@@ -178,7 +178,8 @@ async function checkCopy({ source, target, counts }: Move): Promise<void> {
 async function openInCluster({ from, to, source, target, lock }: Move, lockedAtMs: number): Promise<void> {
   // On all replicas, or a failover could give the partition back to the set.
   await confirm(source, from, [['SET', lock, IN_CLUSTER]]);
-  // Instances may use the set for LOCKS_MAX_AGE_MS after it was locked. An expiry opens the cluster even if this process dies.
+  // Instances may use the set for LOCKS_MAX_AGE_MS after it was locked. So the lock in the cluster expires after that
+  // time, which also works if this process dies.
   const restMs = Math.max(1, Math.ceil(lockedAtMs + LOCKS_MAX_AGE_MS - performance.now()));
   await confirm(target, to, [['EVAL', EXPIRE_IF_IMPORTING, 1, lock, restMs]]);
   await sleep(restMs);

@@ -40,7 +40,7 @@ export class MemoryShare {
 
   /** Counts these bytes until the response ends. Throws like `rejectWhenFull`. */
   hold(bytes: number, answer: Pick<ServerResponse, 'once' | 'destroyed'>): void {
-    // Its client has left, so it may have ended already.
+    // After a disconnect, `close` may have been emitted already, and the bytes would count for ever.
     if (answer.destroyed) return;
     this.rejectWhenFull(bytes);
     this.#bytes += bytes;
@@ -76,7 +76,7 @@ export function installResponseShare(app: FastifyInstance): void {
   app.decorate('responseShare', answers);
   app.addHook('onSend', (_request, reply, payload, done) => {
     const isLarge = typeof payload === 'string' && payload.length > SMALL_ANSWER_LENGTH;
-    // The timer would keep the response for a client that has left.
+    // If the client has disconnected, nothing would clear the timer.
     if (!isLarge || reply.raw.destroyed) return done(null, payload);
     try {
       answers.hold(payload.length, reply.raw);
