@@ -9,7 +9,7 @@ COPY src/package.json ./src/
 RUN npm ci --workspace src --omit=dev --ignore-scripts --no-audit --no-fund
 
 FROM node:24.21.0-slim
-LABEL org.opencontainers.image.version=0.1.0
+LABEL org.opencontainers.image.version=0.4.0
 ENV NODE_ENV=production
 WORKDIR /app
 # Owned by root, so that the process cannot change its own code.

@@ -11,9 +11,9 @@ if (execFileSync('git', ['status', '--porcelain']).length > 0) {
   console.error('Commit your changes first.');
   process.exit(2);
 }
-run('npm', 'version', ...process.argv.slice(2), '--no-git-tag-version');
+run('npm', 'version', ...process.argv.slice(2), '--no-git-tag-version', '--allow-same-version');
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
-run('npm', 'version', version, '--no-git-tag-version', '--workspaces');
+run('npm', 'version', version, '--no-git-tag-version', '--allow-same-version', '--workspaces');
 edit('CHANGELOG.md', /^## Next$/m, `## ${version}`);
 edit('Dockerfile', /(?<=image\.version=).*/, version);
 edit('ops/kubernetes/Chart.yaml', /(?<=^(version|appVersion): ).*/gm, version);

@@ -34,6 +34,11 @@ shard_of() {
   esac
 }
 service_names() { docker compose ps --services --status running; }
+# commit_of VERSION: what git knows it by. The first releases have no tag, so the changelog names their commits.
+commit_of() {
+  named=$(awk -v heading="## ${1#v}" '/^## / { here = ($0 == heading) } here && /^Commit / { print substr($2, 1, 7) }' CHANGELOG.md)
+  case $1 in [0-9]*.*.*) printf '%s\n' "${named:-v$1}" ;; *) printf '%s\n' "${named:-$1}" ;; esac
+}
 
 [ -f docker-compose.yml ] || fail 'run it in the directory of docker-compose.yml'
 scripts=$(cd "$(dirname "$0")" && pwd)
@@ -43,7 +48,7 @@ if [ "${1:-}" = --back ]; then
   trap 'rm -rf "$copy"' EXIT
   cp "$scripts"/*.sh "$copy"
   scripts=$copy
-  git checkout --quiet "$version" || fail 'nothing was changed'
+  git checkout --quiet "$(commit_of "$version")" || fail 'nothing was changed'
   newer=-
 elif [ $# -gt 0 ]; then
   fail "unknown argument $1"

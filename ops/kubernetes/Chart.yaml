@@ -2,6 +2,6 @@ apiVersion: v2
 name: item-integration
 description: Saves every posted item once, and keeps what it acknowledged through crashes and failovers.
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.4.0
+appVersion: 0.4.0
 kubeVersion: '>=1.30.0-0'

@@ -52,6 +52,7 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
   mkdirSync(scripts, { recursive: true });
   mkdirSync(join(dir, 'ops/nginx'));
   copyFileSync(SCRIPT, join(scripts, 'update.sh'));
+  copyFileSync(join(import.meta.dirname, '../../CHANGELOG.md'), join(dir, 'CHANGELOG.md'));
   const files = {
     'docker-compose.yml': '',
     'nginx.conf': '',
@@ -120,4 +121,13 @@ test('--back checks out the older version, and replaces the instances before Red
 test('--back can be run again after a failure, because the newer version has the script', () => {
   const { steps } = update({ args: ['--back', '09824f2'], failsAt: 'keepers' });
   expect(steps.slice(-2)).toEqual(['keepers', 'git checkout --quiet -']);
+});
+
+test.each([
+  ['0.1.0', 'e2ab88c'],
+  ['0.2.0', '09824f2'],
+  ['v0.3.0', 'b8304e4'],
+  ['0.4.0', 'v0.4.0'],
+])('--back %s checks out %s', (version, commit) => {
+  expect(update({ args: ['--back', version] }).steps[0]).toBe(`git checkout --quiet ${commit}`);
 });

@@ -89,3 +89,10 @@ test('the packages, the image, the Helm chart and the CHANGELOG have the same ve
   ];
   expect(new Set(versions)).toEqual(new Set([versions[0]]));
 });
+
+test('releases go by their numbers, and only the changelog names their commits', () => {
+  const named = PAGES.flatMap((page) =>
+    (read(page).match(/(?<!released\/)(e2ab88c|09824f2|b8304e4)/g) ?? []).map((commit) => `${page}: ${commit}`),
+  );
+  expect(named).toEqual(['CHANGELOG.md: b8304e4', 'CHANGELOG.md: 09824f2', 'CHANGELOG.md: e2ab88c']);
+});
