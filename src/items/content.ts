@@ -5,7 +5,28 @@ import { levelsOf } from './json/json-scan.ts';
 import { markedDigest, spaceOf } from './space.ts';
 
 /** A content exactly as sent: the characters of a string, or the JSON text of any other value. */
-export type Content = { readonly kind: 'string' | 'json'; readonly text: string };
+export type Content = {
+  readonly kind: 'string' | 'json';
+  readonly text: string;
+  /** The text in UTF-8, if it came that way. The store then does not read `text`. */
+  readonly bytes?: Buffer;
+};
+
+/** A content from valid UTF-8. Its text is decoded when it is first read; most saves never need it. */
+export class EncodedContent implements Content {
+  readonly kind: Content['kind'];
+  readonly bytes: Buffer;
+  #text: string | undefined;
+
+  constructor(kind: Content['kind'], bytes: Buffer) {
+    this.kind = kind;
+    this.bytes = bytes;
+  }
+
+  get text(): string {
+    return (this.#text ??= this.bytes.toString());
+  }
+}
 
 /** Levels of objects and arrays. Responses add up to four, and many parsers read 100 by default. */
 export const MAX_CONTENT_LEVELS = 96;
@@ -21,8 +42,19 @@ export type ItemDetails = {
   readonly headers?: Readonly<Record<string, string>>;
 };
 
-/** An item that is not saved yet. */
-export type NewItem = { readonly content: Content; readonly details: ItemDetails };
+/** The request of a webhook as it came, without credentials. It is stored as JSON, and has no part in the item's identity. */
+export type Original = {
+  readonly method: string;
+  /** Without the question mark. */
+  readonly query: string;
+  /** Names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Absent if the body is the content's text in UTF-8, as it is for most webhooks. */
+  readonly body?: Buffer;
+};
+
+/** An item that is not saved yet. Items of clients and of earlier releases have no `original`. */
+export type NewItem = { readonly content: Content; readonly details: ItemDetails; readonly original?: Original };
 
 export const NO_DETAILS: ItemDetails = {};
 

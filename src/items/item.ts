@@ -8,8 +8,8 @@ export type Item = NewItem & { readonly id: string; readonly source: string; rea
 /** The `source` of an item that a client may know of, but not where it came from. Names contain no asterisk. */
 const HIDDEN_SOURCE = '*';
 
-/** The item without what others added: its source and headers. */
-export const withoutOrigin = (item: Item): Item => ({
+/** The item without what others added: its source, headers and original request. */
+export const withoutOrigin = ({ original: _original, ...item }: Item): Item => ({
   ...item,
   source: HIDDEN_SOURCE,
   details: item.details.dedupKey === undefined ? NO_DETAILS : { dedupKey: item.details.dedupKey },
@@ -41,8 +41,9 @@ export function comparePositions(a: ItemPosition, b: ItemPosition): number {
 }
 
 /** Creates an item. Its id contains the time of creation. */
-export function itemAt(position: ItemPosition, { content, details }: NewItem, source: string): Item {
-  return { id: formatItemId(position), content, details, source, createdAt: timeText(position.ms) };
+export function itemAt(position: ItemPosition, { content, details, original }: NewItem, source: string): Item {
+  const item = { id: formatItemId(position), content, details, source, createdAt: timeText(position.ms) };
+  return original === undefined ? item : { ...item, original };
 }
 
 /** The item at a position whose content has expired. */

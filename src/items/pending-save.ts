@@ -39,9 +39,12 @@ export class PendingSave {
     this.#waiting = [{ request, waiter }];
   }
 
-  /** The length of the next command's content, because counting its bytes takes time. */
+  /** The size of the next command's item. A text counts in characters, because counting its bytes takes time. */
   get contentLength(): number {
-    return this.#waiting[0]?.request.item.content.text.length ?? 0;
+    const item = this.#waiting[0]?.request.item;
+    if (item === undefined) return 0;
+    const { content, original } = item;
+    return (content.bytes ?? content.text).length + (original?.body?.length ?? 0);
   }
 
   /** Records the step in the traces of all requests. The save queue decides when it begins. */

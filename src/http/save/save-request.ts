@@ -11,6 +11,7 @@ import { audit } from '../server/audit.ts';
 import { sourceOf } from '../server/authentication.ts';
 import { ProblemError } from '../server/problems.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../server/request-headers.ts';
+import { saveTraceOf } from '../server/request-trace.ts';
 import type { SentItem } from './item-body.ts';
 
 /**
@@ -88,6 +89,33 @@ export function saveAndRecord(
     metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
     waiter(result);
   });
+}
+
+/** One item of a request. `client` is the name of a webhook source. */
+type ItemToSave = {
+  readonly identity: Identity;
+  readonly item: NewItem;
+  readonly source: string;
+  readonly token: RequestToken;
+  readonly mode: 'single' | 'source';
+  readonly client?: string;
+};
+
+/** Saves one item, and records its outcome for metrics, logs and traces. Throws `ServiceFailure`. */
+export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps): Promise<SaveOutcome> {
+  const { identity, item, source, token, mode, client } = toSave;
+  const wanted = saveRequest(identity, item, source, token, deps, saveTraceOf(request));
+  const result = await new Promise<SaveOutcome | Error>((resolve) =>
+    saveAndRecord(wanted, mode, request, deps, resolve, client),
+  );
+  request.trace?.saved();
+  request.saveLog = {
+    outcome: outcomeOf(result),
+    digest: identity.hex,
+    ...(client !== undefined && { source: client }),
+  };
+  if (result instanceof Error) throw result;
+  return result;
 }
 
 /** Responds to a result. Errors, also those of `respond`, go to the error handlers, as if the route had thrown them. */

@@ -1,26 +1,15 @@
 // POST /v1/items: saves one item.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { identityOf, type NewItem } from '../../items/content.ts';
-import { type RequestIds, requestToken } from '../../items/request-token.ts';
+import { identityOf } from '../../items/content.ts';
+import { requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
 import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { preferenceApplied, readPreferences } from '../server/prefer.ts';
 import { sendProblem } from '../server/problems.ts';
-import { saveTraceOf } from '../server/request-trace.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../server/responses.ts';
 import { readItem } from './item-body.ts';
-import {
-  afterOtherRequests,
-  outcomeOf,
-  readRequestIds,
-  rejectIfNew,
-  respondTo,
-  saveAndRecord,
-  saveRequest,
-  unsavedProblem,
-  visibleTo,
-} from './save-request.ts';
+import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from './save-request.ts';
 
 export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
   const { metrics } = deps;
@@ -28,7 +17,6 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
     '/v1/items',
     {
       config: { scope: 'items:write', statusCodes: [200, 201, 400, 401, 403, 409, 413, 415, 422, 429, 500, 503, 507] },
-      preHandler: afterOtherRequests,
       errorHandler(error, request) {
         // Before the save, every failure is a mistake in the request.
         if (request.saveLog === null) {
@@ -38,27 +26,20 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
         throw error;
       },
     },
-    (request, reply) => {
+    async (request, reply) => {
       const ids = readRequestIds(request, deps);
+      const { source } = ids;
       const item = readItem(request.body, deps.maxContentBytes);
-      if (item.problem === undefined) return save(item, ids, reply, deps);
-      return rejectIfNew(item, ids.source, deps).then(() => {
-        save(item, ids, reply, deps);
-        return reply;
-      });
+      await rejectIfNew(item, source, deps);
+      const identity = identityOf(item, source);
+      const outcome = await saveItem(
+        { identity, item, source, token: requestToken(ids), mode: 'single' },
+        request,
+        deps,
+      );
+      return respondToSave(visibleTo(request.caller, outcome), request, reply);
     },
   );
-}
-
-function save(item: NewItem, ids: RequestIds, reply: FastifyReply, deps: AppDeps): void {
-  const { request } = reply;
-  const identity = identityOf(item, ids.source);
-  const wanted = saveRequest(identity, item, ids.source, requestToken(ids), deps, saveTraceOf(request));
-  saveAndRecord(wanted, 'single', request, deps, (result) => {
-    request.trace?.saved();
-    request.saveLog = { outcome: outcomeOf(result), digest: identity.hex };
-    respondTo(result, reply, (outcome) => respondToSave(visibleTo(request.caller, outcome), request, reply));
-  });
 }
 
 const headersOf = (item: Item | ExpiredItem) => ({

@@ -1,12 +1,15 @@
 // Reads and writes the fields of log entries, in the order of save-items.lua.
 import type { Redis } from 'ioredis';
-import { type Content, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
+import { type Content, type ItemDetails, type NewItem, NO_DETAILS, type Original } from '../../items/content.ts';
 import { type Item, itemAt, type ItemPosition } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
-/** Names and values: `c` is the content, `m` is kind, source and request token, `d` are optional details. */
+/**
+ * Names and values, in this order: `c` is the content, and `m` is kind, source and request token. `d` are the details, if
+ * there are any or if `o` follows. `o` is the original request of a webhook. Earlier releases read only the first three.
+ */
 export type EntryFields = readonly string[];
 /** An entry as XRANGE returns it. */
 export type StreamEntry = [id: string, fields: EntryFields];
@@ -20,12 +23,30 @@ export function detailsText(details: ItemDetails): string {
   return text === '{}' ? '' : text;
 }
 
+/** As JSON, with the body in base64. Empty without an original. */
+export const originalText = (original: Original | undefined): string =>
+  original === undefined ? '' : JSON.stringify({ ...original, body: original.body?.toString('base64') });
+
+export function originalIn(text: string): Original {
+  const { body, ...request } = JSON.parse(text) as Omit<Original, 'body'> & { body?: string };
+  return body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
+}
+
 export function savedItem(fields: EntryFields): NewItem {
-  const [, text = '', , meta = '', , details] = fields;
+  const [, text = '', , meta = '', , details = '{}', , original] = fields;
   return {
     content: { kind: meta.startsWith('j') ? 'json' : 'string', text },
-    details: details === undefined ? NO_DETAILS : (JSON.parse(details) as ItemDetails),
+    details: details === '{}' ? NO_DETAILS : (JSON.parse(details) as ItemDetails),
+    ...(original !== undefined && { original: originalIn(original) }),
   };
+}
+
+/** The fields that save-items.lua writes for this item. */
+export function entryFieldsOf({ content, details, original }: NewItem, source: string, token: string): EntryFields {
+  const fields = ['c', content.text, 'm', `${kindCode(content)} ${source} ${token}`];
+  const detailsJson = detailsText(details);
+  if (original !== undefined) return [...fields, 'd', detailsJson || '{}', 'o', originalText(original)];
+  return detailsJson === '' ? fields : [...fields, 'd', detailsJson];
 }
 
 /** Whether save-items.lua returned these fields because the content has expired. */

@@ -31,7 +31,8 @@
 --   5 kind       s for a string, j for another JSON value
 --   6 content    the text
 --   7 details    JSON of the other stored members; empty if there are none
---   8 claims     number of claims
+--   8 request    JSON of the original request of a webhook; otherwise empty
+--   9 claims     number of claims
 -- then for each claim, in the order of arrival, as in CLAIM:
 --   1 token     the request token
 --   2 source    the source of the request
@@ -53,7 +54,7 @@
 -- reused: tokens whose idempotency key was used for another item.
 
 -- Numbers are big-endian, and each text follows its length.
-local CONTENT = '>B Bc0 c20 Bc0 Bc0 I4c0 I4c0 B'
+local CONTENT = '>B Bc0 c20 Bc0 Bc0 I4c0 I4c0 I4c0 B'
 local CLAIM = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
@@ -151,8 +152,9 @@ end
 
 -- `lock`: that of another instance, if there is one. `moved`: the error if the partition is not here.
 local function decideNext(lock, moved)
-  local partition, bucket, digest, shared, kind, content, details, claims
-  partition, bucket, digest, shared, kind, content, details, claims, at = struct.unpack(CONTENT, batch, at)
+  local partition, bucket, digest, shared, kind, content, details, request, claims
+  partition, bucket, digest, shared, kind, content, details, request, claims, at = struct.unpack(CONTENT, batch, at)
+  if request ~= '' and details == '' then details = '{}' end
   if moved then return undecided(claims, 'moved', moved) end
   local items, counts, index = unpack(keysOf[partition + 1])
   index, written = index .. bucket, counts
@@ -168,10 +170,11 @@ local function decideNext(lock, moved)
     local fields = entry[2]
     local savedKind
     savedKind, source, creator = fields[4]:match(META)
-    if savedKind ~= kind or fields[2] ~= content or (fields[6] or '') ~= details then
+    if savedKind ~= kind or fields[2] ~= content or (fields[6] or '') ~= details or (fields[8] or '') ~= request then
       original = fields
-      returned = returned + #fields[2]
-      if returned > MAX_RETURNED and returned > #fields[2] then return undecided(claims, 'busy', '') end
+      local bytes = #fields[2] + #(fields[8] or '')
+      returned = returned + bytes
+      if returned > MAX_RETURNED and returned > bytes then return undecided(claims, 'busy', '') end
     end
   elseif isFull then
     return undecided(claims, 'full')
@@ -197,8 +200,10 @@ local function decideNext(lock, moved)
   local meta = kind .. ' ' .. source .. ' ' .. creator
   if details == '' then
     id = append(items, 'c', content, 'm', meta)
-  else
+  elseif request == '' then
     id = append(items, 'c', content, 'm', meta, 'd', details)
+  else
+    id = append(items, 'c', content, 'm', meta, 'd', details, 'o', request)
   end
   redis.call('HSET', index, digest, id)
   saved[counts] = (saved[counts] or 0) + 1

@@ -25,7 +25,15 @@ import {
   setLockKey,
 } from '../data/keys.ts';
 import type { StoredData } from '../data/stored-data.ts';
-import { detailsText, type EntryFields, hasExpired, kindCode, positionOf, savedItem } from '../data/stream-entry.ts';
+import {
+  detailsText,
+  type EntryFields,
+  hasExpired,
+  kindCode,
+  originalText,
+  positionOf,
+  savedItem,
+} from '../data/stream-entry.ts';
 import type { Shards } from '../data/shards.ts';
 
 /** Points of the save path where a test can pause or end the process, in their order. */
@@ -176,6 +184,7 @@ export class RedisSaveStore implements SaveStore {
       batch.shortText(kindCode(item.content));
       batch.text(item.content.text);
       batch.text(detailsText(item.details));
+      batch.text(originalText(item.original));
       batch.byte(claims.length);
       for (const { token, source, isIdempotencyKey } of claims) {
         batch.shortText(token);
