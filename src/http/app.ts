@@ -17,7 +17,6 @@ import { frontPage, problemPages } from './routes/problem-pages.ts';
 import { statusRoutes } from './routes/status-routes.ts';
 import { batchRoute } from './save/batch-route.ts';
 import { saveRoute } from './save/save-route.ts';
-import { sourceRoutes } from './save/source-route.ts';
 import { collectAllowedMethods } from './server/allowed-methods.ts';
 import { authenticate } from './server/authentication.ts';
 import { parseJsonBodies } from './server/body-parser.ts';
@@ -36,6 +35,7 @@ import { installRequestLog, recordRequest } from './server/request-log.ts';
 import { traceRequests } from './server/request-trace.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
 import { withoutPorts } from './server/trusted-proxy.ts';
+import { webhookRoutes } from './webhooks/webhook-routes.ts';
 
 /** Every application for clients. */
 async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<() => void> {
@@ -59,7 +59,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const addAllowedMethods = await prepareForClients(app, deps);
   saveRoute(app, deps);
   await app.register(batchRoute, deps);
-  await app.register(sourceRoutes, deps);
+  await app.register(webhookRoutes, deps);
   itemRoutes(app, deps);
   feedRoute(app, deps);
   await subscriptionRoutes(app, deps);

@@ -3,13 +3,13 @@ import { hash } from 'node:crypto';
 import { canonicalJson } from '../items/json/canonical-json.ts';
 import { isContainer, pathOf, scalarAt } from '../items/json/json-pointer.ts';
 import { partsOf } from '../items/json/json-scan.ts';
-import { type Delivery, headerOf } from './delivery.ts';
+import { type Webhook, headerOf } from './webhook.ts';
 
-/** A part of the key: the path of a member in the body, the name of a header, or the id of the delivery. */
+/** A part of the key: the path of a member in the body, the name of a header, or the id of the webhook. */
 export type KeyPlace =
   | { readonly path: readonly string[] }
   | { readonly header: string }
-  | { readonly isDeliveryId: true };
+  | { readonly isWebhookId: true };
 
 export const HEADER_NAME = /^[A-Za-z0-9_-]{1,100}$/;
 const MAX_KEY_LENGTH = 255;
@@ -18,7 +18,7 @@ const DIGEST = 'sha256:';
 
 /** Parses `body:/order/id`, `header:x-request-id` or `delivery`. Returns null if the text is invalid. */
 export function keyPlace(text: string): KeyPlace | null {
-  if (text === 'delivery') return { isDeliveryId: true };
+  if (text === 'delivery') return { isWebhookId: true };
   const colon = text.indexOf(':');
   const [kind, at] = [text.slice(0, colon), text.slice(colon + 1)];
   if (kind === 'header') return HEADER_NAME.test(at) ? { header: at.toLowerCase() } : null;
@@ -27,19 +27,19 @@ export function keyPlace(text: string): KeyPlace | null {
 }
 
 /**
- * The key from these parts, and from the place in the delivery if there is one. Null if a part is missing, empty, null, an
+ * The key from these parts, and from the place in the webhook if there is one. Null if a part is missing, empty, null, an
  * object or an array. `json` is the body, if it has members.
  */
 export function keyAt(
   places: readonly KeyPlace[],
-  delivery: Pick<Delivery, 'headers' | 'id'>,
+  webhook: Pick<Webhook, 'headers' | 'id'>,
   json: string | null,
   index?: number,
 ): string | null {
   const parts: string[] = [];
   for (const place of places) {
     const part =
-      'path' in place ? scalarAt(json, place.path) : 'header' in place ? headerOf(delivery, place.header) : delivery.id;
+      'path' in place ? scalarAt(json, place.path) : 'header' in place ? headerOf(webhook, place.header) : webhook.id;
     if (part === undefined || part === '') return null;
     parts.push(part);
   }

@@ -1,19 +1,19 @@
 // Answers requests with which a sender checks an address.
-import type { Delivery } from './delivery.ts';
+import type { Webhook } from './webhook.ts';
 import { echoFor, gridValidationFor } from './senders.ts';
 import { textAt } from './signed-text.ts';
 import type { Source } from './source-file.ts';
 
 export type Echo = { readonly headers: Readonly<Record<string, string>>; readonly body: string | object };
 
-/** The response to a check; undefined for other requests. `secret` is null before the delivery has proven to know it. */
-export function answerToCheck(source: Source, delivery: Delivery, secret: string | null): Echo | undefined {
+/** The response to a check; undefined for other requests. `secret` is null before the webhook has proven to know it. */
+export function answerToCheck(source: Source, webhook: Webhook, secret: string | null): Echo | undefined {
   const isProven = secret !== null;
-  const echo = echoOf(source, delivery, isProven);
+  const echo = echoOf(source, webhook, isProven);
   if (echo !== undefined) return echo;
   const { handshake, secretParameter } = source;
-  const own = handshake?.isSigned === isProven ? handshake.responseTo(delivery, secret ?? '') : undefined;
-  const body = isProven ? (own ?? gridValidationFor(delivery)) : (echoFor(delivery, secretParameter) ?? own);
+  const own = handshake?.isSigned === isProven ? handshake.responseTo(webhook, secret ?? '') : undefined;
+  const body = isProven ? (own ?? gridValidationFor(webhook)) : (echoFor(webhook, secretParameter) ?? own);
   return body === undefined ? undefined : { headers: {}, body };
 }
 
@@ -21,12 +21,12 @@ export function answerToCheck(source: Source, delivery: Delivery, secret: string
  * What the source describes. Without a proof, only a GET gets a response, and a header if the sender signs: it may send the
  * secret itself there.
  */
-function echoOf(source: Source, delivery: Delivery, isProven: boolean): Echo | undefined {
+function echoOf(source: Source, webhook: Webhook, isProven: boolean): Echo | undefined {
   if (source.echo === null) return undefined;
   const { from, to = from.place === 'header' ? from : null } = source.echo;
   const signs = source.asksFor === 'signature' && !source.takesQueries;
-  if (!isProven && delivery.method !== 'GET' && !(signs && from.place === 'header')) return undefined;
-  const text = textAt(delivery, from);
+  if (!isProven && webhook.method !== 'GET' && !(signs && from.place === 'header')) return undefined;
+  const text = textAt(webhook, from);
   if (text === undefined || !/^[\x20-\x7e]{1,4096}$/.test(text)) return undefined;
   if (to === null || to.place === 'query') return { headers: {}, body: text };
   if (to.place === 'header') return { headers: { [to.name]: text }, body: '' };

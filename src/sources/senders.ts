@@ -2,7 +2,7 @@
 import { createHmac, hash } from 'node:crypto';
 import { hasMoreValues } from '../items/json/json-scan.ts';
 import type { KeyPlace } from './dedup-key.ts';
-import { type Delivery, headerOf } from './delivery.ts';
+import { type Webhook, headerOf } from './webhook.ts';
 import { type Check, hmacSignature, sharedToken, standardWebhooks } from './signatures.ts';
 import { templateOf } from './signed-text.ts';
 
@@ -13,7 +13,7 @@ export type Sender = {
   readonly check: Check;
   /** The default deduplication key. */
   readonly dedupKey?: readonly KeyPlace[];
-  /** Whether a delivery only reports that something changed. Such deliveries can be equal, so each counts as new. */
+  /** Whether a webhook only reports that something changed. Such webhooks can be equal, so each counts as new. */
   readonly isNotice?: (json: string) => boolean;
   /** How long the sender waits for a response. */
   readonly timeoutMs?: number;
@@ -21,14 +21,14 @@ export type Sender = {
   readonly maxSecrets?: number;
   /** The headers that are stored by default. */
   readonly headers?: readonly string[];
-  /** The default text of the response to a delivery. */
+  /** The default text of the response to a webhook. */
   readonly response?: string;
   /** The response to a URL verification; undefined for other requests. */
   readonly handshake?: {
     /** Whether the verification request is signed. */
     readonly isSigned: boolean;
     /** `secret` is the one that signed the request; empty if none did. */
-    readonly responseTo: (delivery: Delivery, secret: string) => Answer | undefined;
+    readonly responseTo: (webhook: Webhook, secret: string) => Answer | undefined;
   };
 };
 
@@ -61,7 +61,7 @@ export const SENDERS = {
   // https://github.com/woocommerce/woocommerce).
   woocommerce: {
     check: hmacIn('x-wc-webhook-signature', '', '{body}', 'base64'),
-    dedupKey: [{ isDeliveryId: true }],
+    dedupKey: [{ isWebhookId: true }],
     headers: ['x-wc-webhook-topic', 'x-wc-webhook-source'],
     timeoutMs: 60_000,
     handshake: {
@@ -131,7 +131,7 @@ export const SENDERS = {
   // https://www.dropbox.com/developers/reference/webhooks: only the accounts that have changes.
   dropbox: {
     check: hmacIn('x-dropbox-signature'),
-    dedupKey: [{ isDeliveryId: true }],
+    dedupKey: [{ isWebhookId: true }],
     timeoutMs: 10_000,
   },
   // https://developers.google.com/workspace/drive/api/guides/push and /calendar/api/guides/push: no body. The secret is the
@@ -146,7 +146,7 @@ export const SENDERS = {
 } as const satisfies Readonly<Record<string, Sender>>;
 
 /** What Dropbox and others expect back when they check an address. Undefined for other requests. */
-export function echoFor({ method, query }: Delivery, secretParameter: string | null): string | undefined {
+export function echoFor({ method, query }: Webhook, secretParameter: string | null): string | undefined {
   if (method !== 'GET') return undefined;
   const isAlone = [...query.keys()].every((name) => name === 'challenge' || name === secretParameter);
   return isAlone ? textOf(query.get('challenge')) : undefined;
@@ -156,9 +156,9 @@ export function echoFor({ method, query }: Delivery, secretParameter: string | n
  * What Azure Event Grid expects back when it checks an address. Undefined for other requests.
  * https://learn.microsoft.com/azure/event-grid/end-point-validation-event-grid-events-schema
  */
-export function gridValidationFor(delivery: Delivery): Answer | undefined {
-  if (headerOf(delivery, 'aeg-event-type') !== 'SubscriptionValidation') return undefined;
-  const event = objectIn(delivery.body)['0'] as { readonly data?: Members } | null | undefined;
+export function gridValidationFor(webhook: Webhook): Answer | undefined {
+  if (headerOf(webhook, 'aeg-event-type') !== 'SubscriptionValidation') return undefined;
+  const event = objectIn(webhook.body)['0'] as { readonly data?: Members } | null | undefined;
   const validationResponse = textOf(event?.data?.['validationCode']);
   return validationResponse === undefined ? undefined : { validationResponse };
 }
@@ -168,7 +168,7 @@ const MAX_VALUES = 65_536;
 
 type Members = { readonly [name: string]: unknown };
 
-/** The notifications of a delivery of Microsoft Graph, or a single one. */
+/** The notifications of a webhook of Microsoft Graph, or a single one. */
 function noticesIn(body: Members): Members[] {
   const { value = [body] } = body;
   return Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];

@@ -1,8 +1,8 @@
 // Checks signatures, passwords and tokens of webhooks, in constant time.
 import { createHmac, createPublicKey, hash, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
-import { Webhook } from 'standardwebhooks';
+import { Webhook as StandardWebhook } from 'standardwebhooks';
 import { FileError } from '../access/json-file.ts';
-import { type Delivery, headerOf, webhookPrefix } from './delivery.ts';
+import { type Webhook, headerOf, webhookPrefix } from './webhook.ts';
 import { type Place, signedTexts, type Template, textAt, WHOLE_BODY } from './signed-text.ts';
 
 /** The tolerance for signed timestamps, as Stripe, Slack and Standard Webhooks recommend. */
@@ -10,10 +10,10 @@ const USUAL_TOLERANCE_MS = 300_000;
 /** A sender signs with two keys while it replaces one. */
 const MAX_SIGNATURES = 8;
 
-/** Returns the secret that the delivery proves to know, or undefined. `nowMs` is the time of day. */
-export type Check = (secrets: readonly string[], delivery: Delivery, nowMs: number) => string | undefined;
+/** Returns the secret that the webhook proves to know, or undefined. `nowMs` is the time of day. */
+export type Check = (secrets: readonly string[], webhook: Webhook, nowMs: number) => string | undefined;
 
-/** How a sender signs its deliveries. */
+/** How a sender signs its webhooks. */
 export type SignatureRule = {
   /** Where the signature is. */
   readonly in: Place;
@@ -30,21 +30,21 @@ export type SignatureRule = {
   readonly url?: string | undefined;
 };
 
-/** Accepts a delivery if `isValid` accepts one of its signatures for one of the texts that the sender may have signed. */
+/** Accepts a webhook if `isValid` accepts one of its signatures for one of the texts that the sender may have signed. */
 function signatureCheck(
   { in: place, prefix = '', encoding, signs = WHOLE_BODY, toleranceMs = USUAL_TOLERANCE_MS, url }: SignatureRule,
   isValid: (signature: Buffer, text: Buffer, secret: string) => boolean,
 ): Check {
   const pattern = new RegExp(`(?:^|[,;\\s])${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)}([^,;\\s]+)`, 'g');
-  return (secrets, delivery, nowMs) => {
-    const found = textAt(delivery, place) ?? '';
+  return (secrets, webhook, nowMs) => {
+    const found = textAt(webhook, place) ?? '';
     const field = place.place === 'query' && encoding === 'base64' ? found.replaceAll(' ', '+') : found;
     const signatures = [...field.matchAll(pattern).take(MAX_SIGNATURES)].map(([, text = '']) =>
       Buffer.from(text, encoding),
     );
     if (signatures.length === 0) return undefined;
     return secrets.find((secret) =>
-      signedTexts(signs, delivery, { field, secret, url, nowMs, toleranceMs }).some((text) =>
+      signedTexts(signs, webhook, { field, secret, url, nowMs, toleranceMs }).some((text) =>
         signatures.some((signature) => isValid(signature, text, secret)),
       ),
     );
@@ -73,7 +73,7 @@ export function publicKeySignature(rule: SignatureRule, keys: readonly KeyObject
       return verify(isEdwards ? null : algorithm, text, { key, dsaEncoding }, signature);
     }),
   );
-  return (_secrets, delivery, nowMs) => check([''], delivery, nowMs);
+  return (_secrets, webhook, nowMs) => check([''], webhook, nowMs);
 }
 
 const ED25519_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
@@ -98,19 +98,19 @@ function publicKeyIn(text: string): KeyObject {
 }
 
 /** https://www.standardwebhooks.com; the library checks the timestamp against the clock of this machine. */
-export const standardWebhooks: Check = (secrets, delivery) => {
-  const prefix = webhookPrefix(delivery);
+export const standardWebhooks: Check = (secrets, webhook) => {
+  const prefix = webhookPrefix(webhook);
   const headers = ['id', 'timestamp', 'signature'].map((name) => [
     `webhook-${name}`,
-    headerOf(delivery, `${prefix}-${name}`) ?? '',
+    headerOf(webhook, `${prefix}-${name}`) ?? '',
   ]);
   return secrets.find((secret) =>
-    succeeds(() => new Webhook(secret).verify(delivery.body, Object.fromEntries(headers), { jsonParse: false })),
+    succeeds(() => new StandardWebhook(secret).verify(webhook.body, Object.fromEntries(headers), { jsonParse: false })),
   );
 };
 
 export const isStandardWebhooksSecret = (secret: string): boolean =>
-  succeeds(() => new Webhook(secret).sign('', new Date(0), ''));
+  succeeds(() => new StandardWebhook(secret).sign('', new Date(0), ''));
 
 function succeeds(call: () => unknown): boolean {
   try {
@@ -122,8 +122,8 @@ function succeeds(call: () => unknown): boolean {
 }
 
 /** `Authorization: Basic` (RFC 7617); the secret is `user:password`. */
-export const basicPassword: Check = (secrets, delivery) => {
-  const credentials = /^basic +(\S+)$/i.exec(headerOf(delivery, 'authorization') ?? '')?.[1] ?? '';
+export const basicPassword: Check = (secrets, webhook) => {
+  const credentials = /^basic +(\S+)$/i.exec(headerOf(webhook, 'authorization') ?? '')?.[1] ?? '';
   return secrets.find((secret) => isSameText(Buffer.from(credentials, 'base64'), secret));
 };
 
@@ -134,8 +134,8 @@ const spaced = (text: string): string => text.replaceAll('+', ' ');
 export function sharedToken(place: 'header' | 'query', name: string): Check {
   if (place === 'query')
     return (secrets, { query }) => secrets.find((secret) => isSameText(spaced(query.get(name) ?? ''), spaced(secret)));
-  return (secrets, delivery) => {
-    const token = headerOf(delivery, name)?.replace(/^bearer +/i, '') ?? '';
+  return (secrets, webhook) => {
+    const token = headerOf(webhook, name)?.replace(/^bearer +/i, '') ?? '';
     return secrets.find((secret) => isSameText(token, secret));
   };
 }

@@ -3,9 +3,9 @@ import { crc32 } from 'node:zlib';
 import { isContainer, pathOf, scalarAt } from '../items/json/json-pointer.ts';
 import { hasMoreValues } from '../items/json/json-scan.ts';
 import { HEADER_NAME } from './dedup-key.ts';
-import { type Delivery, headerOf } from './delivery.ts';
+import { type Webhook, headerOf } from './webhook.ts';
 
-/** Where a text is in a delivery. */
+/** Where a text is in a webhook. */
 export type Place =
   | { readonly place: 'header'; readonly name: string }
   | { readonly place: 'query'; readonly name: string }
@@ -22,12 +22,12 @@ export type Template = readonly (Slot & { readonly isTime?: boolean })[];
 
 export const WHOLE_BODY: Template = [{ place: 'whole' }];
 
-/** What a template needs besides the delivery. */
+/** What a template needs besides the webhook. */
 type Signing = {
   /** The header or other field with the signature. */
   readonly field: string;
   readonly secret: string;
-  /** Replaces the addresses of the delivery. */
+  /** Replaces the addresses of the webhook. */
   readonly url: string | undefined;
   readonly nowMs: number;
   readonly toleranceMs: number;
@@ -68,53 +68,53 @@ function slotOf(text: string): Slot | null {
 }
 
 /** The text at a place; undefined if it is missing. */
-export function textAt(delivery: Delivery, at: Place): string | undefined {
+export function textAt(webhook: Webhook, at: Place): string | undefined {
   if (at.place !== 'body')
-    return at.place === 'header' ? headerOf(delivery, at.name) : (delivery.query.get(at.name) ?? undefined);
-  const text = delivery.body.toString();
+    return at.place === 'header' ? headerOf(webhook, at.name) : (webhook.query.get(at.name) ?? undefined);
+  const text = webhook.body.toString();
   const json = isContainer(text) ? text : JSON.stringify(Object.fromEntries(fieldsOf(text)));
   return hasMoreValues(json, MAX_VALUES) || !isJson(json) ? undefined : scalarAt(json, at.path);
 }
 
 /** The signed bytes, once for each address that the sender may have used. None if a part is missing or a time is not recent. */
-export function signedTexts(template: Template, delivery: Delivery, signing: Signing): Buffer[] {
+export function signedTexts(template: Template, webhook: Webhook, signing: Signing): Buffer[] {
   const { url, nowMs, toleranceMs } = signing;
   const values: Buffer[] = [];
   for (const slot of template) {
-    const value = valueOf(slot, delivery, signing);
+    const value = valueOf(slot, webhook, signing);
     if (value === undefined) return [];
     if (slot.isTime === true && !(Math.abs(nowMs - timeMs(String(value))) <= toleranceMs)) return [];
     values.push(Buffer.from(value));
   }
   if (!template.some(({ place }) => place === 'url')) return [Buffer.concat(values)];
-  return (url === undefined ? (delivery.urls?.() ?? []) : [url]).map((address) =>
+  return (url === undefined ? (webhook.urls?.() ?? []) : [url]).map((address) =>
     Buffer.concat(values.map((value, i) => (template[i]?.place === 'url' ? Buffer.from(address) : value))),
   );
 }
 
-function valueOf(slot: Slot, delivery: Delivery, { field, secret }: Signing): string | Buffer | undefined {
+function valueOf(slot: Slot, webhook: Webhook, { field, secret }: Signing): string | Buffer | undefined {
   switch (slot.place) {
     case 'literal':
       return slot.text;
     case 'whole':
-      return delivery.body;
+      return webhook.body;
     case 'header':
     case 'query':
-      return textAt(delivery, slot);
+      return textAt(webhook, slot);
     case 'body':
       // Senders leave out the members that an event does not have.
-      return textAt(delivery, slot) ?? '';
+      return textAt(webhook, slot) ?? '';
     case 'part':
       return field
         .split(/[,;\s]+/)
         .find((part) => part.startsWith(`${slot.name}=`))
         ?.slice(slot.name.length + 1);
     case 'method':
-      return delivery.method;
+      return webhook.method;
     case 'crc32':
-      return String(crc32(delivery.body));
+      return String(crc32(webhook.body));
     case 'form':
-      return fieldsOf(delivery.body.toString())
+      return fieldsOf(webhook.body.toString())
         .toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
         .flat()
         .join('');

@@ -5,7 +5,7 @@ import { FileError, parseFile, readBy, type ReadFile, secretsIn } from '../acces
 import { ANONYMOUS, clientName } from '../access/key-file.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { HEADER_NAME, keyPlace, type KeyPlace } from './dedup-key.ts';
-import type { Delivery } from './delivery.ts';
+import type { Webhook } from './webhook.ts';
 import { withKnownEntry } from './known-entries.ts';
 import { type Sender, SENDERS } from './senders.ts';
 import {
@@ -27,7 +27,7 @@ export type Source = {
   readonly space: string | undefined;
   /** The parts of the deduplication key; null if the content is compared. */
   readonly key: readonly KeyPlace[] | null;
-  /** The path of the items in a delivery; null if it is one item. */
+  /** The path of the items in a webhook; null if it is one item. */
   readonly items: readonly string[] | null;
   /** See `Sender.isNotice`. */
   readonly isNotice: Sender['isNotice'];
@@ -37,8 +37,8 @@ export type Source = {
   readonly headers: readonly string[];
   /** `nothing` lets everybody post. */
   readonly asksFor: 'api-key' | 'signature' | 'nothing';
-  /** The secret that the delivery proves to know; empty if it needs none; null if it proves nothing. */
-  readonly secretOf: (delivery: Delivery, nowMs: number) => string | null;
+  /** The secret that the webhook proves to know; empty if it needs none; null if it proves nothing. */
+  readonly secretOf: (webhook: Webhook, nowMs: number) => string | null;
   /** The authentication scheme for WWW-Authenticate (RFC 9110, section 11.3). */
   readonly authScheme: 'Basic' | 'Bearer';
   readonly handshake: Sender['handshake'];
@@ -46,13 +46,13 @@ export type Source = {
   readonly takesQueries: boolean;
   /** The query parameter that contains the secret. */
   readonly secretParameter: string | null;
-  /** The text that the sender expects after each delivery, with 200; null for our own response. */
+  /** The text that the sender expects after each webhook, with 200; null for our own response. */
   readonly response: string | null;
   /** How long the sender waits for a response. */
   readonly timeoutMs: number;
   /** Whether the key is the sender's id of the event, so that a duplicate is certainly the same event. */
   readonly hasEventId: boolean;
-  /** The longest normal pause between deliveries; null if it is unknown. */
+  /** The longest normal pause between webhooks; null if it is unknown. */
   readonly expectEveryMs: number | null;
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
@@ -185,7 +185,7 @@ function sourceFrom(name: string, given: z.output<typeof source>, readFile: Read
   const { dedupKey, ignore, verify: rule } = given;
   const scheme = rule?.scheme;
   const sender: Sender | undefined = SENDERS[scheme as keyof typeof SENDERS];
-  // The sender's way to compare deliveries applies only if the file has none.
+  // The sender's way to compare webhooks applies only if the file has none.
   const comparing = dedupKey === undefined && ignore === undefined ? sender : undefined;
   const secrets = secretsOf(rule, sender, readFile);
   const check = checkOf(rule, readFile);
@@ -206,7 +206,7 @@ function sourceFrom(name: string, given: z.output<typeof source>, readFile: Read
     ignored: ignore ?? [],
     headers: stored,
     asksFor: scheme === undefined ? 'api-key' : scheme === 'none' ? 'nothing' : 'signature',
-    secretOf: (delivery, nowMs) => check(secrets, delivery, nowMs) ?? null,
+    secretOf: (webhook, nowMs) => check(secrets, webhook, nowMs) ?? null,
     authScheme: scheme === 'basic' ? 'Basic' : 'Bearer',
     handshake: sender?.handshake,
     takesQueries: scheme === undefined || ['none', 'basic', 'token'].includes(scheme),

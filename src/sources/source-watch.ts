@@ -1,10 +1,10 @@
-// Notices what goes wrong with a source although every delivery gets a response.
+// Notices what goes wrong with a source although every webhook gets a response.
 import { hash } from 'node:crypto';
-import type { Delivery } from './delivery.ts';
+import type { Webhook } from './webhook.ts';
 import type { Source } from './source-file.ts';
 
 type WatchDeps = {
-  /** A delivery was a duplicate, although it may be another event. */
+  /** A webhook was a duplicate, although it may be another event. */
   readonly repeated: (source: string) => void;
   readonly accepted: (source: string, atMs: number) => void;
   readonly warn: (source: string, problem: string) => void;
@@ -12,7 +12,7 @@ type WatchDeps = {
   readonly dateMs: () => number;
 };
 
-/** An item that a delivery saved or found. */
+/** An item that a webhook saved or found. */
 type Found = { readonly id: string; readonly isDuplicate: boolean; readonly differs: boolean };
 
 const HOUR_MS = 3_600_000;
@@ -21,8 +21,8 @@ const MAX_REPEATS = 5;
 const MAX_REJECTED = 5;
 /** Acknowledged items in each of two maps, at about 100 bytes each. */
 const MAX_ITEMS = 5_000;
-/** Headers that differ for each delivery or event, but not those of proxies. */
-const OF_DELIVERY = /(?:^|[-_])(?:id|uuid|guid|delivery|number|time|timestamp|signature)$/;
+/** Headers that differ for each webhook or event, but not those of proxies. */
+const OF_WEBHOOK = /(?:^|[-_])(?:id|uuid|guid|delivery|number|time|timestamp|signature)$/;
 const OF_PROXY = /^(?:x-)?(?:request|attempt|correlation|trace|amzn-trace|b3|client|real|forwarded)/;
 
 /** Setting a gauge takes longer than the rest of `accepted`. */
@@ -33,7 +33,7 @@ type State = { repeats: number; repeatedMs: number; rejected: number; rejectedMs
 export class SourceWatch {
   readonly #deps: WatchDeps;
   readonly #states = new Map<string, State>();
-  /** What the last acknowledged delivery of an item said about itself, by source and item. */
+  /** What the last acknowledged webhook of an item said about itself, by source and item. */
   #marks = new Map<string, string>();
   /** The same for those before. Removing single entries would cost more than the rest of this class. */
   #olderMarks = new Map<string, string>();
@@ -42,8 +42,8 @@ export class SourceWatch {
     this.#deps = deps;
   }
 
-  /** Call it before the response. `found` has the items of the delivery. */
-  accepted(source: Source, delivery: Pick<Delivery, 'headers'>, found: readonly Found[]): void {
+  /** Call it before the response. `found` has the items of the webhook. */
+  accepted(source: Source, webhook: Pick<Webhook, 'headers'>, found: readonly Found[]): void {
     const atMs = this.#deps.dateMs();
     const state = this.#stateOf(source.name);
     if (!(atMs - state.reportedMs < REPORT_EVERY_MS)) {
@@ -51,10 +51,10 @@ export class SourceWatch {
       this.#deps.accepted(source.name, atMs);
     }
     state.rejected = 0;
-    if (source.hasEventId || delivery.headers['webhook-id'] !== undefined || delivery.headers['svix-id'] !== undefined)
+    if (source.hasEventId || webhook.headers['webhook-id'] !== undefined || webhook.headers['svix-id'] !== undefined)
       return;
-    // Senders that group their events repeat them in other deliveries.
-    const mark = source.items === null ? markOf(delivery) : 'grouped';
+    // Senders that group their events repeat them in other webhooks.
+    const mark = source.items === null ? markOf(webhook) : 'grouped';
     // A sender does not repeat what was acknowledged. If it seems to, these are different events.
     const isRepeat = found.map((item) => this.#isRepeat(`${source.name} ${item.id}`, mark, item)).includes(true);
     if (!isRepeat) return;
@@ -64,7 +64,7 @@ export class SourceWatch {
     if (state.repeats === MAX_REPEATS) this.#deps.warn(source.name, REPEATS);
   }
 
-  /** A delivery had a wrong signature or body. */
+  /** A webhook had a wrong signature or body. */
   rejected(source: string): void {
     const state = this.#stateOf(source);
     state.rejectedMs = this.#deps.dateMs();
@@ -102,8 +102,8 @@ const REPEATS =
 const REJECTED =
   'deliveries are rejected, and none was accepted in between. Compare "verify" and its secret with the sender';
 
-/** Empty if no header tells deliveries apart. */
-function markOf({ headers }: Pick<Delivery, 'headers'>): string {
-  const found = Object.entries(headers).filter(([name]) => OF_DELIVERY.test(name) && !OF_PROXY.test(name));
+/** Empty if no header tells webhooks apart. */
+function markOf({ headers }: Pick<Webhook, 'headers'>): string {
+  const found = Object.entries(headers).filter(([name]) => OF_WEBHOOK.test(name) && !OF_PROXY.test(name));
   return found.length === 0 ? '' : hash('sha256', JSON.stringify(found), 'base64url').slice(0, 16);
 }

@@ -10,7 +10,7 @@ const { NdjsonLines } = await import('../../src/http/save/ndjson-lines.ts');
 const { idempotencyKeyOf } = await import('../../src/http/server/request-headers.ts');
 const { readPreferences } = await import('../../src/http/server/prefer.ts');
 const { keyAt, keyOfRest } = await import('../../src/sources/dedup-key.ts');
-const { itemsOf, withFields } = await import('../../src/sources/delivered-item.ts');
+const { itemsOf, withFields } = await import('../../src/sources/webhook-items.ts');
 const { SENDERS } = await import('../../src/sources/senders.ts');
 const signatures = await import('../../src/sources/signatures.ts');
 const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-json.ts');
@@ -50,7 +50,7 @@ const mixed = (units: readonly string[]): [string, Shape][] =>
   );
 
 const source = (own: object) => ({ key: null, items: null, ignored: [], headers: [], ...own }) as never;
-const delivery = (headers: Record<string, string>) => ({ headers, id: '1', body: Buffer.alloc(0) }) as never;
+const webhook = (headers: Record<string, string>) => ({ headers, id: '1', body: Buffer.alloc(0) }) as never;
 const body = (kind: string, text: string, type = '') => ({ kind, text, type }) as never;
 const paths = Array.from({ length: 32 }, (_, i) => ['*', `a${i}`]);
 const deepPath = Array.from({ length: 32 }, () => 'a');
@@ -85,12 +85,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ],
   ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
   ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],
-  ['a key in a body', JSON_SHAPES, (text) => keyAt([{ path: deepPath }], delivery({}), text)],
-  ['a JSON webhook', JSON_SHAPES, (text) => itemsOf(source({}), delivery({}), body('json', text))],
+  ['a key in a body', JSON_SHAPES, (text) => keyAt([{ path: deepPath }], webhook({}), text)],
+  ['a JSON webhook', JSON_SHAPES, (text) => itemsOf(source({}), webhook({}), body('json', text))],
   [
     'a form',
     mixed(['a', '=', '&', '%ff', '%c3%a4', '%', '+']),
-    (text) => itemsOf(source({ key: [{ path: ['id'] }] }), delivery({}), body('form', text)),
+    (text) => itemsOf(source({ key: [{ path: ['id'] }] }), webhook({}), body('form', text)),
   ],
   [
     'a multipart form',
@@ -98,7 +98,7 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     async (text) => {
       const keyed = source({ key: [{ path: ['id'] }] });
       const form = body('multipart', `--b${text}\r\n--b--\r\n`, 'multipart/form-data; boundary=b');
-      return itemsOf(keyed, delivery({}), await withFields(keyed, form));
+      return itemsOf(keyed, webhook({}), await withFields(keyed, form));
     },
   ],
   [
@@ -122,12 +122,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     (text) => {
       const now = Date.now();
       const given = `t=${Math.floor(now / 1_000)},${text}`;
-      SENDERS.stripe.check(['s'], delivery({ 'stripe-signature': given }), now);
-      signatures.basicPassword(['s'], delivery({ authorization: `Basic ${text}` }), now);
-      signatures.sharedToken('header', 'x')(['s'], delivery({ x: `Bearer ${text}` }), now);
+      SENDERS.stripe.check(['s'], webhook({ 'stripe-signature': given }), now);
+      signatures.basicPassword(['s'], webhook({ authorization: `Basic ${text}` }), now);
+      signatures.sharedToken('header', 'x')(['s'], webhook({ x: `Bearer ${text}` }), now);
       signatures.standardWebhooks(
         ['c2VjcmV0c2VjcmV0c2VjcmV0'],
-        delivery({ 'webhook-id': 'a', 'webhook-timestamp': `${Math.floor(now / 1_000)}`, 'webhook-signature': text }),
+        webhook({ 'webhook-id': 'a', 'webhook-timestamp': `${Math.floor(now / 1_000)}`, 'webhook-signature': text }),
         now,
       );
     },

@@ -1,6 +1,6 @@
-// Sources and deliveries for tests, without files.
+// Sources and webhooks for tests, without files.
 import { FileError } from '../../src/access/json-file.ts';
-import type { Delivery } from '../../src/sources/delivery.ts';
+import type { Webhook } from '../../src/sources/webhook.ts';
 import { readSources, type Source } from '../../src/sources/source-file.ts';
 
 /** The sources in a file with this text; `secrets` are the other files. Throws `FileError`. */
@@ -21,15 +21,15 @@ export function sourceWith(entry: object, secret = 'a-secret'): Source {
   return source;
 }
 
-export function delivery({
+export function webhook({
   body = '',
   query = '',
   ...rest
 }: Partial<Record<'body' | 'query' | 'method', string>> & {
-  headers?: Delivery['headers'];
-}): Delivery {
+  headers?: Webhook['headers'];
+}): Webhook {
   return {
-    id: 'delivery-1',
+    id: 'webhook-1',
     method: 'POST',
     headers: {},
     ...rest,

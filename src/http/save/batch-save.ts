@@ -6,7 +6,7 @@ import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
-import { fetchedItem } from '../../sources/delivered-item.ts';
+import { fetchedItem } from '../../sources/webhook-items.ts';
 import type { Source } from '../../sources/source-file.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { toProblem } from '../server/error-handler.ts';

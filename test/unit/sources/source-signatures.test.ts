@@ -1,9 +1,9 @@
 // Signatures of deliveries: valid ones from the documentation or libraries of senders, and invalid ones.
 import { createHash, createHmac, generateKeyPairSync, sign } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { delivery, sourceWith } from '../../support/sources.ts';
+import { webhook, sourceWith } from '../../support/sources.ts';
 
-type Sent = Parameters<typeof delivery>[0];
+type Sent = Parameters<typeof webhook>[0];
 
 // The library of Standard Webhooks reads the time itself.
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
@@ -12,7 +12,7 @@ afterEach(() => void vi.useRealTimers());
 /** Which of the secrets signed a delivery that arrives at this time, or null. */
 function signerOf(verify: object, secrets: string, sent: Sent, atSeconds = 0): string | null {
   vi.setSystemTime(atSeconds * 1_000);
-  return sourceWith({ verify: { secretFile: 'secret', ...verify } }, secrets).secretOf(delivery(sent), Date.now());
+  return sourceWith({ verify: { secretFile: 'secret', ...verify } }, secrets).secretOf(webhook(sent), Date.now());
 }
 const isGenuine = (...delivered: Parameters<typeof signerOf>): boolean => signerOf(...delivered) !== null;
 
@@ -223,7 +223,7 @@ describe('without a signature', () => {
   test('a wrong client state is read once, however many subscriptions there are', () => {
     const secrets = Array.from({ length: 1_000 }, (_, i) => `state-${i}`).join('\n');
     const source = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } }, secrets);
-    const sent = delivery({ body: JSON.stringify(notifications('removed')) });
+    const sent = webhook({ body: JSON.stringify(notifications('removed')) });
     const read = vi.spyOn(sent.body, 'toString');
     expect(source.secretOf(sent, 0)).toBeNull();
     expect(read).toHaveBeenCalledOnce();
@@ -237,7 +237,7 @@ describe('without a signature', () => {
 
 test('the request with which Microsoft Graph checks a new address gets its response', () => {
   const { handshake } = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } });
-  const answer = (query: string) => handshake?.responseTo(delivery({ query }), '');
+  const answer = (query: string) => handshake?.responseTo(webhook({ query }), '');
   expect(answer('validationToken=Validation%3A+Testing+client')).toBe('Validation: Testing client');
   expect(answer('validationtoken=SharePoint')).toBe('SharePoint');
   expect(answer('')).toBeUndefined();

@@ -1,6 +1,6 @@
 // A webhook request before it is parsed.
 
-export type Delivery = {
+export type Webhook = {
   /** Unique, but the same for all attempts of the proxy. */
   readonly id: string;
   readonly method: string;
@@ -14,14 +14,14 @@ export type Delivery = {
 };
 
 /** The prefix of the headers of Standard Webhooks. Svix, which delivers for many senders, has its own names. */
-export const webhookPrefix = (delivery: Pick<Delivery, 'headers'>): 'svix' | 'webhook' =>
-  headerOf(delivery, 'svix-id') === undefined ? 'webhook' : 'svix';
+export const webhookPrefix = (webhook: Pick<Webhook, 'headers'>): 'svix' | 'webhook' =>
+  headerOf(webhook, 'svix-id') === undefined ? 'webhook' : 'svix';
 
 /**
  * The value of a header; undefined if it is missing or empty. Senders leave out `X-` in newer versions, as RFC 6648
  * recommends.
  */
-export function headerOf({ headers }: Pick<Delivery, 'headers'>, name: string): string | undefined {
+export function headerOf({ headers }: Pick<Webhook, 'headers'>, name: string): string | undefined {
   const value = headers[name] ?? (name.startsWith('x-') ? headers[name.slice(2)] : undefined);
   return value === undefined || value.length === 0 ? undefined : String(value);
 }

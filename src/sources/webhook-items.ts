@@ -5,11 +5,11 @@ import { MIMEType } from 'node:util';
 import { type Content, isTooDeep, type NewItem } from '../items/content.ts';
 import { scalarAt, valuesAt } from '../items/json/json-pointer.ts';
 import { keyAt, type KeyPlace, keyOfRest } from './dedup-key.ts';
-import { type Delivery, headerOf, webhookPrefix } from './delivery.ts';
+import { type Webhook, headerOf, webhookPrefix } from './webhook.ts';
 import type { Source } from './source-file.ts';
 
 /** The body as text, with its media type and what that means. */
-export type DeliveredBody = {
+export type WebhookBody = {
   readonly text: string;
   readonly type: string;
   readonly kind: 'json' | 'form' | 'multipart' | 'text';
@@ -18,18 +18,18 @@ export type DeliveredBody = {
 };
 
 /** `lacksKey` means that the deduplication key is missing, so that the content is compared. */
-export type DeliveredItem = { readonly item: NewItem; readonly lacksKey: boolean };
+export type WebhookItem = { readonly item: NewItem; readonly lacksKey: boolean };
 
-/** The items of a delivery: the elements that the source names, or else the whole body. */
+/** The items of a webhook: the elements that the source names, or else the whole body. */
 export function itemsOf(
   source: Source,
-  delivery: Pick<Delivery, 'headers' | 'id'>,
-  body: DeliveredBody,
-): readonly DeliveredItem[] {
+  webhook: Pick<Webhook, 'headers' | 'id'>,
+  body: WebhookBody,
+): readonly WebhookItem[] {
   const json = source.items === null ? null : membersOf(body);
   const elements = json === null ? [] : elementsAt(json, source.items ?? []);
-  if (elements.length === 0) return [itemOf(source, delivery, body)];
-  return elements.map((text, index) => itemOf(source, delivery, { text, type: '', kind: 'json' }, index));
+  if (elements.length === 0) return [itemOf(source, webhook, body)];
+  return elements.map((text, index) => itemOf(source, webhook, { text, type: '', kind: 'json' }, index));
 }
 
 /** The values at the path. If it leads to a single list, its elements. Forms can have JSON in a field. */
@@ -42,27 +42,27 @@ function elementsAt(json: string, path: readonly string[]): string[] {
   return !path.includes('*') && /^\s*\[/.test(only) ? valuesAt(only, ['*']) : values;
 }
 
-/** `index` is the place in the delivery. It tells items apart whose key is the same for all of them. */
+/** `index` is the place in the webhook. It tells items apart whose key is the same for all of them. */
 function itemOf(
   source: Source,
-  delivery: Pick<Delivery, 'headers' | 'id'>,
-  body: DeliveredBody,
+  webhook: Pick<Webhook, 'headers' | 'id'>,
+  body: WebhookBody,
   index?: number,
-): DeliveredItem {
+): WebhookItem {
   const { ignored, isNotice } = source;
   const keyOf = (places: readonly KeyPlace[]): string | null =>
-    keyAt(places, delivery, json, places.some((place) => 'path' in place) ? undefined : index);
+    keyAt(places, webhook, json, places.some((place) => 'path' in place) ? undefined : index);
   const json = hasKeyInBody(source) ? membersOf(body) : null;
   const hasNoVersion = json !== null && isNotice?.(json) === true;
   const ownKey = hasNoVersion ? keyOf(EACH) : source.key && keyOf(source.key);
   const rest = ignored.length === 0 || json === null ? null : keyOfRest(json, ignored);
-  const standardKey = keyOf([{ header: `${webhookPrefix(delivery)}-id` }]) ?? keyOf(CLOUD_EVENT);
+  const standardKey = keyOf([{ header: `${webhookPrefix(webhook)}-id` }]) ?? keyOf(CLOUD_EVENT);
   const parts = partsOfForm(body);
   const contentKey = parts && keyOfRest(JSON.stringify(parts), []);
-  // Two deliveries without any content are two events.
+  // Two webhooks without any content are two events.
   const dedupKey = ownKey ?? rest ?? standardKey ?? contentKey ?? (body.text === '' ? keyOf(EACH) : null);
   const headers = source.headers.flatMap((name) => {
-    const value = headerOf(delivery, name);
+    const value = headerOf(webhook, name);
     return value === undefined ? [] : [[name, value] as const];
   });
   const details = {
@@ -83,13 +83,13 @@ export function fetchedItem(source: Source, { content, details }: NewItem): NewI
   return lacksKey ? null : { content, details: item.details };
 }
 
-/** Each delivery is another event. */
-const EACH = [{ isDeliveryId: true }] as const;
+/** Each webhook is another event. */
+const EACH = [{ isWebhookId: true }] as const;
 /** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
 const CLOUD_EVENT = [{ header: 'ce-source' }, { header: 'ce-id' }];
 
-/** The text between the boundaries of a multipart form, which differ in each delivery. Null for other bodies. */
-function partsOfForm({ text, type, kind }: DeliveredBody): string[] | null {
+/** The text between the boundaries of a multipart form, which differ in each webhook. Null for other bodies. */
+function partsOfForm({ text, type, kind }: WebhookBody): string[] | null {
   if (kind !== 'multipart') return null;
   try {
     const boundary = new MIMEType(type).params.get('boundary');
@@ -100,7 +100,7 @@ function partsOfForm({ text, type, kind }: DeliveredBody): string[] | null {
 }
 
 /** Stores invalid and too deeply nested JSON as text, because the sender cannot correct it. */
-function contentOf({ text, kind }: DeliveredBody): Content {
+function contentOf({ text, kind }: WebhookBody): Content {
   const value = kind === 'json' ? parsed(text) : undefined;
   if (value === undefined || isTooDeep(text)) return { kind: 'string', text };
   return typeof value === 'string' && value.isWellFormed() ? { kind: 'string', text: value } : { kind: 'json', text };
@@ -110,20 +110,20 @@ function contentOf({ text, kind }: DeliveredBody): Content {
 const MAX_PARTS = 1_000;
 
 /** The body as JSON with members, or null. Many senders declare JSON as a form or as text/plain. */
-function membersOf({ text, kind, fields = null }: DeliveredBody): string | null {
+function membersOf({ text, kind, fields = null }: WebhookBody): string | null {
   if (/^\s*[[{]/.test(text) && parsed(text) !== undefined) return text;
   if (kind === 'form') return JSON.stringify(parse(text, '&', '=', { maxKeys: 0, decodeURIComponent: unescaped }));
   return fields;
 }
 
 /** Reads the fields of a multipart form, if the source needs them. Call it before `itemsOf`, which cannot wait. */
-export async function withFields(source: Source, body: DeliveredBody): Promise<DeliveredBody> {
+export async function withFields(source: Source, body: WebhookBody): Promise<WebhookBody> {
   const parts = source.items !== null || hasKeyInBody(source) ? partsOfForm(body) : null;
   return parts === null || parts.length > MAX_PARTS ? body : { ...body, fields: await multipartFields(body) };
 }
 
 /** The fields of a multipart form (RFC 7578) as JSON. Null if it is invalid or contains packed data. */
-async function multipartFields({ text, type }: DeliveredBody): Promise<string | null> {
+async function multipartFields({ text, type }: WebhookBody): Promise<string | null> {
   try {
     const form = await new Response(text, { headers: { 'content-type': type } }).formData();
     const fields = [...Map.groupBy(form, ([name]) => name)].map(async ([name, entries]) => {

@@ -2,22 +2,24 @@
 import { MIMEType } from 'node:util';
 import type { FastifyRequest } from 'fastify';
 import { hasMoreValues } from '../../items/json/json-scan.ts';
-import type { DeliveredBody } from '../../sources/delivered-item.ts';
+import type { WebhookBody } from '../../sources/webhook-items.ts';
 import type { Source } from '../../sources/source-file.ts';
 import { isCalledUtf8, JSON_TYPES, textOf } from '../server/body-parser.ts';
 import { ProblemError } from '../server/problems.ts';
-import { MAX_BATCH_VALUES } from './item-body.ts';
+import { MAX_BATCH_VALUES } from '../save/item-body.ts';
 
 /** The received bytes, and the decompressed ones. */
 export type Body = { readonly sent: Buffer; readonly unpacked: Buffer };
 
 const EMPTY = Buffer.alloc(0);
-export const NO_BODY: Body = { sent: EMPTY, unpacked: EMPTY };
+const NO_BODY: Body = { sent: EMPTY, unpacked: EMPTY };
+
+export const bodyOf = (request: FastifyRequest): Body => (request.body as Body | undefined) ?? NO_BODY;
 
 const tooLarge = (maxBytes: number): ProblemError =>
   new ProblemError('payload-too-large', `an item must have at most ${maxBytes} bytes in UTF-8`);
 
-export function readBody({ unpacked }: Body, { mediaType, headers }: FastifyRequest): DeliveredBody {
+export function readBody({ unpacked }: Body, { mediaType, headers }: FastifyRequest): WebhookBody {
   const { 'content-type': type = '' } = headers;
   return { kind: kindOf(mediaType), type, text: textIn(unpacked, charsetOf(type)) };
 }
@@ -43,7 +45,7 @@ function textIn(bytes: Buffer, charset: string): string {
   }
 }
 
-function kindOf(mediaType = 'application/json'): DeliveredBody['kind'] {
+function kindOf(mediaType = 'application/json'): WebhookBody['kind'] {
   if (JSON_TYPES.test(mediaType)) return 'json';
   if (mediaType === 'application/x-www-form-urlencoded') return 'form';
   return mediaType === 'multipart/form-data' ? 'multipart' : 'text';
@@ -60,7 +62,7 @@ function charsetOf(type: string): string {
 }
 
 /** The query as a form, without the secret. Null if it has no fields, or if the source takes no events there. */
-export function eventInQuery(url: string, source: Source | undefined): DeliveredBody | null {
+export function eventInQuery(url: string, source: Source | undefined): WebhookBody | null {
   const start = url.indexOf('?');
   if (start === -1 || source?.takesQueries !== true) return null;
   const { secretParameter } = source;

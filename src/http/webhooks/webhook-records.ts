@@ -1,0 +1,47 @@
+// Records what became of a webhook in the metrics, the watch of its source and the log line.
+import type { FastifyRequest } from 'fastify';
+import { ServiceFailure } from '../../items/errors.ts';
+import type { SaveOutcome } from '../../items/save.ts';
+import type { Source } from '../../sources/source-file.ts';
+import type { AppDeps } from '../app-deps.ts';
+
+/** What became of an item that is stored now. */
+export type StoredOutcome = Extract<SaveOutcome, { item: unknown }>;
+
+export function recordStored(
+  stored: readonly StoredOutcome[],
+  source: Source,
+  request: FastifyRequest,
+  { metrics, sourceWatch }: AppDeps,
+): void {
+  const found = stored.map((one) => ({
+    id: one.item.id,
+    isDuplicate: one.kind === 'duplicate',
+    differs: one.kind === 'duplicate' && one.contentDiffers === true,
+  }));
+  const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
+  const saved = stored.length - duplicates;
+  metrics.sourceDeliveries.inc({ source: source.name, outcome: saved === 0 ? 'duplicate' : 'saved' });
+  sourceWatch.accepted(source, request, found);
+  if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
+}
+
+/** For a webhook whose items were not all confirmed. */
+export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {
+  request.saveLog ??= { outcome: 'failed', source: name };
+  metrics.sourceDeliveries.inc({ source: name, outcome: 'failed' });
+}
+
+/** For a webhook that ended before its items were saved. */
+export function recordRejected(
+  error: Error,
+  { name }: Source,
+  request: FastifyRequest,
+  { metrics, sourceWatch }: AppDeps,
+): void {
+  const outcome = error instanceof ServiceFailure ? 'failed' : 'invalid';
+  if (outcome === 'invalid') sourceWatch.rejected(name);
+  request.saveLog = { outcome, source: name };
+  metrics.itemSaves.inc({ outcome, mode: 'source' });
+  metrics.sourceDeliveries.inc({ source: name, outcome });
+}
