@@ -1,5 +1,5 @@
-# Alerts about the instances, nginx and the keepers. `summary` says what an alert means and `description` what to do; the
-# table in docs/runbook.md has both.
+# Alerts about the instances, nginx and the keepers. `summary` says what an alert means and `description` what to do. Its
+# section in docs/runbook.md has both, and the commands.
 groups:
   - name: items
     rules:
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: No instance responds. Clients get 502 or 504.
           description: Start them. The last log line of one that stops names the cause.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#noinstance
       - alert: InstancesMissing
         expr: items:instances_up < on () items:instances_wanted
         for: 2m
@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: Fewer instances run than `INSTANCES` says.
           description: Start the missing ones, or correct the number in `.env`.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#instancesmissing
       # A new container can get the address of an old one, so a few changes are updates and manual restarts.
       - alert: InstanceRestarts
         expr: changes(process_start_time_seconds{job=~"items|keeper"}[15m]) > 4
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: A process started five times in 15 minutes.
           description: Its last log line before a start names the cause. Without one, it ran out of memory.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#instancerestarts
       - alert: InstanceCutOff
         expr: |
           last_over_time(redis_connection_up{job="items", connection="commit"}[20s]) == 0
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: An instance has no connection to a Redis master, and answers 503.
           description: Restart the instances. Then check the network and the password of Redis.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#instancecutoff
       # Only with a Redis Cluster. A failover takes about 5 s.
       - alert: ShardDown
         expr: |
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: A shard of the Redis Cluster saves nothing. Other shards do.
           description: 'Start its nodes. If all its replicas are `nofailover` in `cluster nodes`, the old master must come back. **Never send `CLUSTER FAILOVER TAKEOVER`**: it loses items.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sharddown
       - alert: EventLoopLags
         expr: nodejs_eventloop_lag_p99_seconds{job=~"items|keeper"} > 0.1
         for: 5m
@@ -75,7 +75,7 @@ groups:
         annotations:
           summary: A process responds late.
           description: If it uses a whole CPU, start more instances. Otherwise the machine is overloaded, or a CPU limit is too low.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#eventlooplags
       # 80 % of MAX_PENDING_SAVES.
       - alert: SaveQueueFills
         expr: last_over_time(item_saves_pending{job="items"}[20s]) > 8000
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: Over 8,000 saves wait in one instance. From 10,000 on, new ones get 503.
           description: See AcknowledgementsFail. If commits are confirmed, start more instances.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#savequeuefills
 
       # Streams get 200 even if items fail, and batches usually 207, so the error budget misses these failures. A failover
       # stays below this limit. The last minute shows that the failures continue.
@@ -98,15 +98,15 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Over 5 % of the items in batches and streams fail.
-          description: As for AvailabilityBurnsFast.
-          runbook_url: docs/runbook.md#alerts
+          description: Find the causes as for AvailabilityBurnsFast (docs/runbook.md#availabilityburnsfast).
+          runbook_url: docs/runbook.md#batchsavesfail
       - alert: InternalErrors
         expr: sum by (instance, route) (increase(http_request_duration_seconds_count{job="items", status_code="500"}[10m])) > 0
         labels: { severity: ticket }
         annotations:
           summary: 'A request got 500: a bug, or damaged data.'
           description: Find the error in the log. If the log "does not have" an item that the index names, see StoredKeysLost. Otherwise report it.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#internalerrors
       - alert: AcknowledgementsFail
         expr: items:unconfirmed:ratio_rate5m > 0.05 and items:unconfirmed:ratio_rate1m > 0.05
         for: 5m
@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: Replicas do not confirm over 5 % of the commits. Saves are slow or get 503.
           description: 'The label `reason` of `replication_ack_failures_total` says why: `short_wait` is a slow replica, `not_on_disk` a slow disk, `no_view` a missing Sentinel, `oom` a full Redis.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#acknowledgementsfail
       - alert: LocksLost
         expr: |
           sum(rate(content_lock_lost_total{job="items"}[15m]))
@@ -124,7 +124,7 @@ groups:
         annotations:
           summary: Locks expire before their save is complete. Saves are slow.
           description: Look for a machine that swaps, is paused for snapshots, or has no CPU left.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#lockslost
       - alert: DuplicatesJump
         expr: |
           items:duplicates:ratio_rate15m > avg_over_time(items:duplicates:ratio_rate15m[1d] offset 15m) + 0.3
@@ -134,20 +134,23 @@ groups:
         annotations:
           summary: Far more items than yesterday are duplicates.
           description: Log lines with status 409 name the client. Ask why it repeats saved items.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#duplicatesjump
       - alert: ConsumerBehind
         expr: max by (subscription) (last_over_time(subscription_behind_seconds{job="items"}[20s])) > 3600
         for: 5m
         labels: { severity: ticket }
-        annotations: &consumer
-          summary: A subscription delivers nothing, or has an item that is over an hour old.
-          description: '`npx items subscriptions` names the problem or the last error. Without one, start the consumer.'
-          runbook_url: docs/runbook.md#alerts
+        annotations:
+          summary: A subscription has an unfinished item that is over an hour old.
+          description: '`npx items subscriptions` names the problem or the last error. Without one, start the consumer, or more of its workers.'
+          runbook_url: docs/runbook.md#consumerbehind
       - alert: ConsumerStopped
         expr: max by (subscription) (last_over_time(subscription_stopped{job="items"}[20s])) > 0
         for: 5m
         labels: { severity: ticket }
-        annotations: *consumer
+        annotations:
+          summary: A subscription delivers nothing. Its items wait.
+          description: '`npx items subscriptions` names the cause.'
+          runbook_url: docs/runbook.md#consumerstopped
       - alert: ItemsParked
         expr: max by (subscription) (last_over_time(subscription_items{job="items", state="parked"}[20s])) > 0
         for: 1m
@@ -155,14 +158,14 @@ groups:
         annotations:
           summary: A consumer has given up some items. They wait for you.
           description: '`npx items parked NAME` says why. Then add `--retry all`, or `--drop ID` to give one up.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#itemsparked
       - alert: SourceLosesEvents
         expr: sum by (source) (increase(source_repeats_total{job="items"}[1h])) > 5
         labels: { severity: ticket }
         annotations:
           summary: A webhook source takes different events for the same one, and loses them.
           description: Compare two deliveries in the log of the sender. Set `dedupKey` to what tells them apart (docs/webhooks.md).
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sourcelosesevents
       - alert: SourceRejected
         expr: |
           sum by (source) (increase(source_deliveries_total{job="items", outcome="invalid"}[15m])) > 5
@@ -172,7 +175,7 @@ groups:
         annotations:
           summary: A webhook source rejects all deliveries. Its sender may turn the webhook off.
           description: Compare the secret and `verify` with the settings of the sender. Then let it repeat the deliveries.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sourcerejected
       # Without expectEvery, the same hour of the week before shows what is usual.
       - alert: SourceQuiet
         expr: |
@@ -187,29 +190,32 @@ groups:
         annotations:
           summary: A webhook source gets no deliveries, but used to.
           description: Ask the sender for errors. Check address, DNS and certificate from outside.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sourcequiet
       - alert: AuditLinesLost
         expr: increase(audit_lines_lost_total{job="items"}[10m]) > 0
         labels: { severity: ticket }
         annotations:
           summary: Lines of the audit log are lost. The items are saved.
           description: Its disk is full or too slow.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#auditlineslost
       - alert: ChangedFileNotRead
         expr: file_invalid{job="items"} > 0
         # Somebody may be editing it.
         for: 30s
         labels: { severity: ticket }
-        annotations: &changed-file
-          summary: A changed file in `keys/` has an error. Revoked keys still work.
+        annotations:
+          summary: A changed file in `keys/` has an error, and its previous version stays in use. Revoked keys still work.
           description: 'Correct what the log names, before an instance restarts: it would not start.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#changedfilenotread
       # The former name of the alert above, for own routes. The sample configuration of Alertmanager drops it.
       - alert: ApiKeysNotRead
         expr: file_invalid{job="items", file="API_KEYS_FILE"} > 0
         for: 30s
         labels: { severity: ticket }
-        annotations: *changed-file
+        annotations:
+          summary: The changed file of API keys has an error. Revoked keys still work.
+          description: This is the former name of ChangedFileNotRead (docs/runbook.md#changedfilenotread).
+          runbook_url: docs/runbook.md#apikeysnotread
       # For problems that have no alert of their own. Without an exporter of Redis, for all, because the other alerts need it.
       - alert: SetupProblem
         expr: |
@@ -221,7 +227,7 @@ groups:
         annotations:
           summary: Redis is not set up as the service needs it.
           description: The log of the instances and the status page name the setting and the fix.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#setupproblem
 
       # --- what needs somebody one day ---
 
@@ -232,7 +238,7 @@ groups:
         annotations:
           summary: Less than 15 % of the disk is free. When it is full, Redis stops.
           description: '`docker system df` shows who uses it.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#diskfills
       - alert: CertificateExpires
         expr: min by (certificate) (certificate_expiry_timestamp_seconds{job="items"}) - time() < 7 * 86400
         for: 5m
@@ -240,7 +246,7 @@ groups:
         annotations:
           summary: A certificate in `tls/` expires within a week.
           description: Renew it (docs/runbook.md#tls).
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#certificateexpires
       # Silent until there has been a backup.
       - alert: BackupOld
         expr: time() - max(backup_timestamp_seconds{job="items"}) > 2 * 86400
@@ -249,7 +255,7 @@ groups:
         annotations:
           summary: The last backup is over two days old.
           description: See the log of your backup job (docs/runbook.md#back-up).
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#backupold
 
   - name: nginx
     rules:
@@ -264,7 +270,7 @@ groups:
         annotations:
           summary: nginx does not respond. Clients cannot connect.
           description: Start it. Its first log line names a mistake in `nginx.conf`, `PORT` or `PUBLISH`.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#nginxdown
 
   - name: keeper
     rules:
@@ -273,9 +279,9 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: A failover could promote a replica that lacks acknowledged items.
+          summary: No keeper runs, so a failover could promote a replica that lacks acknowledged items.
           description: Start the keepers. **Do not restart a Redis node before one runs.**
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#keeperdown
       - alert: NoPromotableReplica
         # A master of a Redis Cluster without replicas only votes.
         expr: |
@@ -284,16 +290,16 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: Nothing can replace the Redis master. Saves continue.
+          summary: No replica can replace the Redis master. Saves continue.
           description: Start the replicas, and wait until they are in sync. **Do not restart the master.**
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#nopromotablereplica
       - alert: KeeperRefused
         expr: increase(keeper_action_failures_total{job="keeper"}[10m]) > 3
         labels: { severity: ticket }
         annotations:
           summary: Redis nodes reject commands of the keepers.
-          description: Their log names the permission or the password. Restarting a node loads its permissions.
-          runbook_url: docs/runbook.md#alerts
+          description: The log of the keepers names the permission or the password. Restarting a node loads its permissions.
+          runbook_url: docs/runbook.md#keeperrefused
 
   - name: monitoring
     rules:
@@ -304,7 +310,7 @@ groups:
         annotations:
           summary: Alerting works. This alert always fires.
           description: Have an outside service tell you when it stops.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#watchdog
       # For Alertmanager only, to suppress the consequences of an outage. Rates over 5 min show it for that long after
       # its end. A full replica does not reject requests.
       - alert: OutageKnown
@@ -316,8 +322,8 @@ groups:
         labels: { severity: none }
         annotations:
           summary: Another alert explains why saves fail.
-          description: Follow that one.
-          runbook_url: docs/runbook.md#alerts
+          description: Follow that alert.
+          runbook_url: docs/runbook.md#outageknown
       # Only targets of the last minute, as in items:instances_up.
       - alert: ScrapeFails
         expr: up{job=~"keeper|nginx|push|redis|sentinel"} == 0 and timestamp(up) > time() - 60
@@ -326,4 +332,4 @@ groups:
         annotations:
           summary: Prometheus cannot read some metrics. Alerts that need them cannot fire.
           description: Start the exporter or keeper that it names.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#scrapefails

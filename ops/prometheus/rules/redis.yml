@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: No Redis node is master. Saves get 503; acknowledged items are safe.
           description: 'Start all Redis nodes and Sentinels. If these log `NOGOODSLAVE`, the old master must come back. **Never promote a node by hand**: it loses items.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#redisnomaster
       - alert: RedisTwoMasters
         # A Redis Cluster has several.
         expr: redis:masters:count > 1 unless on () (redis_cluster_enabled{job="redis"} == 1)
@@ -33,16 +33,16 @@ groups:
         annotations:
           summary: Two Redis nodes are master. Saves use the right one.
           description: 'Start the keepers, which correct it. **Never demote a node by hand**: the items that only it has would be lost.'
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#redistwomasters
       # Includes failed scrapes, which would restart `for`: a silent node can exceed the timeout of 4 s.
       - alert: RedisNodeDown
         expr: last_over_time(redis_up{job="redis"}[30s]) == 0
         for: 1m
         labels: { severity: ticket }
-        annotations: &node-down
-          summary: A Redis node or Sentinel does not respond. Saves go on.
-          description: Start it. Do not delete the volume of a Sentinel.
-          runbook_url: docs/runbook.md#alerts
+        annotations:
+          summary: A Redis node does not respond. Saves continue.
+          description: Start it.
+          runbook_url: docs/runbook.md#redisnodedown
       # The number of nodes without the masters.
       - alert: ReplicaMissing
         expr: |
@@ -53,7 +53,7 @@ groups:
         annotations:
           summary: A Redis node does not follow the master.
           description: Its log says whether it copies everything or cannot reach the master. If the copy starts again and again, raise `client-output-buffer-limit` in `ops/redis/redis.conf`.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#replicamissing
       # More often than restarts and upgrades of the set cause.
       - alert: RedisMasterChangesOften
         expr: max(increase(redis_master_changes_total{job=~"items|keeper"}[1h])) > 4.5
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: Five failovers in an hour. Each one delays saves for seconds.
           description: Look for an overloaded machine, a limit of CPU or memory, or the network.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#redismasterchangesoften
 
       # No metric shows a single lost item. These alerts watch for the causes.
       - alert: StoredKeysLost
@@ -73,46 +73,60 @@ groups:
         annotations:
           summary: The Redis master has over 1 % fewer keys than minutes ago. Unless somebody erased many items, some are lost.
           description: Stop nginx. **Copy the files of all Redis nodes before you restart any.** Then restore from the node or backup with the most keys.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#storedkeyslost
       - alert: RedisEvicts
         expr: increase(redis_evicted_keys_total{job="redis"}[15m]) > 0
         labels: { severity: page }
         annotations:
           summary: Redis deleted keys to free memory. Items are lost.
-          description: As for RedisMayEvict, then StoredKeysLost.
-          runbook_url: docs/runbook.md#alerts
+          description: First stop the eviction (docs/runbook.md#redismayevict), then get the items back (docs/runbook.md#storedkeyslost).
+          runbook_url: docs/runbook.md#redisevicts
 
-      # The instances query each node every 30 s.
+      # The exporter names the node. Without one, these three use what the instances find when they query the nodes.
       - alert: RedisMayEvict
-        expr: max(last_over_time(setup_problems{job="items", kind="eviction"}[20s])) > 0
+        expr: |
+          max by (instance, maxmemory_policy) (
+            last_over_time(redis_instance_info{job="redis", maxmemory_policy!~"noeviction|"}[20s])) == 1
+          or on () max(last_over_time(setup_problems{job="items", kind="eviction"}[20s])) > 0
         for: 30s
         labels: { severity: page }
         annotations:
           summary: Redis would delete keys when it is full. If the master would, saves get 503.
-          description: The log of the instances names the node. Send it `config set maxmemory-policy noeviction`.
-          runbook_url: docs/runbook.md#alerts
+          description: The alert or the log of the instances names the node. Send it `config set maxmemory-policy noeviction`.
+          runbook_url: docs/runbook.md#redismayevict
       - alert: RedisMemoryHigh
         expr: redis_memory_used_bytes{job="redis"} / (redis_memory_max_bytes{job="redis"} > 0) > 0.8
         for: 5m
         labels: { severity: ticket }
-        annotations: &memory
-          summary: A Redis node uses over 80 or 90 % of its memory. When it is full, new items get 507.
+        annotations:
+          summary: A Redis node uses over 80 % of its memory. When it is full, new items get 507.
           description: Give it more memory (docs/runbook.md#redis-is-full).
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#redismemoryhigh
       - alert: RedisMemoryFull
-        expr: max(last_over_time(setup_problems{job="items", kind="memory"}[20s])) > 0
+        expr: |
+          redis_memory_used_bytes{job="redis"} / (redis_memory_max_bytes{job="redis"} > 0) > 0.95
+          or max(last_over_time(setup_problems{job="items", kind="memory"}[20s])) > 0
+            unless on () redis_memory_max_bytes{job="redis"}
         for: 1m
         labels: { severity: page }
-        annotations: *memory
-      # A master that cannot write its file rejects writes.
+        annotations:
+          summary: A Redis node is nearly full. New items get 507 now or soon.
+          description: Give it more memory (docs/runbook.md#redis-is-full).
+          runbook_url: docs/runbook.md#redismemoryfull
+      # A master that cannot write its file rejects writes. A replica turns the file off during a full copy.
       - alert: AofFails
-        expr: max(last_over_time(setup_problems{job="items", kind="persistence"}[20s])) > 0
+        expr: |
+          ((redis_aof_enabled{job="redis"} == 0
+              unless redis_master_sync_in_progress{job="redis"} == 1 unless redis_loading_dump_file{job="redis"} == 1)
+            or redis_aof_last_write_status{job="redis"} == 0
+            or redis_aof_last_bgrewrite_status{job="redis"} == 0)
+          or on () max(last_over_time(setup_problems{job="items", kind="persistence"}[20s])) > 0
         for: 30s
         labels: { severity: page }
         annotations:
           summary: A Redis node or a Sentinel cannot write its files. Another fault can cost data.
-          description: The log of the instances names it. Free disk space.
-          runbook_url: docs/runbook.md#alerts
+          description: The alert or the log of the instances names it. Free disk space.
+          runbook_url: docs/runbook.md#aoffails
 
   - name: sentinel
     rules:
@@ -126,13 +140,16 @@ groups:
         annotations:
           summary: Too few Sentinels run. If a Redis node fails too, saves get 503.
           description: Start the Sentinels. **Do not restart the master.**
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sentinelsbelowquorum
       # As RedisNodeDown.
       - alert: SentinelDown
         expr: last_over_time(redis_up{job="sentinel"}[30s]) == 0
         for: 1m
         labels: { severity: ticket }
-        annotations: *node-down
+        annotations:
+          summary: A Sentinel does not respond. Saves continue.
+          description: Start it. Do not delete its volume, which has its votes.
+          runbook_url: docs/runbook.md#sentineldown
       - alert: SentinelsDisagree
         expr: count(count by (master_address) (last_over_time(redis_sentinel_master_status{job="sentinel"}[20s]))) > 1
         for: 1m
@@ -140,4 +157,4 @@ groups:
         annotations:
           summary: The Sentinels name different masters. Saves may get 503.
           description: Ask each for `sentinel get-master-addr-by-name items`. Restart the one that differs.
-          runbook_url: docs/runbook.md#alerts
+          runbook_url: docs/runbook.md#sentinelsdisagree

@@ -109,10 +109,10 @@ groups:
            and items:request_errors:ratio_rate5m > 6 * 0.001 and items:request_errors:increase6h > 10)
         for: 1m
         labels: { severity: page }
-        annotations: &errors
-          summary: Many requests get a 5xx, now or for days. Clients that retry lose nothing.
-          description: Log lines with status 5xx have a `code`. For `overloaded`, start more instances. For others, follow the alerts of Redis.
-          runbook_url: docs/runbook.md#alerts
+        annotations:
+          summary: Many requests get a 5xx. Clients that retry lose nothing.
+          description: Log lines with status 5xx have a `reason`. If the service is overloaded, start more instances. Otherwise follow the alerts about Redis.
+          runbook_url: docs/runbook.md#availabilityburnsfast
       - alert: AvailabilityBurnsSlowly
         expr: |
           (items:request_errors:ratio_rate1d > 3 * 0.001 and items:request_errors:ratio_rate2h > 3 * 0.001
@@ -122,7 +122,10 @@ groups:
            and items:request_errors:increase3d > 10)
         for: 15m
         labels: { severity: ticket }
-        annotations: *errors
+        annotations:
+          summary: For days, over 0.1 % of the requests have got a 5xx.
+          description: Find the causes as for AvailabilityBurnsFast (docs/runbook.md#availabilityburnsfast).
+          runbook_url: docs/runbook.md#availabilityburnsslowly
       - alert: LatencyBurnsFast
         expr: |
           (items:slow_saves:ratio_rate1h > 14.4 * 0.01 and items:slow_saves:ratio_rate5m > 14.4 * 0.01
@@ -132,10 +135,10 @@ groups:
            and items:slow_saves:ratio_rate5m > 6 * 0.01 and items:slow_saves:increase6h > 10)
         for: 2m
         labels: { severity: page }
-        annotations: &latency
-          summary: Many single saves take over 100 ms, now or for days.
-          description: If `replication_ack_seconds` is high, check the replicas. If `nodejs_eventloop_lag_p99_seconds` is, start more instances.
-          runbook_url: docs/runbook.md#alerts
+        annotations:
+          summary: Many single saves take over 100 ms.
+          description: If `replication_ack_seconds` is high, check the replicas. If `nodejs_eventloop_lag_p99_seconds` is high, start more instances.
+          runbook_url: docs/runbook.md#latencyburnsfast
       - alert: LatencyBurnsSlowly
         expr: |
           (items:slow_saves:ratio_rate1d > 3 * 0.01 and items:slow_saves:ratio_rate2h > 3 * 0.01
@@ -145,4 +148,7 @@ groups:
            and items:slow_saves:increase3d > 10)
         for: 15m
         labels: { severity: ticket }
-        annotations: *latency
+        annotations:
+          summary: For days, over 1 % of the single saves have taken over 100 ms.
+          description: Find the causes as for LatencyBurnsFast (docs/runbook.md#latencyburnsfast).
+          runbook_url: docs/runbook.md#latencyburnsslowly

@@ -5,13 +5,35 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createKeeperMetrics } from '../../../src/keeper/keeper-metrics.ts';
 import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
-import { ALERTS, alertsTable } from '../../support/alerts-table.ts';
+import { ALERTS } from '../../support/alerts.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 
-test('docs/runbook.md has the table of alerts', () => {
-  expect(read('docs/runbook.md')).toContain(`\n${alertsTable()}\n`);
+const [, alertsOfRunbook = ''] = read('docs/runbook.md').split(/^## Alerts$/m);
+/** The text below each heading. */
+const sections = new Map(
+  [...alertsOfRunbook.matchAll(/^### (.+)\n([^]*?)(?=^##|(?![^]))/gm)].map(([, heading = '', text = '']) => [
+    heading,
+    text,
+  ]),
+);
+
+test('the runbook has a heading for each alert, and for no other', () => {
+  expect([...sections.keys()].toSorted()).toEqual(ALERTS.map(({ alert }) => alert).toSorted());
+});
+
+test.each(ALERTS)('the runbook_url of $alert leads to its meaning, and to a command or a link', (rule) => {
+  const { summary, runbook_url } = rule.annotations;
+  expect(runbook_url).toBe(`docs/runbook.md#${rule.alert.toLowerCase()}`);
+  const section = sections.get(rule.alert) ?? '';
+  expect(section).toContain(summary);
+  expect(section.includes('**Act now.**')).toBe(rule.labels.severity === 'page');
+  expect(section).toMatch(/^```sh$|\]\(/m);
+});
+
+test('the runbook begins with a missing item', () => {
+  expect(/^## (.+)$/m.exec(read('docs/runbook.md'))?.[1]).toBe('An order is missing');
 });
 
 test('the faults that test the rules use metrics of the service', () => {
