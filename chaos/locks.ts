@@ -1,17 +1,15 @@
 // Reads and steals the locks in Redis.
-import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { clientOptions } from '../stack/ask-redis.ts';
 import type { RedisNode } from '../stack/redis-node.ts';
 
-const ACQUIRE_SCRIPT = new URL('../src/redis/save/acquire-locks.lua', import.meta.url);
 /** Longer than a save, so that the former holder notices it, but short. */
 const STOLEN_FOR_MS = 300;
 /** The ACL allows only the exact pattern in ops/redis/users.acl. */
 const EVENTS = '__key*__:*';
 const OF_A_LOCK = '__keyspace@0__:lock:';
 
-/** All locks that are held now, with their holders and items. */
+/** All locks that are held now, with their values. */
 export async function heldLocks(node: RedisNode): Promise<string[]> {
   const client = new Redis({ ...clientOptions(node), retryStrategy: () => null });
   client.on('error', () => {});
@@ -24,21 +22,6 @@ export async function heldLocks(node: RedisNode): Promise<string[]> {
       cursor = next;
     } while (cursor !== '0');
     return locks;
-  } finally {
-    client.disconnect();
-  }
-}
-
-/**
- * Blocks the node for a while. Then it grants the locks that were requested meanwhile, but not the commits that came with
- * them, because it has lost their script.
- */
-export async function lockWithoutCommit(node: RedisNode, blockedMs: number): Promise<void> {
-  const client = new Redis({ ...clientOptions(node), retryStrategy: () => null });
-  client.on('error', () => {});
-  try {
-    const commands = client.pipeline().script('FLUSH', 'SYNC').script('LOAD', readFileSync(ACQUIRE_SCRIPT, 'utf8'));
-    await commands.call('DEBUG', 'SLEEP', `${blockedMs / 1_000}`).exec();
   } finally {
     client.disconnect();
   }

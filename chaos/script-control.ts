@@ -8,8 +8,8 @@ type Change = { readonly from: string; readonly to: string };
 const CHANGES = {
   // Appends duplicates, too.
   'no-index': { from: "local id = redis.call('HGET', index, digest)", to: 'local id = false' },
-  // Accepts writers that lost their lock. The index still prevents duplicates, so only the count of `busy` changes.
-  'no-token': { from: 'elseif holder then', to: 'elseif false then' },
+  // Accepts writers that lost their lock. The index still prevents duplicates, so only the count of lost locks changes.
+  'no-token': { from: "elseif redis.call('GET', lock) ~= lockValue then", to: 'elseif false then' },
   // The store forgets who saved an item, so that a retry looks like a second save.
   'no-replay': {
     from: 'savedKind, source, creator = fields[4]:match(META)',

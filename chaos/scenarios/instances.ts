@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Instance } from '../../stack/instance.ts';
 import { waitFor } from '../../stack/wait.ts';
 import type { Chaos } from '../chaos.ts';
-import { LockThief, heldLocks, lockWithoutCommit } from '../locks.ts';
+import { LockThief, heldLocks } from '../locks.ts';
 import { fact, lostLock, type Scenario } from '../scenario.ts';
 
 /** Three times the lifetime of a lock. */
@@ -58,7 +58,7 @@ export const INSTANCES: readonly Scenario[] = [
       await using thief = await LockThief.at(master);
       const untilMs = performance.now() + 6_000;
       while (performance.now() < untilMs) {
-        // Lock and commit arrive together. Only a missing script leaves time between them.
+        // A missing script leaves the thief more time between lock and commit.
         await chaos.ask(master, 'SCRIPT', 'FLUSH', 'SYNC');
         await chaos.rest(100);
       }
@@ -87,14 +87,11 @@ export const INSTANCES: readonly Scenario[] = [
   },
 ];
 
-/** Pauses the instance between its lock and its commit. Repeats this if it sent nothing at that time. */
+/** Pauses the instance while it holds locks. Repeats this if it had none at that time. */
 async function freezeWithLocks(chaos: Chaos, instance: Instance): Promise<void> {
   const master = await chaos.master();
   for (let tries = 0; tries < 30; tries++) {
-    const locked = lockWithoutCommit(master, 400);
-    await sleep(200);
     chaos.pause(instance);
-    await locked;
     // Other locks last for milliseconds. One that is seen twice belongs to the paused instance.
     await sleep(100);
     const first = await heldLocks(master);

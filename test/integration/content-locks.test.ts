@@ -1,68 +1,144 @@
-// Content locks with a real Redis: acquired, rejected, released and expired.
-import { afterEach, expect, test } from 'vitest';
-import { commitLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
-import { ContentLocks } from '../../src/redis/save/content-locks.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+// The Redlock lock of each content, with a real Redis. Others hold locks with the plain library.
+import { randomUUID } from 'node:crypto';
+import { expect, inject, test } from 'vitest';
+import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
+import { type Probe, RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { loginSettings } from '../../stack/secrets.ts';
+import { post } from '../support/http-load.ts';
+import { identityOfContent } from '../support/new-item.ts';
 import {
   command,
   decided,
   DECIDES_AT_ONCE,
+  lockItem,
   onlyShard,
   openTestStore,
   redisAtMaster,
   sameData,
 } from '../support/open-store.ts';
-import { identityOfContent } from '../support/new-item.ts';
-
-const LOCK_TTL_MS = 60_000;
+import { ServiceProcess } from '../support/service-process.ts';
 
 const store = await openTestStore(DECIDES_AT_ONCE);
 const redis = await redisAtMaster();
-const other = new ContentLocks(LOCK_TTL_MS, { lockAttempted: () => {} });
 
-afterEach(() => redis.del(lock()));
+type Changes = { probe?: Probe; isCluster?: boolean; commits?: object; data?: typeof sameData };
 
-const lock = () => commitLockKey(store.space, 'set');
-const request = (by: ContentLocks, ...texts: string[]) =>
-  by.request(redis, [{ lock: lock(), digests: texts.map((text) => identityOfContent(text).hex) }]);
-
-test('a commit locks its items, waits only for items that another instance has locked, and releases its own lock only', async () => {
-  expect(await decided(store, [command('ours')])).toMatchObject([{ kind: 'saved' }]);
-  expect(store.seen).toContain('lock acquired');
-  expect(await redis.exists(lock())).toBe(0);
-  expect(await request(other, 'theirs', 'also theirs')).toBe(true);
-  expect(await redis.pttl(lock())).toBeGreaterThan(LOCK_TTL_MS / 2);
-  const commands = ['free', 'also theirs', 'free, too'].map((text) => command(text));
-  expect((await decided(store, commands)).map(({ kind }) => kind)).toEqual(['saved', 'busy', 'saved']);
-  expect(await redis.get(lock())).toMatch(other.token);
-});
-
-test('an instance that cannot commit takes no locks, so others can save the items', async () => {
-  const commits = { redis, ackRule: () => 'no_view' as const };
-  const shards = {
-    space: store.space,
-    isCluster: false,
-    shardOf: () => ({ name: 'items', commits }),
-  } as unknown as Shards;
-  const observer = { lockAttempted: () => {}, lockLost: () => {}, acknowledged: () => {}, unconfirmed: () => {} };
-  const cutOff = new RedisSaveStore({ shards, data: sameData, observer });
-  expect(await cutOff.commit([command('waiting')])).toMatchObject([{ kind: 'unknown' }]);
-  expect(await redis.exists(lock())).toBe(0);
-  expect(await decided(store, [command('waiting')])).toMatchObject([{ kind: 'saved' }]);
-});
-
-test('while a partition of a cluster moves, a commit saves the items of the others', async () => {
+/** A store with its own keys, which waits for no replica. `seen` has what it reported. */
+function ownStore({ probe, isCluster = false, commits, data = sameData }: Changes = {}) {
   const seen: string[] = [];
   const observer = {
-    lockAttempted: () => {},
-    lockLost: () => {},
+    lockAttempted: (outcome: string) => seen.push(`lock ${outcome}`),
+    lockLost: () => seen.push('lock lost'),
     acknowledged: () => {},
     unconfirmed: (reason: string) => seen.push(reason),
   };
-  const space = { ...store.space, prefix: `${store.space.prefix}moving:`, partitions: 4 };
-  const shards = { ...onlyShard(redis, space), isCluster: true };
-  const script = new RedisSaveStore({ shards, data: sameData, observer });
+  const space = { ...store.space, prefix: `test-${randomUUID()}:`, partitions: 4 };
+  const shards = { ...onlyShard(redis, space), isCluster, ...(commits && { shardOf: () => ({ commits }) }) } as Shards;
+  const lockOf = (text: string) => contentLockKey(space, identityOfContent(text));
+  const script = new RedisSaveStore({ shards, data, observer, probe });
+  const commit = async (...texts: string[]) =>
+    (await script.commit(texts.map((text) => command(text)))).map(({ kind }) => kind);
+  return { script, seen, space, lockOf, commit };
+}
+
+test('while somebody holds the lock of a content, it waits and others do not; then it is saved once', async () => {
+  const space = { ...store.space, prefix: `test-${randomUUID()}:` };
+  await using service = new ServiceProcess({
+    REDIS_SENTINELS: inject('sentinels'),
+    ...loginSettings(inject('secrets'), 'service'),
+    REDIS_KEY_PREFIX: space.prefix,
+    PARTITIONS: String(space.partitions),
+    LOCK_WAIT_MS: '9000',
+  });
+  const url = await service.ready();
+  const statusOf = async (content: string): Promise<number> => {
+    const answer = await post(url, content);
+    const { code } = (await answer.json()) as { code?: string };
+    return answer.status === 503 || code === 'save-in-progress' ? statusOf(content) : answer.status;
+  };
+  const lock = await lockItem(redis, space, identityOfContent('held'));
+  let answered = 0;
+  const waiting = [1, 2, 3].map(() => statusOf('held').finally(() => answered++));
+  const busyLocks = async () =>
+    Number(/_acquire_seconds_count\{outcome="busy"\} (\d+)/.exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
+  await expect.poll(busyLocks).toBeGreaterThan(1);
+  await Promise.all(['other 1', 'other 2', 'other 3'].map(statusOf));
+  const stored = async () => {
+    const { items } = (await (await fetch(`${url}/v1/items`)).json()) as { items: { content: string }[] };
+    return items.map(({ content }) => content).toSorted();
+  };
+  expect(await stored()).toEqual(['other 1', 'other 2', 'other 3']);
+  expect(answered).toBe(0);
+
+  await lock.release();
+  expect((await Promise.all(waiting)).filter((status) => status === 409).length).toBeGreaterThanOrEqual(2);
+  expect(await stored()).toEqual(['held', 'other 1', 'other 2', 'other 3']);
+});
+
+test.each([false, true])('a held lock delays no other content of the commit (cluster: %s)', async (isCluster) => {
+  const { commit, space, lockOf } = ownStore({ isCluster });
+  const texts = Array.from({ length: 12 }, (_, i) => `item ${i}`);
+  const theirs = await lockItem(redis, space, identityOfContent('item 5'));
+  expect(await commit(...texts)).toEqual(texts.map((text) => (text === 'item 5' ? 'busy' : 'saved')));
+  expect(await redis.mget(texts.map(lockOf))).toEqual(texts.map((text) => (text === 'item 5' ? theirs.value : null)));
+});
+
+test('a held lock does not delay a known duplicate', async () => {
+  await decided(store, [command('known')]);
+  await lockItem(redis, store.space, identityOfContent('known'));
+  expect(await decided(store, [command('known')])).toMatchObject([{ kind: 'duplicate' }]);
+});
+
+test('each content has its own key, which expires, and each acquisition its own value', async () => {
+  const held: (string | null)[][] = [];
+  const lifetimes: number[] = [];
+  const { commit, lockOf } = ownStore({
+    async probe(point) {
+      if (point !== 'after-lock') return;
+      held.push(await redis.mget(['a', 'b', 'c'].map(lockOf)));
+      lifetimes.push(await redis.pttl(lockOf('a')));
+    },
+  });
+  await commit('a', 'b');
+  await commit('a', 'c');
+  const value: unknown = expect.stringMatching(/^[0-9a-f]{32}$/);
+  expect(held).toEqual([
+    [value, value, null],
+    [value, null, value],
+  ]);
+  expect(held[0]?.[0]).not.toBe(held[1]?.[0]);
+  expect(lifetimes).not.toContain(-1);
+});
+
+test.each([
+  ['is gone, as after a failover', (key: string) => redis.del(key)],
+  ['belongs to somebody else by now', (key: string) => redis.set(key, 'theirs', 'PX', 60_000)],
+])('an item whose lock %s is not saved by this commit', async (_, takeAway) => {
+  const { commit, lockOf, seen } = ownStore({
+    probe: async (point) => void (point === 'after-lock' && (await takeAway(lockOf('lost')))),
+  });
+  expect(await commit('lost', 'kept')).toEqual(['unknown', 'saved']);
+  expect(seen).toEqual(['lock acquired', 'lock lost']);
+});
+
+test('nothing is saved on a connection that went to another master after the locks were taken', async () => {
+  let isChecked = true;
+  const { commit } = ownStore({
+    data: { ...sameData, isCheckedAt: () => isChecked },
+    probe: (point) => void (point === 'after-lock' && (isChecked = false)),
+  });
+  expect(await commit('a')).toEqual(['unknown']);
+});
+
+test('an instance that cannot commit takes no locks, so others can save the items', async () => {
+  const { commit, seen } = ownStore({ commits: { redis, ackRule: () => 'no_view' } });
+  expect(await commit('waiting')).toEqual(['unknown']);
+  expect(seen).toEqual(['no_view']);
+});
+
+test('while a partition of a cluster moves, a commit saves the items of the others', async () => {
+  const { script, seen, space } = ownStore({ isCluster: true });
   const commands = Array.from({ length: 20 }, (_, i) => command(`item ${i}`));
   const isMoving = commands.map(({ identity }) => placeOf(space, identity).partition === 2);
   await redis.set(partitionLockKey(space, 2), 'the mover');
@@ -71,7 +147,7 @@ test('while a partition of a cluster moves, a commit saves the items of the othe
   expect(
     new Set(during.filter(({ kind }) => kind === 'unknown').map((verdict) => 'detail' in verdict && verdict.detail)),
   ).toEqual(new Set(['not confirmed: moved']));
-  expect(seen).toEqual(['moved']);
+  expect(seen.filter((event) => event !== 'lock acquired')).toEqual(['moved']);
   await redis.del(partitionLockKey(space, 2));
   const after = await script.commit(commands);
   expect(after.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'saved' : 'duplicate')));

@@ -2,8 +2,8 @@
 // with a full Redis.
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
+import type { Lock } from 'redlock';
 import { expect, test } from 'vitest';
-import { Identity } from '../../src/items/content.ts';
 import { formatItemId } from '../../src/items/item.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { positionOf } from '../../src/redis/data/stream-entry.ts';
@@ -14,7 +14,7 @@ import {
   decided,
   DECIDES_AT_ONCE,
   expire,
-  lockItems,
+  lockItem,
   openTestStore,
   redisAtMaster,
 } from '../support/open-store.ts';
@@ -55,7 +55,7 @@ test('decides like the model, and leaves one item and one index entry for each c
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
       const run = randomUUID();
-      await lockItems(redis, store.space);
+      const locks = new Map<string, Lock>();
       const model = new FakeRedis();
       const [real, modelled] = [new Map<string, string>(), new Map<string, string>()];
       const erasures: [real: string, modelled: string][] = [];
@@ -79,9 +79,12 @@ test('decides like the model, and leaves one item and one index entry for each c
         }
         if ('lock' in next) {
           const key = keyOf(next.lock);
-          if (next.holder === null) model.holders.delete(key.hex);
-          else model.holders.set(key.hex, next.holder);
-          await lockItems(redis, store.space, ...[...model.holders.keys()].map((hex) => new Identity(hex)));
+          await locks.get(key.hex)?.release();
+          locks.delete(key.hex);
+          model.holders.delete(key.hex);
+          if (next.holder === null) continue;
+          locks.set(key.hex, await lockItem(redis, store.space, key));
+          model.holders.set(key.hex, next.holder);
           continue;
         }
         const commands = next.saves.map((one) =>
@@ -149,7 +152,7 @@ test('always writes, because WAIT confirms nothing without a write', async () =>
   const first = command('twice', { token: `twice-${store.space.prefix}`, isIdempotencyKey: true });
   const held = command('held for the offset');
   await decided(store, [first]);
-  await lockItems(redis, store.space, held.identity);
+  await lockItem(redis, store.space, held.identity);
   const reused = command('another', { token: first.token, isIdempotencyKey: true });
   for (const again of [first, command('twice'), held, reused]) {
     const before = await replicationOffset();

@@ -2,12 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { inject } from 'vitest';
 import { Redis } from 'ioredis';
+import Redlock, { type Lock } from 'redlock';
 import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/items/content.ts';
 import type { ItemPosition } from '../../src/items/item.ts';
 import type { Claim } from '../../src/items/ports.ts';
 import type { OpenStore, SaveCommand, Verdict } from '../../src/items/ports.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
-import { commitLockKey, countsKey, indexKey, itemsKey, type Keyspace, placeOf } from '../../src/redis/data/keys.ts';
+import { contentLockKey, countsKey, indexKey, itemsKey, type Keyspace, placeOf } from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../src/redis/data/shards.ts';
 import { positionOf } from '../../src/redis/data/stream-entry.ts';
 import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
@@ -221,11 +222,6 @@ export async function expire(redis: Redis, space: Keyspace, ageMs: number): Prom
   while (await expiry.expireSome());
 }
 
-/** Locks these items like another instance, and no others. */
-export async function lockItems(redis: Redis, space: Keyspace, ...items: readonly Identity[]): Promise<void> {
-  const key = commitLockKey(space, 'set');
-  // Instances have a UUID as their token.
-  const lock = 'other'.padEnd(36) + items.map(({ hex }) => hex).join('');
-  if (items.length === 0) await redis.del(key);
-  else await redis.set(key, lock, 'PX', 60_000);
-}
+/** Holds the lock of an item, as any user of the library could. */
+export const lockItem = (redis: Redis, space: Keyspace, item: Identity): Promise<Lock> =>
+  new Redlock([redis], { retryCount: 10 }).acquire([contentLockKey(space, item)], 600_000);

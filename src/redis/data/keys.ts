@@ -73,16 +73,13 @@ const indexKeyPrefix = (space: Keyspace, partition: number): string => `${space.
  */
 export const countsKey = (space: Keyspace, partition: number): string => `${space.prefix}counts:{${partition}}`;
 
-/**
- * String with TTL: the items that an instance is saving, see `acquire-locks.lua`. There is one for each partition in a Redis
- * Cluster, else one for the set.
- */
-export const commitLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>, place: number | 'set'): string =>
-  `${prefix}lock:{${place}}:commit`;
+/** String with TTL: the Redlock lock of one content, while an instance saves it. */
+export const contentLockKey = (space: Keyspace, identity: Identity): string =>
+  `${space.prefix}lock:{${partitionOf(space, identity)}}:${identity.hex}`;
 
 /**
  * String with TTL. While it exists, the partition moves to another master of a Redis Cluster, and every script that would
- * change it fails with TRYAGAIN. Unlike other locks, it is on all replicas.
+ * change it fails with TRYAGAIN. Unlike the locks of contents, it is confirmed by all replicas.
  */
 export const partitionLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>, partition: number): string =>
   `${prefix}lock:{${partition}}:partition`;

@@ -1,31 +1,27 @@
-// Locks items with Redlock. The only file that uses this library.
-import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+// Takes a Redlock lock for each content. The only file that uses this library.
 import type { Redis } from 'ioredis';
-import Redlock, { ExecutionError, ResourceLockedError } from 'redlock';
+import Redlock, { ExecutionError, type Lock, ResourceLockedError } from 'redlock';
 import { holdWrites } from '../connection/connect.ts';
 
+export const LOCK_OUTCOMES = ['acquired', 'busy', 'unavailable'] as const;
+
 export type LockObserver = {
-  lockAttempted(outcome: LockOutcome, durationSeconds: number): void;
-  /** Another instance took over one of our locks. */
+  /** One call of Redlock is over. */
+  lockAttempted(outcome: (typeof LOCK_OUTCOMES)[number], durationSeconds: number): void;
+  /** A lock had expired, or a failover had taken it, when its commit ran. */
   lockLost(): void;
 };
 
-export const LOCK_OUTCOMES = ['acquired', 'busy', 'unavailable'] as const;
-type LockOutcome = (typeof LOCK_OUTCOMES)[number];
+/** `busy`: somebody else holds the lock. `unavailable`: Redis did not answer, or rejected the request. */
+export type LockResult =
+  | { readonly outcome: 'acquired'; readonly lock: Lock }
+  | { readonly outcome: 'busy' }
+  | { readonly outcome: 'unavailable'; readonly error: Error };
 
-/** The key of a lock, and the digests of the items that it locks. */
-type ItemLock = { readonly lock: string; readonly digests: readonly string[] };
+/** The result for each key. */
+export type Locks = ReadonlyMap<string, LockResult>;
 
-const ACQUIRE_SCRIPT = readFileSync(new URL('acquire-locks.lua', import.meta.url), 'utf8');
-// Redlock accepts scripts only as functions. After a failure it releases what it may have locked: nothing, because our
-// script locks all items or none.
-const SCRIPTS = { acquireScript: () => ACQUIRE_SCRIPT, releaseScript: () => 'return 0' };
-
-/** Locks in the same Redis as the items. The save script checks them, and releases those that this instance still has. */
 export class ContentLocks {
-  /** The fencing token of this instance, at the beginning of all its locks. */
-  readonly token = randomUUID();
   readonly #ttlMs: number;
   readonly #observer: Pick<LockObserver, 'lockAttempted'>;
   readonly #redlocks = new WeakMap<Redis, Redlock>();
@@ -35,48 +31,55 @@ export class ContentLocks {
     this.#observer = observer;
   }
 
-  /**
-   * Takes all of these locks or none, and returns whether it did. Never rejects. The caller can send its commit without waiting
-   * for the result, because Redis gets this request first.
-   */
-  async request(redis: Redis, locks: readonly ItemLock[]): Promise<boolean> {
-    const startedMs = performance.now();
+  /** Takes each of these locks that is free, and waits for none. The keys of a group are asked for in one call. Never rejects. */
+  async acquire(redis: Redis, groups: readonly string[][]): Promise<Locks> {
+    const locks = new Map<string, LockResult>();
+    const acquireGroup = async (keys: string[]): Promise<void> => {
+      const result = await this.#acquireAllOrNone(redis, keys);
+      // One held lock must not delay the other contents of its group.
+      if (result.outcome === 'busy' && keys.length > 1) await Promise.all(keys.map((key) => acquireGroup([key])));
+      else for (const key of keys) locks.set(key, result);
+    };
+    await Promise.all(groups.map(acquireGroup));
+    return locks;
+  }
+
+  /** Releases the locks in the background. One that cannot be released expires. */
+  release(redis: Redis, locks: Locks): void {
     holdWrites(redis);
-    const outcome = await this.#redlockOf(redis)
-      .acquire(
-        locks.flatMap(({ lock, digests }) => [lock, digests.join('')]),
-        this.#ttlMs,
-      )
-      .then(() => 'acquired' as const, outcomeOf);
-    this.#observer.lockAttempted(outcome, (performance.now() - startedMs) / 1_000);
-    return outcome === 'acquired';
+    for (const result of new Set(locks.values())) {
+      if (result.outcome === 'acquired') result.lock.release().catch(() => {});
+    }
+  }
+
+  async #acquireAllOrNone(redis: Redis, keys: string[]): Promise<LockResult> {
+    const startedMs = performance.now();
+    let result: LockResult;
+    try {
+      holdWrites(redis);
+      result = { outcome: 'acquired', lock: await this.#redlockOf(redis).acquire(keys, this.#ttlMs) };
+    } catch (error) {
+      const cause = await causeOf(error as Error);
+      result = cause instanceof ResourceLockedError ? { outcome: 'busy' } : { outcome: 'unavailable', error: cause };
+    }
+    this.#observer.lockAttempted(result.outcome, (performance.now() - startedMs) / 1_000);
+    return result;
   }
 
   #redlockOf(redis: Redis): Redlock {
-    const known = this.#redlocks.get(redis);
-    if (known !== undefined) return known;
-    // Redlock would count the validity from its first try, so the save queue retries.
-    const redlock = new Redlock([this.#clientOf(redis) as unknown as Redis], { retryCount: 0 }, SCRIPTS);
-    // Random bytes for each commit would take a tenth of its CPU time.
-    redlock['_random'] = () => this.token;
-    this.#redlocks.set(redis, redlock);
+    let redlock = this.#redlocks.get(redis);
+    if (redlock === undefined) {
+      // The save queue retries, because a retry here would hold up the other contents of the commit.
+      redlock = new Redlock([redis], { retryCount: 0 });
+      this.#redlocks.set(redis, redlock);
+    }
     return redlock;
-  }
-
-  /** The Redis client that Redlock gets. Names no keys to Redis, because in a cluster they are in several slots. */
-  #clientOf(redis: Redis) {
-    return {
-      evalsha: (sha1: string, _keys: number, args: Arguments) => redis.evalsha(sha1, 0, ...args),
-      eval: (script: string, _keys: number, args: Arguments) => redis.eval(script, 0, ...args),
-    };
   }
 }
 
-type Arguments = readonly (string | number)[];
-
-/** Redlock reports "no quorum" for held locks and for unreachable nodes. Its votes show the difference. */
-async function outcomeOf(error: unknown): Promise<LockOutcome> {
+/** Redlock reports "no quorum" for held locks and for unreachable nodes. The vote of the node shows the difference. */
+async function causeOf(error: Error): Promise<Error> {
   const stats = error instanceof ExecutionError ? await error.attempts.at(-1) : undefined;
-  const [cause] = stats?.votesAgainst.values() ?? [];
-  return cause instanceof ResourceLockedError ? 'busy' : 'unavailable';
+  const [cause = error] = stats?.votesAgainst.values() ?? [];
+  return cause;
 }

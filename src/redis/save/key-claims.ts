@@ -6,7 +6,7 @@ import { retryUntil } from '../../items/retry.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import { type AckObserver, type ScriptResult, ScriptWhenFull } from '../confirm/confirmed-script.ts';
 import { keyLine, newRecordsKey, partitionLockKey, partitionOfToken, recordKey } from '../data/keys.ts';
-import { IDEMPOTENCY_KEY_TTL_SECONDS } from './save-store.ts';
+import { IDEMPOTENCY_KEY_TTL_SECONDS } from './save-script.ts';
 import type { Shard, Shards } from '../data/shards.ts';
 
 const SOURCE = readFileSync(new URL('claim-keys.lua', import.meta.url), 'utf8');

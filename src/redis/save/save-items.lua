@@ -3,35 +3,36 @@
 -- It always writes, if only a count: without a write, WAIT confirms nothing (Redis 7.2 and later).
 --
 -- No item is saved twice, because the script checks the index and saves in one atomic step. That does not depend on locks.
--- It checks the index first, so a duplicate never waits for a lock. If another instance has locked a new item, the script does
--- not save it and records no idempotency key. It releases the locks of its own instance.
+-- It checks the index first, so a duplicate never waits for a lock. It saves a new item only for the holder of its lock; for
+-- others it records no idempotency key either.
 --
 -- In a Redis Cluster, one call saves items of all partitions of a master. So the keys are arguments: KEYS must be in one slot.
 -- If a partition is not here, or is being moved, only its items are undecided.
 --
 -- ARGV:
 --   1 keyTtlSeconds  how long an idempotency key is remembered
---   2 lockToken      the fencing token of this instance
---   3 partitions     for each partition in the batch a line with three keys, see below
---   4 locks          for each group of items a line: their lock, see acquire-locks.lua, the lock that stops their saves during a
---                    move, see keys.ts, and their number. In a cluster, a group has the items of one partition; otherwise
---                    there is one group
---   5 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
---   6 batch          all items, packed, because one argument per value took longer than the rest of the script
---   7 isFull         1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
+--   2 partitions     for each partition in the batch a line with four keys, see below
+--   3 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
+--   4 batch          the short values of all items, packed, because one argument for each took longer than the rest of the script
+-- then two for each item. They are not packed, because Lua reads every byte of a string again when it unpacks it:
+--   content  the text
+--   request  JSON of the original request of a webhook; otherwise empty
+-- then:
+--   isFull   1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
 -- The keys of a partition:
---   1 items   stream  the log of the partition
---   2 counts  hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
---   3 index   start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
--- The batch contains for each item, as in CONTENT:
+--   1 items     stream  the log of the partition
+--   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
+--   3 index     start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
+--   4 moveLock  string  exists while the partition is being moved, see keys.ts
+-- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
 --   3 digest     20 bytes, binary
 --   4 shared     empty, or the digest of the content alone for an event that is compared within its source
---   5 kind       s for a string, j for another JSON value
---   6 content    the text
---   7 details    JSON of the other stored members; empty if there are none
---   8 request    JSON of the original request of a webhook; otherwise empty
+--   5 lock       the key of its Redlock lock
+--   6 lockValue  the value with which the caller acquired the lock; empty if it did not
+--   7 kind       s for a string, j for another JSON value
+--   8 details    JSON of the other stored members; empty if there are none
 --   9 claims     number of claims
 -- then for each claim, in the order of arrival, as in CLAIM:
 --   1 token     the request token
@@ -46,15 +47,15 @@
 --                                         whose key could not be recorded because of isFull. fields: those of the log
 --                                         entry, absent if they equal the request, EXPIRED if the content has expired
 --   {'key_reused'}                        every claim's key was used for another item; nothing was saved
---   {'busy', holder}                      a new item, and another instance holds the lock; nothing was saved. If holder
---                                         is empty: a duplicate that did not fit into this reply
+--   {'unlocked'}                          a new item, and the caller does not hold its lock; nothing was saved
+--   {'postponed'}                         a duplicate that did not fit into this reply
 --   {'full'}                              a new item, and isFull; nothing was saved
 --   {'damaged', id}                       the index names an item that is not in the log
 --   {'moved', error}                      the partition of the item is on another master, or on its way there
 -- reused: tokens whose idempotency key was used for another item.
 
 -- Numbers are big-endian, and each text follows its length.
-local CONTENT = '>B Bc0 c20 Bc0 Bc0 I4c0 I4c0 I4c0 B'
+local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 B'
 local CLAIM = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
@@ -63,12 +64,21 @@ local EXPIRED = { 'c', '', 'm', 'x  ' }
 -- Bytes of stored contents in one reply, because Redis closes a connection at 256 MB. The next call decides the rest.
 local MAX_RETURNED = 33554432
 
-local keyTtlSeconds, lockToken, partitions, locks = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
-local clock, batch, isFull = ARGV[5], ARGV[6], ARGV[7] == '1'
+local keyTtlSeconds, partitions, clock, batch = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+-- The arguments before it come in pairs.
+local isFull = #ARGV % 2 == 1
 local at, returned = 1, 0
 
+-- For each move lock the error if its partition is not here, or else false.
+local moved = {}
 local keysOf = {}
-for items, counts, index in partitions:gmatch('(%S+) (%S+) (%S+)') do keysOf[#keysOf + 1] = { items, counts, index } end
+for items, counts, index, moveLock in partitions:gmatch('(%S+) (%S+) (%S+) (%S+)') do
+  if moved[moveLock] == nil then
+    local held = redis.pcall('MGET', moveLock)
+    moved[moveLock] = held.err or held[1] and 'TRYAGAIN the partition is being moved'
+  end
+  keysOf[#keysOf + 1] = { items, counts, index, moveLock }
+end
 
 -- The last id from the clock; nil before the first new item.
 local clockMs, clockSeq
@@ -144,22 +154,15 @@ local saved = {}
 -- The counts of a partition that is here.
 local written
 
--- The instance that is saving this item, if the lock of another instance names it.
-local function holderOf(digest, lock)
-  local name = digest:gsub('.', function(byte) return string.format('%02x', byte:byte()) end)
-  return lock:find(name, #lockToken + 1, true) and lock:sub(1, #lockToken)
-end
-
--- `lock`: that of another instance, if there is one. `moved`: the error if the partition is not here.
-local function decideNext(lock, moved)
-  local partition, bucket, digest, shared, kind, content, details, request, claims
-  partition, bucket, digest, shared, kind, content, details, request, claims, at = struct.unpack(CONTENT, batch, at)
-  if request ~= '' and details == '' then details = '{}' end
-  if moved then return undecided(claims, 'moved', moved) end
-  local items, counts, index = unpack(keysOf[partition + 1])
+local function decideNext(content, request)
+  local partition, bucket, digest, shared, lock, lockValue, kind, details, claims
+  partition, bucket, digest, shared, lock, lockValue, kind, details, claims, at = struct.unpack(ITEM, batch, at)
+  local items, counts, index, moveLock = unpack(keysOf[partition + 1])
+  if moved[moveLock] then return undecided(claims, 'moved', moved[moveLock]) end
   index, written = index .. bucket, counts
+  -- The fields of an entry are found by their position.
+  if request ~= '' and details == '' then details = '{}' end
 
-  local holder = lock and holderOf(digest, lock)
   local id = redis.call('HGET', index, digest)
   if shared ~= '' and not id then digest, id = findShared(items, index, digest, shared) end
   local creator, source, original
@@ -174,12 +177,12 @@ local function decideNext(lock, moved)
       original = fields
       local bytes = #fields[2] + #(fields[8] or '')
       returned = returned + bytes
-      if returned > MAX_RETURNED and returned > bytes then return undecided(claims, 'busy', '') end
+      if returned > MAX_RETURNED and returned > bytes then return undecided(claims, 'postponed') end
     end
   elseif isFull then
     return undecided(claims, 'full')
-  elseif holder then
-    return undecided(claims, 'busy', holder)
+  elseif redis.call('GET', lock) ~= lockValue then
+    return undecided(claims, 'unlocked')
   end
 
   local reused, unrecorded = {}, {}
@@ -211,19 +214,9 @@ local function decideNext(lock, moved)
   return { 'saved', id, source, creator, reused }
 end
 
-local verdicts, ownLocks = {}, {}
-for lock, moveLock, items in locks:gmatch('(%S+) (%S+) (%d+)') do
-  local held = redis.pcall('MGET', lock, moveLock)
-  local moved = held.err or held[2] and 'TRYAGAIN the partition is being moved'
-  local isOurs = held[1] and held[1]:sub(1, #lockToken) == lockToken
-  if isOurs then ownLocks[#ownLocks + 1] = lock end
-  for _ = 1, items do verdicts[#verdicts + 1] = decideNext(not isOurs and held[1], moved) end
-end
+local verdicts = {}
+for i = 5, #ARGV - 1, 2 do verdicts[#verdicts + 1] = decideNext(ARGV[i], ARGV[i + 1]) end
 if clockMs then redis.call('HSET', clock, 'clock', string.format('%d-%d', clockMs, clockSeq)) end
 for counts, n in pairs(saved) do redis.call('HINCRBY', counts, 'saved', n) end
 if written and next(saved) == nil then redis.call('HINCRBY', written, 'commits', 1) end
--- Last, because after the first write of a script, a full Redis accepts all others. Replicas have no locks, see
--- acquire-locks.lua.
-redis.set_repl(redis.REPL_NONE)
-for _, lock in ipairs(ownLocks) do redis.call('DEL', lock) end
 return verdicts

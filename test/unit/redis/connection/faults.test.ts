@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { failureOf, reasonOf } from '../../../../src/redis/connection/faults.ts';
-import { commitLockKey, indexKey, placeOf } from '../../../../src/redis/data/keys.ts';
+import { contentLockKey, indexKey, placeOf } from '../../../../src/redis/data/keys.ts';
 import { identityOfContent } from '../../../support/new-item.ts';
 
 describe('an error', () => {
@@ -48,7 +48,7 @@ describe('the location of a content', () => {
         expect(partition).toBeLessThan(16);
         expect(bucket).toBeLessThan(4_096);
         const tag = `{${partition}}`;
-        expect(commitLockKey(space, partition)).toContain(tag);
+        expect(contentLockKey(space, key)).toContain(tag);
         expect(indexKey(space, partition, bucket)).toContain(tag);
       }),
     );
