@@ -2,7 +2,7 @@
 import type { OpenStore } from '../items/ports.ts';
 import type { StoreReports } from '../status/board.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
-import type { ConnectionName } from './connection/connect.ts';
+import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { StoredData } from './data/stored-data.ts';

@@ -1,6 +1,6 @@
 // Decides whether a commit is on every replica that could become master. WAIT alone counts any replica.
 import type { Redis } from 'ioredis';
-import { peerOf } from '../connection/connect.ts';
+import { peerOf } from '../connection/peers.ts';
 import type { UnconfirmedReason } from '../connection/faults.ts';
 import { type MasterRole, parseRole } from '../masters/in-sync.ts';
 import type { FreshView } from '../masters/watched-shard.ts';

@@ -1,22 +1,10 @@
 // Opens and closes Redis connections, and keeps them connected to the master.
-import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import type { ChainableCommander, Redis } from 'ioredis';
-import { addressOf, newClient, nodeIn, QUERY_OPTIONS, type StoreAccess } from './connection-options.ts';
+import { type ConnectionName, newClient, nodeIn, QUERY_OPTIONS, type StoreAccess } from './connection-options.ts';
+import { peerOf } from './peers.ts';
 
 const LISTENER_PING_MS = 500;
-
-export type ConnectionName =
-  | 'commit'
-  | 'command'
-  | 'read'
-  | 'feed'
-  | 'watch'
-  | 'sentinel'
-  | 'status'
-  | 'delivery'
-  | 'wait';
 
 /** Reports changes of a connection, not every failed attempt. `shard` names the one of a Redis Cluster. */
 export type ConnectionObserver = {
@@ -113,12 +101,6 @@ export async function repliesOf(pipeline: ChainableCommander): Promise<unknown[]
   });
 }
 
-/** The remote `ip:port`, or `:0` if it was never connected. */
-export function peerOf({ stream }: Redis): string {
-  const { remoteAddress = '', remotePort = 0 } = (stream ?? {}) as { remoteAddress?: string; remotePort?: number };
-  return `${remoteAddress.replace(/^::ffff:/, '')}:${remotePort}`;
-}
-
 /** Reconnects. Does nothing while the client is connecting. */
 export function reconnect(client: Redis): void {
   if (!leaving.has(client) && (client.status === 'ready' || client.status === 'connect')) client.disconnect(true);
@@ -168,15 +150,4 @@ function observe(client: Redis, name: ConnectionName, observer: ConnectionObserv
     isErrorReported = true;
   });
   return client;
-}
-
-/** The resolved addresses of the node, as `ip:port`. */
-export async function peersOf(address: string): Promise<ReadonlySet<string>> {
-  const { host, port } = addressOf(address);
-  if (isIP(host) !== 0) return new Set([address]);
-  try {
-    return new Set((await lookup(host, { all: true })).map((found) => `${found.address}:${port}`));
-  } catch {
-    return new Set();
-  }
 }

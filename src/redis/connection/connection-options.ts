@@ -3,11 +3,9 @@ import { createConnection } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions, type SentinelConnector } from 'ioredis';
-import type { ConnectionName } from './connect.ts';
+import { restoreFastStrings } from './fast-strings.ts';
 
-// ioredis 6.0.0 has a class that extends String. That leaves String.prototype in a slow mode of V8, in which `charCodeAt` takes
-// six times as long in the whole process. A loop over an object with this prototype restores the fast mode.
-for (const _ in Object.create(String.prototype));
+restoreFastStrings();
 
 type Address = { readonly host: string; readonly port: number };
 
@@ -48,6 +46,17 @@ export type StoreAccess = {
    */
   readonly isMigrating?: boolean;
 };
+
+export type ConnectionName =
+  | 'commit'
+  | 'command'
+  | 'read'
+  | 'feed'
+  | 'watch'
+  | 'sentinel'
+  | 'status'
+  | 'delivery'
+  | 'wait';
 
 type ClientName = ConnectionName | 'keeper' | 'setup' | 'shards';
 

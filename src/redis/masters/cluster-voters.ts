@@ -1,6 +1,7 @@
 // Queries all nodes of a Redis Cluster.
 import type { Redis } from 'ioredis';
-import { connectOnly, connectToWatch, type ConnectionObserver, peerOf } from '../connection/connect.ts';
+import { connectOnly, connectToWatch, type ConnectionObserver } from '../connection/connect.ts';
+import { peerOf } from '../connection/peers.ts';
 import type { ClusterTarget, StoreAccess } from '../connection/connection-options.ts';
 import { type ClusterNode, parseClusterNodes } from './cluster-nodes.ts';
 import { type MasterRole, parseRole } from './in-sync.ts';

@@ -8,10 +8,10 @@ import {
   follow,
   holdWrites,
   leave,
-  peerOf,
   reasonOf,
   sendHeld,
 } from '../connection/connect.ts';
+import { peerOf } from '../connection/peers.ts';
 import type { SentinelTarget, StoreAccess } from '../connection/connection-options.ts';
 import { type MasterRole, parseRole } from './in-sync.ts';
 import { SentinelRoster, type SentinelReply } from './sentinel-roster.ts';

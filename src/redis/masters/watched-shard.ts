@@ -1,7 +1,7 @@
 // A master with its replicas, as those who elect the next master report it. Decides which replicas must confirm a save, and
 // for how long that is known.
 import type { DataNode, Failover, SetReport } from '../../status/report.ts';
-import { peersOf } from '../connection/connect.ts';
+import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import type { Asked } from './sentinel-roster.ts';
@@ -52,10 +52,14 @@ export type Election = Pick<PollReplies, 'asked' | 'roleOf'> & {
   readonly ownerOf: (slot: number) => string | null;
 };
 
+/** A master that confirms its role. */
+type MasterReply = { readonly master: string; readonly role: MasterRole };
+type FoundMaster = { readonly masterPeers: ReadonlySet<string>; readonly reply: MasterReply | null };
+
 export type Poll = {
   readonly askedAtMs: number;
   /** Null unless a majority agrees on a master that confirms its role. */
-  readonly confirmed: { readonly master: string; readonly role: MasterRole } | null;
+  readonly confirmed: MasterReply | null;
   /** See `FreshView`. Empty if no majority names a master, or its name does not resolve. */
   readonly masterPeers: ReadonlySet<string>;
   readonly required: ReadonlySet<string>;
@@ -69,7 +73,7 @@ export type Poll = {
   readonly inSync: Pick<InSyncTracker, 'sinceMs'>;
 };
 
-type ConfirmedPoll = Poll & { readonly confirmed: NonNullable<Poll['confirmed']> };
+type ConfirmedPoll = Poll & { readonly confirmed: MasterReply };
 
 /** Whether most of those who vote report the node as down. */
 export function isDownForMost({ answers }: Poll, node: string): boolean {
@@ -143,38 +147,53 @@ export class WatchedShard {
   /** Adds a poll. */
   async update({ askedAtMs, answers, roleOf, asked = [] }: PollReplies): Promise<Poll> {
     const named = namedByMajority(answers);
-    this.#master = named ?? this.#master;
-    const masterPeers = named === null ? new Set<string>() : await peersOf(named);
-    const last = this.#lastConfirmed;
-    // Without a majority, the last view remains, unless anyone names another master.
-    const masters = named === null ? [...answers.values()].flatMap((answer) => answer?.master ?? []) : [named];
-    this.#isDisputed ||= masters.some((one) => one !== last?.confirmed.master);
-    const master = named ?? (this.#isDisputed ? null : (last?.confirmed.master ?? null));
-    const reply = roleOf(this.#master, masterPeers);
-    const isFromMaster = reply !== null && (named === null ? last?.masterPeers : masterPeers)?.has(reply.peer) === true;
-    const role = master !== null && isFromMaster ? reply.role : null;
-    if (master !== null && role !== null) this.#inSync.update(master, role, askedAtMs);
+    const { masterPeers, reply } =
+      named === null ? this.#withoutMajority(answers, roleOf) : await this.#withMajority(named, roleOf);
+    if (reply !== null) this.#inSync.update(reply.master, reply.role, askedAtMs);
     const required = this.#tracker.update(answers, askedAtMs);
-    const { known } = this.#tracker;
     const poll = {
       askedAtMs,
-      confirmed: named === null || role === null ? null : { master: named, role },
+      confirmed: named === null ? null : reply,
       masterPeers,
       required,
-      known,
+      known: this.#tracker.known,
       answers: this.#tracker.answersSince(askedAtMs - MAX_REPORT_AGE_MS),
       voters: answers.size,
       asked,
       inSync: this.#inSync,
     };
     this.#lastPoll = poll;
-    if (role === null) return poll;
-    this.#roleAtMs = askedAtMs;
-    const before = named === null ? this.#allRequired : [];
-    this.#allRequired = new Set([...before, ...known, ...role.replicas.keys()].filter((node) => node !== master));
+    if (reply !== null) this.#requireAll(poll, reply);
     const { confirmed } = poll;
     if (confirmed !== null) this.#confirm({ ...poll, confirmed });
     return poll;
+  }
+
+  /** The majority decides who is master. Another one than before ends the last view, until it confirms its role. */
+  async #withMajority(master: string, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
+    this.#master = master;
+    const masterPeers = await peersOf(master);
+    this.#isDisputed ||= master !== this.#lastConfirmed?.confirmed.master;
+    return { masterPeers, reply: replyOf(master, masterPeers, roleOf(master, masterPeers)) };
+  }
+
+  /** The last confirmed master remains, unless any voter names another one. */
+  #withoutMajority(answers: VoterAnswers, roleOf: PollReplies['roleOf']): FoundMaster {
+    const last = this.#lastConfirmed;
+    const named = [...answers.values()].flatMap((answer) => answer?.master ?? []);
+    this.#isDisputed ||= named.some((master) => master !== last?.confirmed.master);
+    const masterPeers = new Set<string>();
+    const answered = roleOf(this.#master, masterPeers);
+    if (last === null || this.#isDisputed) return { masterPeers, reply: null };
+    return { masterPeers, reply: replyOf(last.confirmed.master, last.masterPeers, answered) };
+  }
+
+  /** Keeps the replicas for times without a recent majority. Only a majority can remove one. */
+  #requireAll({ askedAtMs, confirmed, known }: Poll, { master, role }: MasterReply): void {
+    const kept = confirmed === null ? this.#allRequired : [];
+    const nodes = [...kept, ...known, ...role.replicas.keys()];
+    this.#allRequired = new Set(nodes.filter((node) => node !== master));
+    this.#roleAtMs = askedAtMs;
   }
 
   #confirm(poll: ConfirmedPoll): void {
@@ -213,6 +232,16 @@ export class WatchedShard {
       failover: this.#failover,
     };
   }
+}
+
+/** Null unless the answer is from one of the master's addresses, and says that it is master. */
+function replyOf(
+  master: string,
+  peers: ReadonlySet<string>,
+  answered: ReturnType<PollReplies['roleOf']>,
+): MasterReply | null {
+  if (answered === null || answered.role === null || !peers.has(answered.peer)) return null;
+  return { master, role: answered.role };
 }
 
 function nodeIn(poll: Poll, address: string, master: string | null): DataNode {

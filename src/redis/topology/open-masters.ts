@@ -1,15 +1,8 @@
 // Opens a single Redis node, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
 import type { SetReport, StatusChannel } from '../../status/report.ts';
 import type { Redis } from 'ioredis';
-import {
-  connect,
-  connectToListen,
-  type ConnectionName,
-  type ConnectionObserver,
-  follow,
-  leave,
-} from '../connection/connect.ts';
-import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
+import { connect, connectToListen, type ConnectionObserver, follow, leave } from '../connection/connect.ts';
+import { type ConnectionName, nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { statusChannel, type StoredKeyspace } from '../data/keys.ts';
 import { type AckRule, countRule, everyReplicaRule } from '../confirm/acknowledgement.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
