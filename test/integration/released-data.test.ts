@@ -1,9 +1,10 @@
-// Opens the data of every release with default settings, and compares it with what was saved. A change of the data format
+// Opens the data of every release with default settings and its own API keys, and compares it with what was saved. A change of the data format
 // needs a migration, or these tests fail.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EventStream } from '../support/event-stream.ts';
-import { readLedger, RELEASES, startReleasedRedis } from '../support/released/archive.ts';
-import type { Ledger, SavedItem } from '../support/released/ledger.ts';
+import { readLedger, RELEASES, settingsOf, startReleasedRedis } from '../support/released/archive.ts';
+import { Caller, type Headers } from '../support/released/caller.ts';
+import { itemsOfWebhooks, type Ledger, type SavedItem } from '../support/released/ledger.ts';
 import type { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
@@ -14,34 +15,32 @@ type Result = { readonly status: number; readonly item?: SavedItem };
 type Page = { readonly items: SavedItem[]; readonly nextCursor: string | null };
 
 test('there are releases', () => {
-  expect(RELEASES).toEqual(expect.arrayContaining(['09824f2', 'e2ab88c']));
+  expect(RELEASES).toEqual(expect.arrayContaining(['09824f2', 'b8304e4', 'e2ab88c']));
 });
 
 describe.each(RELEASES)('the data of %s', (release) => {
   let ledger: Ledger;
   let redis: RedisServer;
   let service: ServiceProcess;
-  let url: string;
+  let caller: Caller;
   beforeAll(async () => {
     ledger = readLedger(release);
     redis = await startReleasedRedis(release);
-    service = new ServiceProcess({ REDIS_URL: redis.url });
-    url = await service.ready();
+    service = new ServiceProcess({ REDIS_URL: redis.url, ...settingsOf(release) });
+    caller = new Caller(await service.ready(), ledger.apiKeys?.['main']);
   });
   afterAll(async () => {
     await service[Symbol.asyncDispose]();
     await redis[Symbol.asyncDispose]();
   });
 
-  const get = async <T>(path: string): Promise<T> => (await (await fetch(url + path)).json()) as T;
-  const post = (path: string, body: string, headers: Readonly<Record<string, string>> = {}): Promise<Response> =>
-    fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json', ...headers }, body });
+  const post = (path: string, body: string, headers?: Headers) => caller.send('POST', path, body, headers);
   const allIds = (): string[] => [...ledger.items, ...(ledger.extra ?? [])].map(({ id }) => id).toSorted();
   /** All further pages, oldest first. */
   async function listAfter(query: string): Promise<SavedItem[]> {
     const items: SavedItem[] = [];
     for (let next: string | null = query; next !== null;) {
-      const page: Page = await get(`/v1/items?limit=1000${next}`);
+      const page: Page = await caller.get(`/v1/items?limit=1000${next}`);
       items.push(...page.items);
       next = page.nextCursor && `&cursor=${page.nextCursor}`;
     }
@@ -52,18 +51,25 @@ describe.each(RELEASES)('the data of %s', (release) => {
     const listed = new Map((await listAfter('')).map((item) => [item.id, item]));
     expect([...listed.keys()].toSorted()).toEqual(allIds());
     expect(ledger.items.map(({ id }) => comparable(listed.get(id) as SavedItem))).toEqual(ledger.items.map(comparable));
-    const { deleted, stored } = await get<Record<string, number>>('/v1/stats');
-    expect([deleted, stored]).toEqual([ledger.erased.length, listed.size]);
+    const { deleted, stored } = await caller.get<Record<string, number>>('/v1/stats');
+    // These count the items of all spaces.
+    const spaces = Object.entries(ledger.spaces ?? {});
+    const inSpaces = spaces.flatMap(([name, { items }]) => [...items, ...itemsOfWebhooks(ledger.webhooks ?? [], name)]);
+    const erased = [...ledger.erased, ...spaces.flatMap(([, space]) => space.erased)];
+    expect([deleted, stored]).toEqual([erased.length, listed.size + inSpaces.length]);
   });
 
   test('finds items by id', async () => {
     const some = ledger.items.filter((_, i) => i < 2 * AT_ONCE || i % AT_ONCE === 0);
-    const found = await eachOf(some, ({ id }) => get<SavedItem>(`/v1/items/${id}`));
+    const found = await eachOf(some, ({ id }) => caller.get<SavedItem>(`/v1/items/${id}`));
     expect(found.map(comparable)).toEqual(some.map(comparable));
   });
 
   test('does not have erased items', async () => {
-    const statuses = await eachOf(ledger.erased, async ({ id }) => (await fetch(`${url}/v1/items/${id}`)).status);
+    const statuses = await eachOf(
+      ledger.erased,
+      async ({ id }) => (await caller.send('GET', `/v1/items/${id}`)).status,
+    );
     expect(new Set(statuses)).toEqual(new Set([404]));
   });
 
@@ -76,7 +82,10 @@ describe.each(RELEASES)('the data of %s', (release) => {
   test('continues the feed after the last event', async () => {
     const { last, ids } = ledger.feed;
     const missing = new Set(allIds()).difference(new Set(ids));
-    await using stream = await EventStream.open(`${url}/v1/items/feed`, { 'last-event-id': last });
+    await using stream = await EventStream.open(`${caller.url}/v1/items/feed`, {
+      ...caller.authorization,
+      'last-event-id': last,
+    });
     expect(stream.response.statusCode).toBe(200);
     while (missing.size > 0) {
       const { data } = (await stream.next()) ?? {};
@@ -122,10 +131,7 @@ describe.each(RELEASES)('the data of %s', (release) => {
 
   test('erases items, and saves them again', async () => {
     const some = ledger.items.slice(0, AT_ONCE);
-    const erased = await eachOf(
-      some,
-      async ({ id }) => (await fetch(`${url}/v1/items/${id}`, { method: 'DELETE' })).status,
-    );
+    const erased = await eachOf(some, async ({ id }) => (await caller.send('DELETE', `/v1/items/${id}`)).status);
     expect(new Set(erased)).toEqual(new Set([204]));
     const saved = await eachOf(
       [...some, ...ledger.erased],

@@ -9,11 +9,57 @@ export type SavedItem = {
   readonly source: string;
   readonly createdAt: string;
   readonly dedupKey?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   /** The content as it was sent, if parsing it loses something. */
   readonly raw?: string;
 };
 
-export type Ledger = {
+/** A request of a sender, without its signature. */
+export type Webhook = {
+  readonly source: string;
+  readonly body: string;
+  /** The body of the same event when its sender repeats it, if that differs. */
+  readonly repeatedBody?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly space?: string;
+};
+
+export type SavedWebhook = Webhook & { readonly items: readonly SavedItem[] };
+
+export type SavedSpace = { readonly items: readonly SavedItem[]; readonly erased: readonly SavedItem[] };
+
+/** Where an item stands in a subscription. An item that is `due` comes at once, unless it waits in an order queue. */
+export type Progress =
+  | { readonly state: 'due'; readonly attempt: number }
+  | { readonly state: 'leased'; readonly receipt: string }
+  | { readonly state: 'waiting' }
+  | { readonly state: 'parked'; readonly attempts: number; readonly error: string }
+  | { readonly state: 'done' | 'dropped' };
+
+/** The unfinished items of one order key, oldest first. `value` is the key as JSON. */
+export type OrderQueue = { readonly value: string; readonly ids: readonly string[] };
+
+export type SavedSubscription = {
+  /** The name of its API key in `apiKeys`. */
+  readonly caller: string;
+  /** By id, each item that the subscription wants. */
+  readonly items: Readonly<Record<string, Progress>>;
+  readonly orderQueues: readonly OrderQueue[];
+};
+
+/** What the archives have since b8304e4. The folder `keys` beside the ledger has the files that the service used. */
+export type Configured = {
+  /** After the last change. Leases and pauses that had not ended then last for hours. */
+  readonly writtenAt: string;
+  /** `main` saved the items outside of spaces. Each space has a key with its name. */
+  readonly apiKeys: Readonly<Record<string, string>>;
+  readonly spaces: Readonly<Record<string, SavedSpace>>;
+  readonly webhooks: readonly SavedWebhook[];
+  readonly subscriptions: Readonly<Record<string, SavedSubscription>>;
+};
+
+export type Ledger = Partial<Configured> & {
+  /** Of clients, outside of spaces. */
   readonly items: readonly SavedItem[];
   /** Further ones: their request body, unless a webhook brought them. */
   readonly extra?: readonly { readonly id: string; readonly raw?: string }[];
@@ -30,3 +76,7 @@ export type Ledger = {
   /** The last event of a consumer of the feed, and all items that it got. */
   readonly feed: { readonly last: string; readonly ids: readonly string[] };
 };
+
+/** The items that webhooks brought into a space, or by default outside of all spaces. */
+export const itemsOfWebhooks = (webhooks: readonly SavedWebhook[], space?: string): SavedItem[] =>
+  webhooks.filter((webhook) => webhook.space === space).flatMap(({ items }) => items);

@@ -1,6 +1,7 @@
 // Saves items of every kind and keeps what the service answered: the ledger of a release.
 import { ItemsClient } from '../../../client/items-client.ts';
-import type { Ledger, SavedItem } from './ledger.ts';
+import { Caller, type Headers } from './caller.ts';
+import type { Ledger, SavedItem, SavedSpace } from './ledger.ts';
 
 const AT_ONCE = 20;
 const PER_BATCH = 500;
@@ -31,8 +32,6 @@ const RAW = [
   '1',
 ];
 
-type Headers = Readonly<Record<string, string>>;
-
 /** Some at a time, so that items of several logs mix. */
 async function saveEach<T>(count: number, one: (n: number) => Promise<T>): Promise<T[]> {
   const saved: T[] = [];
@@ -43,27 +42,29 @@ async function saveEach<T>(count: number, one: (n: number) => Promise<T>): Promi
   return saved;
 }
 
-export async function saveSamples(baseUrl: string): Promise<Ledger> {
-  async function post<T>(path: string, body: string, headers: Headers = {}): Promise<T> {
-    const answer = await fetch(baseUrl + path, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', ...headers },
-      body,
-    });
-    if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
-    return (await answer.json()) as T;
-  }
-  const save = (item: object, headers?: Headers) => post<SavedItem>('/v1/items', JSON.stringify(item), headers);
-  async function saveBatch(body: object, headers?: Headers): Promise<SavedItem[]> {
-    const { results } = await post<{ results: { item: SavedItem }[] }>(
-      '/v1/items/batch',
-      JSON.stringify(body),
-      headers,
-    );
-    return results.map(({ item }) => item);
-  }
+export async function saveBatch(caller: Caller, body: object, headers?: Headers): Promise<SavedItem[]> {
+  const { results } = await caller.post<{ results: { item: SavedItem }[] }>('/v1/items/batch', body, headers);
+  return results.map(({ item }) => item);
+}
+
+/** Each space gets contents and deduplication keys that also exist in the other spaces, and outside of them. */
+export async function saveInSpace(caller: Caller, space: string): Promise<SavedSpace> {
+  const items = await saveBatch(caller, {
+    items: [
+      ...Array.from({ length: 20 }, (_, n) => ({ content: `single ${2 * n}` })),
+      ...Array.from({ length: 20 }, (_, n) => ({ content: { [space]: n }, dedupKey: `event-${n}` })),
+    ],
+  });
+  const erased = await saveBatch(caller, { items: [{ content: 'to erase 0' }, { content: 'to erase 1' }] });
+  for (const { id } of erased) await caller.delete(`/v1/items/${id}`);
+  return { items, erased };
+}
+
+export async function saveSamples(baseUrl: string, apiKey: string): Promise<Ledger> {
+  const caller = new Caller(baseUrl, apiKey);
+  const save = (item: object, headers?: Headers) => caller.post<SavedItem>('/v1/items', JSON.stringify(item), headers);
   const items = await saveEach(STRINGS.length, (n) => save({ content: STRINGS[n] }));
-  for (const raw of RAW) items.push({ ...(await post<SavedItem>('/v1/items', `{"content":${raw}}`)), raw });
+  for (const raw of RAW) items.push({ ...(await caller.post<SavedItem>('/v1/items', `{"content":${raw}}`)), raw });
   items.push(
     ...(await saveEach(500, (n) => save({ content: n % 2 === 0 ? `single ${n}` : { order: n, total: n / 100 } }))),
   );
@@ -73,15 +74,17 @@ export async function saveSamples(baseUrl: string): Promise<Ledger> {
     return { key, body, item: await save(body, { 'idempotency-key': key }) };
   });
   items.push(...keyed.map(({ item }) => item));
-  items.push(...(await saveBatch({ items: Array.from({ length: PER_BATCH }, (_, n) => ({ content: `batch ${n}` })) })));
+  items.push(
+    ...(await saveBatch(caller, { items: Array.from({ length: PER_BATCH }, (_, n) => ({ content: `batch ${n}` })) })),
+  );
   const batch = {
     body: { items: Array.from({ length: PER_BATCH }, (_, n) => ({ content: [n] })) },
     headers: { 'idempotency-key': 'a-whole-batch' },
   };
-  const ofBatch = await saveBatch(batch.body, batch.headers);
+  const ofBatch = await saveBatch(caller, batch.body, batch.headers);
   items.push(...ofBatch);
   const erased = await saveEach(50, (n) => save({ content: `to erase ${n}` }));
-  const client = new ItemsClient({ baseUrl });
+  const client = new ItemsClient({ baseUrl, apiKey });
   for (const { id } of erased) await client.delete(id);
 
   const { value: page } = await client.list({ limit: 700 }).next();
