@@ -50,10 +50,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
   ]);
 }
 
-/**
- * Only routes with their own body parsers are plugins. Fastify gives each plugin its own classes for requests and replies,
- * and V8 is slow with more than four.
- */
+/** Builds the application for clients. Routes with their own body parsers are plugins, which keep these to themselves. */
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
   const addAllowedMethods = await prepareForClients(app, deps);
@@ -156,6 +153,8 @@ function endConnectionWhenDraining(
 function serverOptions({ logger, metrics, readiness, isTrustedProxy }: OpsDeps): FastifyServerOptions {
   return {
     loggerInstance: logger,
+    // Requests need no logger of their own: `recordRequest` writes their id into their one line.
+    childLoggerFactory: (parent) => parent,
     // Plugins start at once. On a busy machine, the default timeout of 10 s would end the process.
     pluginTimeout: 0,
     logController: new LogController({ disableRequestLogging: true }),

@@ -79,10 +79,4 @@ export const onOneLine = (json: string): string =>
         .replaceAll(/[\u0085\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
     : json;
 
-// Most items of a commit have the same time, and formatting a time takes as long as the rest of the item.
-let lastTime = { ms: Number.NaN, text: '' };
-
-function timeText(ms: number): string {
-  if (ms !== lastTime.ms) lastTime = { ms, text: new Date(ms).toISOString() };
-  return lastTime.text;
-}
+const timeText = (ms: number): string => new Date(ms).toISOString();

@@ -58,12 +58,4 @@ function derive(tokenKind: TokenKind, source: string, id: string): RequestToken 
   return { token: hash('sha256', `${tokenKind}\0${source}\0${id}`, 'base64url').slice(0, TOKEN_LENGTH), tokenKind };
 }
 
-// A stock of random text, because single requests for random bytes are slow.
-let unused = '';
-
-function randomToken(): string {
-  if (unused === '') unused = randomBytes(256 * TOKEN_BYTES).toString('base64url');
-  const token = unused.slice(0, TOKEN_LENGTH);
-  unused = unused.slice(TOKEN_LENGTH);
-  return token;
-}
+const randomToken = (): string => randomBytes(TOKEN_BYTES).toString('base64url');

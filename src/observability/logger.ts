@@ -39,20 +39,6 @@ export class LineGatherer implements DestinationStream {
   }
 }
 
-let secondMs = Number.NaN;
-let second = '';
-
-/** pino's `isoTime`, but lines of the same second share one formatted date. */
-function isoTime(): string {
-  const nowMs = Date.now();
-  const ms = nowMs % 1_000;
-  if (nowMs - ms !== secondMs) {
-    secondMs = nowMs - ms;
-    second = new Date(secondMs).toISOString().slice(0, -'000Z'.length);
-  }
-  return `,"time":"${second}${String(ms).padStart(3, '0')}Z"`;
-}
-
 /**
  * Levels: fatal ends the process; error needs a person; warn is a fault that the service handles; info is one line for
  * each request and state change. Never log secrets or anything that a client posted. Call `flush` before the process
@@ -65,31 +51,17 @@ export function createLogger(
   const options: LoggerOptions = {
     level,
     base: { pid: process.pid },
-    timestamp: isoTime,
+    timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label) => ({ level: label }), log: withKnownFields },
     // The default serializer would log every property of an error.
     serializers: { err: (fields: unknown) => fields },
   };
-  const logger = pino(options, destination);
-  // Fastify asks for a child for each request. One logger for all saves CPU; log lines of requests contain the id.
-  return Object.assign(logger, { child: () => logger });
-}
-
-/** Writes the same line as `logger.info`, faster. `members` are those of the line as JSON, without braces. */
-export function logText(logger: Logger, members: string): void {
-  if (!logger.isLevelEnabled('info')) return;
-  const { [pino.symbols.streamSym]: out } = logger as unknown as Record<symbol, DestinationStream>;
-  out?.write(`{"level":"info"${isoTime()},"pid":${process.pid},${members}}\n`);
+  return pino(options, destination);
 }
 
 /** Logs only known fields of errors, because objects can contain request headers or Redis arguments. */
 function withKnownFields(fields: Record<string, unknown>): Record<string, unknown> {
-  for (const name in fields) {
-    if (typeof fields[name] === 'object' && fields[name] !== null) {
-      return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, known(value)]));
-    }
-  }
-  return fields;
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, known(value)]));
 }
 
 function known(value: unknown): unknown {

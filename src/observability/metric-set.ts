@@ -1,6 +1,5 @@
 // Creates metrics with every series at 0, so that rates and alerts work from the first scrape.
-import { Gauge, type LabelValues, Registry } from 'prom-client';
-import { Counter, Histogram } from './series-metrics.ts';
+import { Counter, Gauge, Histogram, type LabelValues, Registry } from 'prom-client';
 
 /** The values of each label. Without values, a series appears when it is first used. `optional`: most series lack it. */
 type Labels<L extends string> = Readonly<Record<L, readonly string[] | 'optional'>>;
@@ -25,10 +24,7 @@ export class MetricSet {
     collect?: (gauge: Gauge<L>) => void | Promise<void>,
   ): Gauge<L> {
     const gauge: Gauge<L> = new Gauge({
-      name,
-      help,
-      labelNames: Object.keys(labels) as L[],
-      registers: [this.registry],
+      ...this.#described(name, help, labels),
       ...(collect && { collect: () => collect(gauge) }),
     });
     for (const series of seriesOf(labels)) gauge.set(series, 0);
@@ -41,13 +37,13 @@ export class MetricSet {
     labels = {} as Labels<L>,
     buckets = SECONDS,
   ): Histogram<L> {
-    const histogram = new Histogram<L>(this.#described(name, help, labels), buckets);
+    const histogram = new Histogram<L>({ ...this.#described(name, help, labels), buckets });
     for (const series of seriesOf(labels)) histogram.zero(series);
     return histogram;
   }
 
   #described<L extends string>(name: string, help: string, labels: Labels<L>) {
-    return { name, help, labelNames: Object.keys(labels) as L[], registry: this.registry };
+    return { name, help, labelNames: Object.keys(labels) as L[], registers: [this.registry] };
   }
 }
 

@@ -14,7 +14,7 @@ import {
 } from '@opentelemetry/sdk-trace';
 import type { Logger } from './logger.ts';
 import type { MetricSet } from './metric-set.ts';
-import type { Counter } from './series-metrics.ts';
+import type { Counter } from 'prom-client';
 import { type SpanTracer, spanTracer } from './tracing-spans.ts';
 
 type TracingSettings = {

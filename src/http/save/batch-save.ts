@@ -14,7 +14,7 @@ import type { Preferences } from '../server/prefer.ts';
 import { ProblemError } from '../server/problems.ts';
 import { type BatchCounts, type BatchResult, failureResult, resultOf } from './batch-result.ts';
 import type { SentItem } from './item-body.ts';
-import { outcomeOf, readRequestIds, rejectIfNew, saveAndRecord, saveRequest, visibleTo } from './save-request.ts';
+import { outcomeOf, readRequestIds, rejectIfNew, submitItem, visibleTo } from './save-request.ts';
 
 export type BatchSaveOptions = {
   readonly mode: 'batch' | 'stream';
@@ -116,8 +116,7 @@ export class BatchSave {
     const byNumber = this.#tokenOf(number);
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
     const formerToken = mode === 'stream' ? undefined : byNumber.token;
-    const wanted = saveRequest(identity, item, this.#source, token, this.#deps, undefined, formerToken);
-    saveAndRecord(wanted, mode, this.#request, this.#deps, waiter);
+    submitItem({ identity, item, source: this.#source, token, formerToken, mode }, this.#request, this.#deps, waiter);
   }
 
   /** Counts an item, and returns how often it occurred before. */

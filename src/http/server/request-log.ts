@@ -1,6 +1,6 @@
 // Logs and measures each request.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { type Logger, logText } from '../../observability/logger.ts';
+import type { Logger } from '../../observability/logger.ts';
 import type { CommonMetrics } from '../../observability/common-metrics.ts';
 import type { BatchCounts } from '../save/batch-result.ts';
 import type { Problem } from './problems.ts';
@@ -72,24 +72,23 @@ export function recordRequest(
   const isMeasured = !isProbe && !(isEndless && status === 200);
   const { trace, caller } = request;
   if (isMeasured) metrics.httpRequestDuration.observe(labelsOf(request.method, route, status), elapsedTime / 1_000);
-  const level = levelFor(request, status, isProbe);
-  // As text, because JSON.stringify takes three times as long. None of these can contain a quote.
-  const members =
-    `"requestId":"${request.id}","method":"${request.method}","route":"${route}","status":${status}` +
-    `,"durationMs":${Math.round(elapsedTime * 1_000) / 1_000}` +
-    // Null if the request was rejected before authentication.
-    (caller == null ? '' : membersOf({ client: caller.client, keyId: caller.keyId })) +
-    membersOf(request.saveLog) +
-    membersOf(request.feedLog) +
-    membersOf(trace?.ids);
-  const failure = failureFields(request, status);
+  const fields = {
+    requestId: request.id,
+    method: request.method,
+    route,
+    status,
+    durationMs: Math.round(elapsedTime * 1_000) / 1_000,
+    // There is no caller if the request was rejected before authentication.
+    client: caller?.client,
+    keyId: caller?.keyId,
+    ...request.saveLog,
+    ...request.feedLog,
+    ...trace?.ids,
+    ...failureFields(request, status),
+  };
   endTrace(request, status);
-  if (level === 'info') logText(logger, `${members}${membersOf(failure)},"msg":"request"`);
-  else logger[level]({ ...(JSON.parse(`{${members}}`) as object), ...failure }, 'request');
+  logger[levelFor(request, status, isProbe)](fields, 'request');
 }
-
-const membersOf = (fields: object | null | undefined): string =>
-  fields == null ? '' : `,${JSON.stringify(fields).slice(1, -1)}`;
 
 function labelsOf(method: string, route: string, status: number) {
   const isForeign = route === UNKNOWN_ROUTE || status === 405;
