@@ -1,4 +1,5 @@
 // A service to measure, and its processes.
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { askRedis } from '../stack/ask-redis.ts';
 import { type Stack, type StackOptions, startStack } from '../stack/stack.ts';
@@ -6,6 +7,7 @@ import { startPostgres } from './postgres-server.ts';
 import type { Load } from './load.ts';
 import type { Work } from './load-job.ts';
 import { NotInstalled } from './not-installed.ts';
+import { SECRET, SOURCE } from './webhook-sender.ts';
 import { pidsOf, type Workshop } from './workshop.ts';
 
 export type Candidate = {
@@ -19,6 +21,9 @@ export type Candidate = {
   readonly work?: Work;
 };
 
+/** A rewrite of the append-only file takes seconds, and would run during the turns of other candidates. */
+const NO_REWRITES = ['--auto-aof-rewrite-percentage', '0'];
+
 /** The service as started by `npm run up`, with one instance by default. */
 export async function startOurs(
   workshop: Workshop,
@@ -26,6 +31,22 @@ export async function startOurs(
   name = 'ours',
 ): Promise<Stack> {
   return workshop.use(await startStack({ dir: join(workshop.dir, name), instances: 1, ...options }));
+}
+
+/** The same with a source for the sender of the benchmarks, and with memory for all its events. */
+export function startForEvents(
+  workshop: Workshop,
+  name: string,
+  options: Omit<StackOptions, 'dir'> = {},
+): Promise<Stack> {
+  const file = join(workshop.dir, 'signed-sources.json');
+  writeFileSync(join(workshop.dir, 'sender.secret'), SECRET);
+  writeFileSync(
+    file,
+    JSON.stringify({ sources: { [SOURCE]: { verify: { scheme: 'github', secretFile: 'sender.secret' } } } }),
+  );
+  const env = { SOURCES_FILE: file, ...options.env };
+  return startOurs(workshop, { ...options, env, redisArgs: ['--maxmemory', '8gb', ...NO_REWRITES] }, name);
 }
 
 /** The first instance of a stack, without nginx. */
@@ -71,7 +92,19 @@ async function startOnRedis(
     const follows = replicaOf === undefined ? [] : ['--replicaof', host, `${replicaOf}`];
     const part = await workshop.start(
       node,
-      ['redis-server', '--save', '', '--appendonly', 'yes', '--port', `${port}`, '--bind', host, ...follows],
+      [
+        'redis-server',
+        '--save',
+        '',
+        '--appendonly',
+        'yes',
+        '--port',
+        `${port}`,
+        '--bind',
+        host,
+        ...NO_REWRITES,
+        ...follows,
+      ],
       async () => {
         const info = String(await askRedis({ host, port }, ['INFO', 'replication']));
         return replicaOf === undefined || info.includes('master_link_status:up');
@@ -96,6 +129,7 @@ export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise
   'usual-replicated': (workshop) => startOnRedis(workshop, 'usual', 2, 'usual-replicated'),
   least: (workshop) => startOnRedis(workshop, 'least', 2),
   indexed: (workshop) => startOnRedis(workshop, 'least', 2, 'indexed', { INDEXED: '1' }),
+  locked: (workshop) => startOnRedis(workshop, 'least', 2, 'locked', { INDEXED: '1', LOCKED: '1' }),
   async postgres(workshop) {
     const database = await startPostgres(workshop);
     const peer = await startPeer(workshop, 'postgres', { env: { POSTGRES_URL: database.url } });

@@ -36,6 +36,19 @@ export async function compare(
   return rows.map(({ candidate: { name }, samples }) => ({ candidate: name, samples }));
 }
 
+/** Finds rows by the name of their candidate. Throws if a request was not answered with a success. */
+export function rowsByName(rows: readonly Row[]): (name: string) => Row {
+  for (const { candidate, samples } of rows) {
+    const failed = samples.flatMap(({ statuses }) => Object.keys(statuses)).find((status) => !status.startsWith('2'));
+    if (failed !== undefined) throw new Error(`${candidate} returned ${failed}`);
+  }
+  return (name) => {
+    const row = rows.find(({ candidate }) => candidate === name);
+    if (row === undefined) throw new Error(`${name} was not measured`);
+    return row;
+  };
+}
+
 let seeds = 0;
 
 /** Unique, because contents are created from it. */

@@ -2,7 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startOurs } from './candidate.ts';
+import { event } from '../stack/events.ts';
+import { startForEvents } from './candidate.ts';
 import type { Times } from './compare.ts';
 import { compared, type Figure, spreadOf } from './report.ts';
 import type { Workshop } from './workshop.ts';
@@ -15,13 +16,13 @@ const PAUSE_MS = 20;
 type Pulled = { readonly deliveries: readonly { readonly receipt: string; readonly item: { readonly id: string } }[] };
 
 /**
- * A consumer pulls all items that 64 connections have saved, and confirms them with its next pull. Then items are saved one at
+ * A consumer pulls all events that 32 connections have saved, and confirms them with its next pull. Then items are saved one at
  * a time while it waits for them.
  */
 export async function measureDeliveries(workshop: Workshop, { rounds, durationMs }: Times): Promise<Figure[]> {
   const file = join(workshop.dir, 'subscriptions.json');
   writeFileSync(file, JSON.stringify({ subscriptions: { [NAME]: { from: 'beginning', leaseSeconds: 600 } } }));
-  const stack = await startOurs(workshop, { env: { SUBSCRIPTIONS_FILE: file } }, 'delivering');
+  const stack = await startForEvents(workshop, 'delivering', { env: { SUBSCRIPTIONS_FILE: file } });
   const [instance] = stack.instances;
   if (instance === undefined) throw new Error('the stack has no instance');
   const { url } = instance;
@@ -30,8 +31,8 @@ export async function measureDeliveries(workshop: Workshop, { rounds, durationMs
   for (let round = 0; round <= rounds; round++) {
     const { requests, seconds } = await workshop.load.run({
       url,
-      work: { kind: 'save', contentBytes: 100 },
-      connections: 64,
+      work: { kind: 'webhook' },
+      connections: 32,
       durationMs: 3 * durationMs,
       seed: `deliveries-${round}`,
     });
@@ -46,7 +47,7 @@ export async function measureDeliveries(workshop: Workshop, { rounds, durationMs
   }
   return [
     compared('from received to delivered, p50 in ms', deliveryMs, 'a save', saveMs),
-    compared('items per second to one consumer', delivered, 'saves', saved),
+    compared('events per second to one consumer', delivered, 'saves', saved),
   ];
 }
 
@@ -77,8 +78,9 @@ async function timesOf(url: string, round: number): Promise<{ readonly deliveryM
   for (let n = 0; n < ONE_BY_ONE; n++) {
     // The consumer waits again.
     await sleep(PAUSE_MS);
+    const content: unknown = JSON.parse(event(round * ONE_BY_ONE + n, 'shop').body);
     const sentAtMs = performance.now();
-    const { id } = await post<{ readonly id: string }>(`${url}/v1/items`, { content: `one by one ${round} ${n}` });
+    const { id } = await post<{ readonly id: string }>(`${url}/v1/items`, { content });
     saves.push({ id, sentAtMs, ms: performance.now() - sentAtMs });
   }
   await consuming;

@@ -27,7 +27,7 @@ export class HttpConnection {
   }
 
   /** Connects if necessary. `request` contains all headers and the body. */
-  send(request: string, onAnswer: OnAnswer): void {
+  send(request: string | Buffer, onAnswer: OnAnswer): void {
     this.#onAnswer = onAnswer;
     this.#socket ??= this.#connect();
     this.#socket.write(request);

@@ -18,7 +18,7 @@ export type Row = { readonly candidate: string; readonly samples: readonly Sampl
 export type Figure = {
   readonly what: string;
   readonly value: number;
-  /** What it is compared with. `ratio` is the median of the rounds, so it can differ from that of the two values. */
+  /** What it is compared with. */
   readonly beside?: { readonly what: string; readonly value: number; readonly ratio: number };
 };
 
@@ -55,17 +55,17 @@ export function spread(row: Row, metric: Metric): Spread {
   return spreadOf(row.samples.map(metric));
 }
 
-/** Compares values of the same rounds, because the speed of a machine changes between rounds. */
+/** Compares the medians of values from the same rounds. */
 export function compared(what: string, values: readonly number[], name: string, others: readonly number[]): Figure {
-  const ratio = spreadOf(values.map((value, round) => value / (others[round] ?? Number.NaN))).median;
-  return { what, value: spreadOf(values).median, beside: { what: name, value: spreadOf(others).median, ratio } };
+  const [value, other] = [spreadOf(values).median, spreadOf(others).median];
+  return { what, value, beside: { what: name, value: other, ratio: value / other } };
 }
 
 export const comparedRows = (what: string, row: Row, other: Row, metric: Metric): Figure =>
   compared(what, row.samples.map(metric), other.candidate, other.samples.map(metric));
 
 const readable = (value: number): string =>
-  value >= 100 ? Math.round(value).toLocaleString('en') : String(Number(value.toPrecision(2)));
+  value >= 100 ? Math.round(value).toLocaleString('en') : String(Number(value.toPrecision(3)));
 
 /** A table in Markdown. */
 export function tableOf(figures: readonly Figure[]): string {

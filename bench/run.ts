@@ -6,12 +6,13 @@ import { wholeNumber } from '../stack/up-flags.ts';
 import { tableOf } from './report.ts';
 import type { Scenario } from './scenario.ts';
 import { failover } from './scenarios/failover.ts';
-import { ratios } from './scenarios/ratios.ts';
+import { ratios, saves } from './scenarios/ratios.ts';
 import { shards } from './scenarios/shards.ts';
+import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, shards, stored, failover];
+const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, failover];
 
 const HELP = `npm run bench -- [options]
 

@@ -11,6 +11,7 @@ export function makeStoreLoad(save: (content: string) => Promise<boolean>): void
 }
 
 async function run(job: LoadJob, save: (content: string) => Promise<boolean>): Promise<LoadResult> {
+  if (job.work.kind !== 'save') throw new Error('a store takes single strings only');
   const nextContent = contentsOf(job.work.contentBytes, job.seed);
   const measured = new Measurement();
   const endMs = performance.now() + job.durationMs;

@@ -1,15 +1,19 @@
-// The least that a replicated save can cost: an empty POST, and one MSET with one WAIT for all contents that wait. It
-// checks nothing, locks nothing and logs nothing. With INDEXED, it writes the keys of our service instead of the MSET.
+// The least that a replicated save can cost: one MSET with one WAIT for all contents that wait. It checks a webhook's signature
+// and nothing else, locks nothing and logs nothing. With INDEXED, it writes the log and index of our service instead of the
+// MSET. With LOCKED, it also takes a Redlock lock for each content.
 import { hash, randomUUID } from 'node:crypto';
 import fastify from 'fastify';
 import { Redis } from 'ioredis';
+import Redlock from 'redlock';
 import { posted, saved } from './schemas.ts';
+import { addWebhookRoute } from './webhook-route.ts';
 
 const redis = new Redis(process.env['REDIS_URL'] ?? '');
 const replicas = Number(process.env['WAIT_REPLICAS']);
+const isIndexed = process.env['INDEXED'] !== undefined;
+const redlock = process.env['LOCKED'] === undefined ? null : new Redlock([redis], { retryCount: 0 });
 const app = fastify();
 
-const isIndexed = process.env['INDEXED'] !== undefined;
 /** A log entry and an index entry for each new content. */
 const INDEX_SCRIPT = `for i = 1, #ARGV, 4 do
   local log, index, digest, content = unpack(ARGV, i, i + 3)
@@ -19,14 +23,16 @@ const INDEX_SCRIPT = `for i = 1, #ARGV, 4 do
 end`;
 const indexSha = String(await redis.script('LOAD', INDEX_SCRIPT));
 
+/** `key` is an id, or with INDEXED the digest of the item. */
+type Save = { readonly key: string; readonly content: string | Buffer; readonly done: () => void };
+
 /** With our default of 12 partitions and 4,096 buckets. */
-function indexArguments(content: string): string[] {
-  const hex = hash('sha256', content);
+function indexArguments({ key: hex, content }: Save): (string | Buffer)[] {
   const partition = Number.parseInt(hex.slice(0, 4), 16) % 12;
   return [`items:{${partition}}`, `index:{${partition}}:${hex.slice(4, 7)}`, hex.slice(7, 27), content];
 }
 
-let waiting: { readonly id: string; readonly content: string; readonly done: () => void }[] = [];
+let waiting: Save[] = [];
 let isCommitting = false;
 
 async function commitAll(): Promise<void> {
@@ -34,27 +40,39 @@ async function commitAll(): Promise<void> {
   while (waiting.length > 0) {
     const batch = waiting;
     waiting = [];
+    const lock = await redlock?.acquire(
+      batch.map(({ key }) => `lock:${key}`),
+      10_000,
+    );
     const written = isIndexed
-      ? redis.evalsha(indexSha, 0, ...batch.flatMap(({ content }) => indexArguments(content)))
-      : redis.mset(batch.flatMap(({ id, content }) => [id, content]));
-    const copies = await redis.wait(replicas, 1_000);
+      ? redis.evalsha(indexSha, 0, ...batch.flatMap(indexArguments))
+      : redis.mset(batch.flatMap(({ key, content }) => [key, content]));
+    const copies = await redis.wait(replicas, 10_000);
     await written;
     if (copies < replicas) throw new Error('A replica did not confirm.');
     for (const { done } of batch) done();
+    void lock?.release();
   }
   isCommitting = false;
+}
+
+/** Returns the id of the item. `identity` is what makes two items the same. */
+async function store(identity: string, content: string | Buffer): Promise<string> {
+  const id = randomUUID();
+  await new Promise<void>((done) => {
+    waiting.push({ key: isIndexed ? hash('sha256', identity) : id, content, done });
+    if (!isCommitting) void commitAll();
+  });
+  return id;
 }
 
 type Posted = { readonly content: string };
 
 async function save({ content }: Posted) {
-  const id = randomUUID();
-  await new Promise<void>((done) => {
-    waiting.push({ id, content, done });
-    if (!isCommitting) void commitAll();
-  });
-  return { id, content, source: 'anonymous', createdAt: '2026-01-01T00:00:00.000Z' };
+  return { id: await store(content, content), content, source: 'anonymous', createdAt: '2026-01-01T00:00:00.000Z' };
 }
+
+await addWebhookRoute(app, store);
 
 app.post<{ Body: Posted }>(
   '/v1/items',

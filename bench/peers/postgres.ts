@@ -4,6 +4,7 @@ import { hash } from 'node:crypto';
 import fastify from 'fastify';
 import pg from 'pg';
 import { posted, saved } from './schemas.ts';
+import { addWebhookRoute } from './webhook-route.ts';
 
 // More connections than cores, so that commits share a flush.
 const pool = new pg.Pool({ connectionString: process.env['POSTGRES_URL'], max: 32 });
@@ -26,6 +27,12 @@ const insert = {
 const find = { name: 'find', text: 'SELECT id, created_at FROM items WHERE digest = $1' };
 
 const app = fastify();
+
+await addWebhookRoute(app, async (key, body) => {
+  const { rows } = await pool.query<Row>({ ...insert, values: [hash('sha256', key, 'buffer'), body.toString()] });
+  if (rows[0] === undefined) throw new Error('the webhook is not new');
+  return rows[0].id;
+});
 
 app.post<{ Body: { content: string } }>(
   '/v1/items',

@@ -1,99 +1,70 @@
-// What a save costs, compared with services that do less or the same.
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { type Candidate, instanceOf, startCandidates, startOurs } from '../candidate.ts';
-import { compare, type Shape, type Times } from '../compare.ts';
+// What real events cost, compared with services that do less or the same.
+import { type Candidate, instanceOf, startCandidates, startForEvents } from '../candidate.ts';
+import { compare, rowsByName, type Shape } from '../compare.ts';
 import { measureDeliveries } from '../deliveries.ts';
-import { sendLines } from '../line-stream.ts';
-import type { Load } from '../load.ts';
-import { comparedRows, cpuOfAll, cpuOfRole, type Figure, latencyAt, perSecond, compared } from '../report.ts';
-import type { Scenario } from '../scenario.ts';
+import { measurePushes } from '../pushes.ts';
+import { comparedRows, cpuOfAll, cpuOfRole, type Figure, latencyAt, perSecond } from '../report.ts';
+import type { Scenario, ScenarioContext } from '../scenario.ts';
+import { pidsOf } from '../workshop.ts';
 
-const PEERS = ['least', 'indexed', 'usual-replicated', 'usual', 'postgres', 'empty'];
-const SOURCE = 'bench';
-const SAVES: Shape = { connections: 64, work: { kind: 'save', contentBytes: 100 } };
-/** As many as our instance puts into one commit. */
-const BATCH = 500;
-const LINES = 20_000;
-/** Each delivery round takes seconds. */
+const WEBHOOKS: Shape = { connections: 32, work: { kind: 'webhook' } };
+const SMALL_ITEMS: Shape = { connections: 64, work: { kind: 'save', contentBytes: 100 } };
+/** Each round of deliveries takes seconds. */
 const DELIVERY_ROUNDS = 5;
 
 export const ratios: Scenario = {
   name: 'ratios',
-  title: 'The cost of a save, a line of a stream and a delivery, compared with other services',
-  async run({ workshop, times, say }) {
-    const file = join(workshop.dir, 'sources.json');
-    writeFileSync(file, JSON.stringify({ sources: { [SOURCE]: { verify: 'none' } } }));
-    const ours = instanceOf(await startOurs(workshop, { env: { SOURCES_FILE: file } }));
-    const [least, indexed, ...others] = await startCandidates(workshop, PEERS, say);
-    if (least === undefined || indexed === undefined) throw new Error('the floor was not started');
-    say('saves');
-    const kinds = ['object', 'keyed', SOURCE].map((as): Candidate => ({
-      ...ours,
-      name: as,
-      work: { kind: 'save', contentBytes: 100, as },
-    }));
-    const rows = await compare(SAVES, [ours, ...kinds, least, indexed, ...others], times, workshop.load);
-    for (const row of rows) {
-      const statuses = Object.keys(Object.assign({}, ...row.samples.map((sample) => sample.statuses)));
-      if (statuses.join() !== '201') throw new Error(`${row.candidate} returned ${statuses.join()}`);
-    }
-    const [strings, ofObjects, ofKeyed, ofWebhooks, floor, ofIndexed, ...rest] = rows as [
-      Row,
-      Row,
-      Row,
-      Row,
-      Row,
-      Row,
-      ...Row[],
-    ];
-    say('one save at a time');
-    const single = await compare({ ...SAVES, connections: 1 }, [ours, least, indexed], times, workshop.load);
-    const [alone, leastAlone, indexedAlone] = single as [Row, Row, Row];
-    say('streams');
-    const lines = await compareLines(ours, [least, indexed], times, workshop.load);
-    say('deliveries');
-    const deliveries = await measureDeliveries(workshop, { ...times, rounds: Math.min(times.rounds, DELIVERY_ROUNDS) });
-    return [
-      comparedRows('CPU of a save, µs: a string', strings, floor, cpuOfAll),
-      comparedRows('… an object', ofObjects, floor, cpuOfAll),
-      comparedRows('… an object with a dedupKey', ofKeyed, floor, cpuOfAll),
-      comparedRows('… a webhook', ofWebhooks, floor, cpuOfAll),
-      comparedRows('… indexed', ofIndexed, floor, cpuOfAll),
-      ...Object.entries({ api: 'instance', database: 'Redis master', replicas: 'replicas' }).map(([role, name]) =>
-        comparedRows(`… a string, only the ${name}`, strings, floor, cpuOfRole(role)),
-      ),
-      ...lines,
-      comparedRows('one save at a time, p50 in ms', alone, leastAlone, latencyAt(50)),
-      comparedRows('… indexed', indexedAlone, leastAlone, latencyAt(50)),
-      ...rest.map((row) => comparedRows('saves per second', strings, row, perSecond)),
-      ...deliveries,
-    ];
+  title: 'Saves and deliveries of real events, compared with other services',
+  async run(context) {
+    const { workshop, times, say } = context;
+    const peers = await startCandidates(workshop, ['least', 'locked', 'postgres'], say);
+    const saves = await measureSaves(context, peers);
+    const few = { ...times, rounds: Math.min(times.rounds, DELIVERY_ROUNDS) };
+    say('pushes');
+    const pushes = await measurePushes(workshop, peers[0] as Candidate, few);
+    say('pulls');
+    return [...saves, ...pushes, ...(await measureDeliveries(workshop, few))];
   },
 };
 
-type Row = Awaited<ReturnType<typeof compare>>[number];
+export const saves: Scenario = {
+  name: 'saves',
+  title: 'Only the saves of "ratios"',
+  run: async (context) =>
+    measureSaves(context, await startCandidates(context.workshop, ['least', 'locked', 'postgres'], context.say)),
+};
 
-/** One stream, and the same items in batches. */
-async function compareLines(ours: Candidate, floors: Candidate[], times: Times, load: Load): Promise<Figure[]> {
-  const [line, least, indexed]: [number[], number[], number[]] = [[], [], []];
-  const shape: Shape = { connections: 4, work: { kind: 'batch', items: BATCH, contentBytes: 100 } };
-  for (let round = 0; round <= times.rounds; round++) {
-    const stream = { url: ours.url, pids: ours.pids, lines: LINES, lineBytes: 100, newEvery: 1, seed: `r${round}-` };
-    const { cpuMicrosecondsPerLine, failed, complete } = await sendLines(stream);
-    if (failed > 0 || !complete) throw new Error('the stream failed');
-    const [ofLeast, ofIndexed] = (await compare(shape, floors, { ...times, rounds: 1 }, load)) as [Row, Row];
-    // The first one only warms up.
-    if (round === 0) continue;
-    line.push(Object.values(cpuMicrosecondsPerLine).reduce((sum, used) => sum + used, 0));
-    least.push(...cpuOfItems(ofLeast));
-    indexed.push(...cpuOfItems(ofIndexed));
-  }
-  const floor = `least, in batches of ${BATCH}`;
+async function measureSaves({ workshop, times, say }: ScenarioContext, peers: readonly Candidate[]): Promise<Figure[]> {
+  const stack = await startForEvents(workshop, 'ours');
+  const ours = instanceOf(stack);
+  const byContent: Candidate = { ...ours, name: 'content', work: { kind: 'event' } };
+  const proxied: Candidate = { name: 'nginx', url: stack.url, pids: { ...ours.pids, nginx: pidsOf([stack.nginx]) } };
+  const measure = async (what: string, shape: Shape, candidates: readonly Candidate[]) => {
+    say(what);
+    return rowsByName(await compare(shape, candidates, times, workshop.load));
+  };
+  const postgres = peers.filter(({ name }) => name === 'postgres');
+  const many = await measure('webhooks', WEBHOOKS, [ours, byContent, proxied, ...peers]);
+  const single = await measure('one webhook at a time', { ...WEBHOOKS, connections: 1 }, [ours, ...postgres]);
+  const small = await measure('small items', SMALL_ITEMS, [ours, ...postgres]);
+  await stack.stop();
+
+  const roles = Object.entries({ api: 'instance', database: 'Redis master', replicas: 'replicas' });
+  const cpu = [
+    comparedRows('CPU of a webhook, µs', many('ours'), many('least'), cpuOfAll),
+    ...roles.map(([role, name]) => comparedRows(`… only the ${name}`, many('ours'), many('least'), cpuOfRole(role))),
+    comparedRows('… with nginx', many('nginx'), many('least'), cpuOfAll),
+    comparedRows('… of the peer locked', many('locked'), many('least'), cpuOfAll),
+    comparedRows('CPU of an event at /v1/items, by content, µs', many('content'), many('least'), cpuOfAll),
+  ];
+  if (postgres.length === 0) return cpu;
   return [
-    compared('CPU of a line of a stream, µs', line, floor, least),
-    compared('… indexed, in batches', indexed, floor, least),
+    comparedRows('webhooks per second', many('ours'), many('postgres'), perSecond),
+    comparedRows('… through nginx', many('nginx'), many('postgres'), perSecond),
+    comparedRows('… of the peer locked', many('locked'), many('postgres'), perSecond),
+    comparedRows('… of the peer least', many('least'), many('postgres'), perSecond),
+    comparedRows('one webhook at a time, p50 in ms', single('ours'), single('postgres'), latencyAt(50)),
+    comparedRows('items of 100 bytes per second', small('ours'), small('postgres'), perSecond),
+    ...cpu,
   ];
 }
-
-const cpuOfItems = ({ samples }: Row): number[] => samples.map((sample) => cpuOfAll(sample) / BATCH);
