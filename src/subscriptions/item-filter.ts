@@ -1,37 +1,127 @@
 // Decides which items a subscription wants, and which of them must wait for each other.
-import { parse } from 'node:querystring';
-import type { Content, NewItem } from '../items/content.ts';
-import { pathOf, scalarAt } from '../items/json/json-pointer.ts';
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+import type { NewItem } from '../items/content.ts';
+import { A_PLACE, jsonAt, type Place, placeIn, type Value, valuesAt } from './item-places.ts';
 
-/** A member of the content, or a stored header. */
-export type Place = { readonly path: readonly string[] } | { readonly header: string };
+const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
+const WHOLE = /^-?\d{1,400}$/;
 
-/** The value at this place must be one of these. */
-export type Condition = { readonly place: Place; readonly values: ReadonlySet<string> };
+const A_VALUE = 'must be a text, a number, true or false';
+const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
+const A_NUMBER = 'must be a number';
+const limit = z.union([z.number(), z.string().max(100).regex(DECIMAL, A_NUMBER)], A_NUMBER).optional();
+const oneOrMore = <T extends z.ZodType>(one: T) =>
+  z.preprocess((given) => [given].flat(), z.array(one).min(1).max(100));
 
-const HEADER = /^header:([A-Za-z0-9_-]{1,100})$/;
+const operators = {
+  prefix: oneOrMore(z.string().min(1).max(1_000)).optional(),
+  gt: limit,
+  gte: limit,
+  lt: limit,
+  lte: limit,
+};
 
-/** Parses `/type` or `header:x-shopify-topic`. Returns null if the text is invalid. */
-export function placeIn(text: string): Place | null {
-  const header = HEADER.exec(text)?.[1];
-  if (header !== undefined) return { header: header.toLowerCase() };
-  const path = pathOf(text);
-  return path && { path };
-}
+/** A value, or an object of operators. Not a union, whose message would not say what is wrong in the object. */
+const valueOr = <T extends z.ZodType<object>>(object: T) =>
+  z.unknown().transform((given, context): z.output<typeof value> | z.output<T> => {
+    const isObject = typeof given === 'object' && given !== null && !Array.isArray(given);
+    const { data, error } = (isObject ? object : value).safeParse(given);
+    if (isObject && Object.keys(given).length === 0)
+      context.issues.push({ code: 'custom', input: '', message: `must have one of ${OPERATORS}` });
+    for (const { message, path } of error?.issues ?? [])
+      context.issues.push({ code: 'custom', input: '', message, path });
+    return data ?? z.NEVER;
+  });
+const OPERATORS = 'prefix, not, exists, gt, gte, lt and lte';
+
+const choice = valueOr(
+  z.strictObject({
+    ...operators,
+    exists: z.boolean().optional(),
+    not: oneOrMore(valueOr(z.strictObject(operators))).optional(),
+  }),
+);
+
+/** A value that must be there, or operators that must all hold. */
+export type Choice = z.output<typeof choice>;
+export type Operators = Extract<Choice, object>;
+
+/** The place must meet one of the choices. */
+export type Condition = { readonly place: Place; readonly choices: readonly Choice[] };
+
+const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
+
+/** The member `where` of the subscriptions file. */
+export const where = z.record(placeText, oneOrMore(choice)).transform((entries) =>
+  Object.entries(entries).flatMap(([text, choices]): Condition[] => {
+    const place = placeIn(text);
+    return place === null ? [] : [{ place, choices }];
+  }),
+);
+
+/** The member `orderKey` of the subscriptions file. */
+export const orderKey = placeText;
 
 /** Whether an item meets all conditions. */
 export const meets = (conditions: readonly Condition[], item: NewItem): boolean =>
-  conditions.every(({ place, values }) => {
-    const value = valueAt(place, item);
-    return value !== undefined && values.has(value);
+  conditions.every(({ place, choices }) => {
+    const values = valuesAt(place, item);
+    const texts = textsOf(values);
+    return choices.some((one) => holds(one, texts, values.length > 0));
   });
 
-/** The text, number or boolean at this place, as text; undefined if there is none. */
-export const valueAt = (place: Place, { content, details }: NewItem): string | undefined =>
-  'header' in place ? details.headers?.[place.header] : scalarAt(membersOf(content), place.path);
+const textsOf = (values: readonly Value[]): string[] => values.flatMap(({ scalar }) => scalar ?? []);
 
-const FORM = /^[^\s=&]+=[^\s]*$/;
+/** Of several values one is enough, but `not` must hold for all. */
+function holds(wanted: Choice, texts: readonly string[], isPresent: boolean): boolean {
+  if (typeof wanted !== 'object') return texts.includes(String(wanted));
+  const { exists, not = [], ...tests } = wanted;
+  if (exists !== undefined && exists !== isPresent) return false;
+  if (not.some((unwanted) => holds(unwanted, texts, isPresent))) return false;
+  return Object.keys(tests).length === 0 || texts.some((text) => passes(text, tests));
+}
 
-/** Webhooks can be forms, which are stored as text. */
-const membersOf = ({ kind, text }: Content): string | null =>
-  kind === 'json' ? text : FORM.test(text) ? JSON.stringify(parse(text, '&', '=', { maxKeys: 0 })) : null;
+const passes = (text: string, { prefix, gt, gte, lt, lte }: Operators): boolean =>
+  (prefix === undefined || prefix.some((start) => text.startsWith(start))) &&
+  (gt === undefined || difference(text, gt) > 0) &&
+  (gte === undefined || difference(text, gte) >= 0) &&
+  (lt === undefined || difference(text, lt) < 0) &&
+  (lte === undefined || difference(text, lte) <= 0);
+
+/** NaN unless the text is a number. Whole numbers count with all their digits. */
+function difference(text: string, other: string | number): number {
+  if (WHOLE.test(text) && WHOLE.test(String(other))) return Number(BigInt(text) - BigInt(other));
+  return DECIMAL.test(text) ? Number(text) - Number(other) : Number.NaN;
+}
+
+/** A digest, because a key can be long or personal data. */
+const digestOf = (key: string): string => hash('sha1', key).slice(0, 16);
+
+/** The order key of an item; empty if it has none. Of several values, the first one counts. */
+export function orderKeyOf(key: string, item: NewItem): string {
+  const place = placeIn(key);
+  const text = place === null ? undefined : valuesAt(place, item)[0]?.scalar;
+  return text === undefined ? '' : digestOf(text);
+}
+
+/**
+ * The order key that release 0.3.0 gave to this item, for queues that it has opened. It differs from `orderKeyOf` for
+ * fractions and long numbers, which it read as doubles; it is empty where that release found no key.
+ */
+export function formerOrderKeyOf(key: string, item: NewItem): string {
+  const place = placeIn(key);
+  if (place === null || !('path' in place) || item.content.kind !== 'json') return '';
+  const [found] = jsonAt(place.path, item);
+  if (found?.isString === true) return digestOf(found.scalar ?? '');
+  return found !== undefined && DECIMAL.test(found.text) ? digestOf(with17Digits(Number(found.text))) : '';
+}
+
+const withoutZeros = (text: string): string => (text.includes('.') ? text.replace(/\.?0*$/, '') : text);
+
+/** The format `%.17g` of C. */
+function with17Digits(number: number): string {
+  const [digits = '', exponent = '0'] = number.toExponential(16).split('e');
+  if (Number(exponent) >= -4 && Number(exponent) < 17) return withoutZeros(number.toFixed(16 - Number(exponent)));
+  return `${withoutZeros(digits)}e${exponent.slice(0, 1)}${exponent.slice(1).padStart(2, '0')}`;
+}

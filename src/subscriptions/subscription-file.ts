@@ -5,7 +5,7 @@ import { clientName } from '../access/key-file.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { inSpace } from '../items/space.ts';
 import type { Subscription } from './deliveries.ts';
-import { type Condition, placeIn } from './item-filter.ts';
+import { type Condition, where } from './item-filter.ts';
 import { type PushTarget, pushTarget } from './push-target.ts';
 
 /** A consumer of saved items: which it wants, and what happens if it fails. */
@@ -32,22 +32,6 @@ function durationIn(text: string): number | null {
   return unit === undefined || ms > MAX_PAUSE_MS ? null : ms;
 }
 const duration = readBy(durationIn, 'a time like 30s, 5m, 2h or 8d, at most 30d');
-
-const PLACE = 'a JSON pointer like /type, or like header:x-topic';
-const value = z
-  .union([z.string().max(1_000), z.number(), z.boolean()], 'must be a text, a number, true or false')
-  .transform(String);
-const where = z
-  .record(
-    z.string().refine((text) => placeIn(text) !== null, `must be ${PLACE}`),
-    z.preprocess((given) => [given].flat(), z.array(value).min(1).max(100)),
-  )
-  .transform((entries) =>
-    Object.entries(entries).flatMap(([text, values]): Condition[] => {
-      const place = placeIn(text);
-      return place === null ? [] : [{ place, values: new Set(values) }];
-    }),
-  );
 
 /** It is also a part of names in the store. */
 const subscriptionName = clientName.refine((name) => !name.includes('.'), 'must not contain a dot');

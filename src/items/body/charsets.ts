@@ -1,0 +1,110 @@
+// Turns the bytes of a body into UTF-8, by the charset that the request, a part or the XML names.
+import { isUtf8 } from 'node:buffer';
+import { JsonValue } from './json-value.ts';
+import { charsetNamed, charsetOf, kindOf, parameterOf } from './media-type.ts';
+import { headOf, MAX_PARTS } from './multipart.ts';
+
+export type Decoded = {
+  /** The same buffer if it needed no change. */
+  readonly utf8: Buffer;
+  /** Whether some bytes were not text, and became one character each as in Latin-1. */
+  readonly hasRawBytes: boolean;
+};
+
+const BYTE_ORDER_MARK = Buffer.from('\ufeff');
+
+const asText = (utf8: Buffer): Decoded => ({ utf8, hasRawBytes: false });
+/** Decoding would replace wrong bytes by U+FFFD, and make different bodies equal. */
+const asRaw = (bytes: Buffer): Decoded => ({ utf8: Buffer.from(bytes.toString('latin1')), hasRawBytes: true });
+
+/** Null if the bytes are not valid in this charset. */
+export function textIn(bytes: Buffer, charset: string): string | null {
+  try {
+    return new TextDecoder(charset, { fatal: true }).decode(bytes);
+  } catch {
+    return null;
+  }
+}
+
+function decodeAs(bytes: Buffer, charset: string | null): Decoded {
+  if (charset === null) return isUtf8(bytes) ? asText(bytes) : asRaw(bytes);
+  const text = textIn(bytes, charset);
+  return text === null ? asRaw(bytes) : asText(Buffer.from(text));
+}
+
+/** By the Content-Type alone. */
+export function decodeWhole(bytes: Buffer, type: string): Decoded {
+  const decoded = decodeAs(bytes, charsetOf(type));
+  const hasMark = decoded.utf8 === bytes && BYTE_ORDER_MARK.every((byte, at) => bytes[at] === byte);
+  return hasMark ? asText(bytes.subarray(BYTE_ORDER_MARK.length)) : decoded;
+}
+
+/** By the charsets that the body names itself. Null if they change nothing of `whole`, the result of `decodeWhole`. */
+export function decodeByLabels(bytes: Buffer, type: string, whole: Decoded): Decoded | null {
+  const decoded = kindOf(type) === 'multipart' ? decodeParts(bytes, type, whole) : decodeXml(bytes, type, whole);
+  const isSame = decoded?.hasRawBytes === whole.hasRawBytes && decoded.utf8.equals(whole.utf8);
+  return isSame ? null : decoded;
+}
+
+/** Valid UTF-8 stays, because labels in a body are often wrong. Not with charsets whose texts always look like it. */
+function decodeLabelled(bytes: Buffer, charset: string | null): Decoded {
+  const looksLikeUtf8 = charset === 'iso-2022-jp' || (charset?.startsWith('utf-16') === true && bytes.includes(0));
+  return decodeAs(bytes, !looksLikeUtf8 && isUtf8(bytes) ? null : charset);
+}
+
+const XML_IN_UTF16: Readonly<Record<string, string>> = { fffe3c00: 'utf-16le', feff003c: 'utf-16be' };
+const DECLARATION = /^\s*<\?xml\s[^>]*?encoding\s*=\s*["']([\w.:-]+)["']/;
+const MAX_DECLARATION_BYTES = 200;
+
+/** The charset of the request has priority (RFC 7303, section 3.2), if the body is valid in it. */
+function decodeXml(bytes: Buffer, type: string, whole: Decoded): Decoded | null {
+  if (!whole.hasRawBytes && (bytes[0] !== '<'.charCodeAt(0) || charsetOf(type) !== null)) return null;
+  const marked = XML_IN_UTF16[bytes.toString('hex', 0, 4)];
+  if (marked !== undefined) return decodeAs(bytes, marked);
+  const declared = charsetNamed(DECLARATION.exec(bytes.toString('latin1', 0, MAX_DECLARATION_BYTES))?.[1]);
+  // A declaration that can be read here is not in UTF-16, whatever it says.
+  return declared === null || declared.startsWith('utf-16') ? null : decodeLabelled(bytes, declared);
+}
+
+/** A part with its boundary and headers, which are in `head`. */
+type Piece = { readonly head: Buffer; readonly value: Buffer; readonly name: string | null; readonly type: string };
+
+/** Each part by itself, so that an attachment does not spoil the text beside it. */
+function decodeParts(bytes: Buffer, type: string, whole: Decoded): Decoded | null {
+  const boundary = parameterOf(type, 'boundary');
+  const pieces = boundary === null ? null : piecesOf(bytes, boundary);
+  if (pieces === null) return null;
+  const valueOf = (name: string): Buffer | undefined => pieces.find((piece) => piece.name === name)?.value;
+  // RFC 7578, section 4.6.
+  const ofForm = charsetNamed(valueOf('_charset_')?.toString()) ?? charsetOf(type);
+  // The inbound e-mail of SendGrid lists the charset of each field.
+  const listed = valueOf('charsets');
+  const byName = listed !== undefined && listed.length <= MAX_CHARSETS_BYTES ? JsonValue.in(listed) : null;
+  const charsets = pieces.map((piece) => charsetOf(piece.type) ?? charsetNamed(byName?.scalarAt([piece.name ?? ''])));
+  if (!whole.hasRawBytes && charsets.every((charset) => charset === null)) return null;
+  const decoded = pieces.flatMap(({ head, value }, index) => [
+    decodeLabelled(head, ofForm),
+    decodeLabelled(value, charsets[index] ?? ofForm),
+  ]);
+  return { utf8: Buffer.concat(decoded.map(({ utf8 }) => utf8)), hasRawBytes: decoded.some((one) => one.hasRawBytes) };
+}
+
+const MAX_CHARSETS_BYTES = 1_000;
+
+/** All bytes of the body, in order. Null if it has too many parts. */
+function piecesOf(bytes: Buffer, boundary: string): Piece[] | null {
+  const delimiter = `\r\n--${boundary}`;
+  const pieces: Piece[] = [];
+  for (let start = 0; start < bytes.length;) {
+    if (pieces.length === MAX_PARTS) return null;
+    const next = bytes.indexOf(delimiter, start + 1);
+    const piece = bytes.subarray(start, next === -1 ? bytes.length : next);
+    const emptyLine = piece.indexOf('\r\n\r\n');
+    const head = piece.subarray(0, emptyLine === -1 ? piece.length : emptyLine + 4);
+    const [_boundary, ...lines] = head.toString().trim().split('\r\n');
+    const { name = null, type = '' } = headOf(lines) ?? {};
+    pieces.push({ head, value: piece.subarray(head.length), name, type });
+    start += piece.length;
+  }
+  return pieces;
+}

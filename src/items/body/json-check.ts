@@ -1,0 +1,151 @@
+// Checks JSON in UTF-8 and finds its parts, in one pass over the bytes and without building its values.
+
+/** A member or element. `nameStart` and `nameEnd` include the quotes; both are -1 for an element. */
+export type Span = { readonly nameStart: number; readonly nameEnd: number; readonly start: number; end: number };
+
+export type Outline = {
+  /** The depth of objects and arrays. */
+  readonly levels: number;
+  /** One more than the number of commas, objects and arrays. */
+  readonly values: number;
+  /** The parts of the outermost value; null if it has more than were asked for. */
+  readonly parts: readonly Span[] | null;
+};
+
+const codeOf = (char: string): number => char.charCodeAt(0);
+const QUOTE = codeOf('"');
+const BACKSLASH = codeOf('\\');
+const COMMA = codeOf(',');
+const COLON = codeOf(':');
+const MINUS = codeOf('-');
+const PLUS = codeOf('+');
+const DOT = codeOf('.');
+const ZERO = codeOf('0');
+const LOWER_U = codeOf('u');
+const OPEN_OBJECT = codeOf('{');
+const CLOSE_OBJECT = codeOf('}');
+const OPEN_ARRAY = codeOf('[');
+const CLOSE_ARRAY = codeOf(']');
+
+/** 1 for each byte that the expression matches. */
+const tableOf = (chars: RegExp): Uint8Array =>
+  Uint8Array.from({ length: 256 }, (_, code) => (chars.test(String.fromCharCode(code)) ? 1 : 0));
+const SPACE = tableOf(/[ \t\r\n]/);
+const DIGIT = tableOf(/\d/);
+const HEX_DIGIT = tableOf(/[\da-f]/i);
+const EXPONENT = tableOf(/e/i);
+const ESCAPED = tableOf(/["\\/bfnrt]/);
+const PLAIN = tableOf(/[ !#-[\]-\xff]/);
+const WORDS = ['true', 'false', 'null'];
+
+/** The functions below return the position after what they read, or this. */
+const INVALID = -1;
+const END = 0;
+
+const byteAt = (bytes: Buffer, at: number): number => (at < bytes.length ? (bytes[at] as number) : END);
+
+function skip(table: Uint8Array, bytes: Buffer, from: number): number {
+  const { length } = bytes;
+  let at = from;
+  while (at < length && table[bytes[at] as number] === 1) at++;
+  return at;
+}
+
+export const skipSpace = (bytes: Buffer, from: number): number => skip(SPACE, bytes, from);
+
+function afterString(bytes: Buffer, start: number): number {
+  let at = start + 1;
+  for (;;) {
+    at = skip(PLAIN, bytes, at);
+    const byte = byteAt(bytes, at);
+    if (byte === QUOTE) return at + 1;
+    if (byte !== BACKSLASH) return INVALID;
+    const escaped = byteAt(bytes, at + 1);
+    at += 2;
+    if (escaped === LOWER_U ? skip(HEX_DIGIT, bytes, at) < at + 4 : ESCAPED[escaped] !== 1) return INVALID;
+  }
+}
+
+function afterDigits(bytes: Buffer, start: number): number {
+  const end = skip(DIGIT, bytes, start);
+  return end === start ? INVALID : end;
+}
+
+function afterNumber(bytes: Buffer, start: number): number {
+  let at = byteAt(bytes, start) === MINUS ? start + 1 : start;
+  at = byteAt(bytes, at) === ZERO ? at + 1 : afterDigits(bytes, at);
+  if (at !== INVALID && byteAt(bytes, at) === DOT) at = afterDigits(bytes, at + 1);
+  if (at === INVALID || EXPONENT[byteAt(bytes, at)] !== 1) return at;
+  const sign = byteAt(bytes, at + 1);
+  return afterDigits(bytes, sign === PLUS || sign === MINUS ? at + 2 : at + 1);
+}
+
+function afterWord(bytes: Buffer, start: number): number {
+  for (const word of WORDS) {
+    let same = 0;
+    while (same < word.length && byteAt(bytes, start + same) === word.charCodeAt(same)) same++;
+    if (same === word.length) return start + same;
+  }
+  return INVALID;
+}
+
+function afterScalar(bytes: Buffer, start: number): number {
+  const first = byteAt(bytes, start);
+  if (first === QUOTE) return afterString(bytes, start);
+  return first === MINUS || DIGIT[first] === 1 ? afterNumber(bytes, start) : afterWord(bytes, start);
+}
+
+/** Accepts the same texts as `JSON.parse`, and returns null for others. Iterative, so nesting has no limit. */
+export function checkJson(bytes: Buffer, maxParts: number): Outline | null {
+  /** The closing bracket of each object and array around the present value, but the innermost. */
+  const outer: number[] = [];
+  let closer = END;
+  let parts: Span[] | null = [];
+  let part: Span | null = null;
+  let levels = 0;
+  let values = 1;
+  let at = skipSpace(bytes, 0);
+  for (;;) {
+    // In an object, a name comes first.
+    let nameStart = -1;
+    let nameEnd = -1;
+    if (closer === CLOSE_OBJECT) {
+      nameStart = at;
+      nameEnd = byteAt(bytes, at) === QUOTE ? afterString(bytes, at) : INVALID;
+      if (nameEnd === INVALID) return null;
+      at = skipSpace(bytes, nameEnd);
+      if (byteAt(bytes, at) !== COLON) return null;
+      at = skipSpace(bytes, at + 1);
+    }
+    if (outer.length === 1) {
+      part = { nameStart, nameEnd, start: at, end: at };
+      if (parts !== null && parts.push(part) > maxParts) parts = null;
+    }
+
+    // The value, or its beginning.
+    const first = byteAt(bytes, at);
+    if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
+      levels = Math.max(levels, outer.push(closer));
+      closer = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
+      values++;
+      at = skipSpace(bytes, at + 1);
+      if (byteAt(bytes, at) !== closer) continue;
+    } else {
+      at = afterScalar(bytes, at);
+      if (at === INVALID) return null;
+    }
+
+    // Closing brackets, up to the next comma or the end.
+    for (;;) {
+      if (outer.length === 1 && part !== null) part.end = at;
+      at = skipSpace(bytes, at);
+      if (outer.length === 0) return at === bytes.length ? { levels, values, parts } : null;
+      const next = byteAt(bytes, at++);
+      if (next === COMMA) break;
+      if (next !== closer) return null;
+      closer = outer.pop() as number;
+    }
+    values++;
+    at = skipSpace(bytes, at);
+  }
+}

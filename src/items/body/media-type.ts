@@ -1,0 +1,40 @@
+// Reads a Content-Type.
+import { MIMEType } from 'node:util';
+
+export type BodyKind = 'json' | 'form' | 'multipart' | 'text';
+
+/** Many senders of JSON name no type. */
+export function kindOf(type: string): BodyKind {
+  const essence = (type.split(';', 1)[0] ?? '').trim().toLowerCase();
+  if (essence === '' || essence === 'application/json' || essence === 'text/json') return 'json';
+  if (essence.endsWith('+json')) return 'json';
+  if (essence === 'application/x-www-form-urlencoded') return 'form';
+  return essence === 'multipart/form-data' ? 'multipart' : 'text';
+}
+
+/** Null if the parameter is missing or the type is invalid. */
+export function parameterOf(type: string, name: string): string | null {
+  if (!type.includes(';')) return null;
+  try {
+    return new MIMEType(type).params.get(name);
+  } catch {
+    return null;
+  }
+}
+
+/** ASCII counts as UTF-8, because senders that name it often send that. */
+const UTF8_NAMES = new Set(['utf8', 'unicode11utf8', 'ascii', 'usascii', 'ansix341968']);
+
+/** The standard name of a charset. Null for UTF-8, and for a missing or unknown one. */
+export function charsetNamed(label: string | null | undefined): string | null {
+  if (label == null || UTF8_NAMES.has(label.toLowerCase().replaceAll(/[^a-z0-9]/g, ''))) return null;
+  try {
+    const { encoding } = new TextDecoder(label);
+    return encoding === 'utf-8' ? null : encoding;
+  } catch {
+    return null;
+  }
+}
+
+/** See `charsetNamed`. */
+export const charsetOf = (type: string): string | null => charsetNamed(parameterOf(type, 'charset'));

@@ -1,0 +1,92 @@
+// Finds sources, filters and order keys of a subscription that cannot match, or that probably mean something else.
+import { isCredentialName } from '../items/credentials.ts';
+import type { Item } from '../items/item.ts';
+import { nameIn, spaceOf } from '../items/space.ts';
+import { type Choice, type Condition, meets, type Operators } from './item-filter.ts';
+import { type Place, placeIn, valuesAt } from './item-places.ts';
+
+type Selection = {
+  readonly space?: string | undefined;
+  /** With their space. */
+  readonly sources?: readonly string[] | undefined;
+  readonly where: readonly Condition[];
+  readonly orderKey?: string | undefined;
+};
+
+/**
+ * One sentence for each mistake. `senders` are the names of all sources and clients, with their spaces. `recent` are the
+ * newest items: a place that none of them has is probably misspelt.
+ */
+export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
+  const { space = '', sources, where, orderKey } = selection;
+  const items = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
+  const orderPlace = orderKey === undefined ? null : placeIn(orderKey);
+  const isKnown = (source: string): boolean => senders.includes(source) || items.some((item) => item.source === source);
+  return [
+    ...(sources ?? [])
+      .filter((source) => !isKnown(source))
+      .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
+    ...where.flatMap((condition) =>
+      ofCondition(condition, items).map((text) => `where "${condition.place.text}": ${text}`),
+    ),
+    ...(orderPlace === null
+      ? []
+      : ofOrderKey(
+          orderPlace,
+          items.filter((item) => meets(where, item)),
+        )
+    ).map((text) => `orderKey "${orderKey}": ${text}`),
+  ];
+}
+
+function ofCondition({ place, choices }: Condition, items: readonly Item[]): string[] {
+  const warnings = choices.flatMap(ofChoice);
+  // A condition that asks for a missing value knows that it can be missing.
+  const allowsMissing = choices.some((choice) => typeof choice === 'object' && choice.exists !== undefined);
+  const missing = whyMissing(place, allowsMissing ? [] : items);
+  if (missing !== null) warnings.push(missing);
+  else if (!allowsMissing && isAlwaysObject(place, items)) warnings.push(ONLY_OBJECTS);
+  return [...new Set(warnings)];
+}
+
+const ONLY_OBJECTS = 'recent items have an object there; name one of its members';
+
+function ofOrderKey(place: Place, items: readonly Item[]): string[] {
+  const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
+  if (missing !== null) return [`${missing}. Items without a key have no order`];
+  const hasSeveral =
+    ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item).length > 1);
+  return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
+}
+
+function whyMissing(place: Place, items: readonly Item[]): string | null {
+  if (items.some((item) => valuesAt(place, item).length > 0)) return null;
+  const name = 'header' in place ? place.header : 'parameter' in place ? place.parameter : null;
+  if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
+  if (items.length === 0) return null;
+  const which = items.length === 1 ? 'the newest item has no' : `none of the newest ${items.length} items has a`;
+  return `${which} value there`;
+}
+
+function isAlwaysObject(place: Place, items: readonly Item[]): boolean {
+  const values = items.flatMap((item) => valuesAt(place, item));
+  return values.length > 0 && values.every(({ scalar }) => scalar === undefined);
+}
+
+function ofChoice(choice: Choice): string[] {
+  if (typeof choice === 'number' && Math.abs(choice) > Number.MAX_SAFE_INTEGER)
+    return ['a number of this length loses digits; write it in quotes'];
+  if (typeof choice === 'string' && choice.includes('*'))
+    return [`the * in "${choice}" stands only for itself; for the beginning of a text, use {"prefix": "…"}`];
+  if (typeof choice !== 'object') return [];
+  const { prefix = [], not = [], gt, gte, lt, lte } = choice;
+  const inner = [...prefix, ...not, gt, gte, lt, lte].flatMap((one) => (one === undefined ? [] : ofChoice(one)));
+  return isImpossible(choice) ? [...inner, 'no value can meet all of its operators'] : inner;
+}
+
+function isImpossible({ exists, not: _not, ...tests }: Operators): boolean {
+  if (exists === false) return Object.keys(tests).length > 0;
+  // Comparisons with NaN, a missing limit, are false.
+  const [gt, gte, lt, lte] = [Number(tests.gt), Number(tests.gte), Number(tests.lt), Number(tests.lte)];
+  return gt >= lt || gt >= lte || gte >= lt || gte > lte;
+}

@@ -1,0 +1,60 @@
+// Finds the values that `where` and `orderKey` name in an item.
+import { Body } from '../items/body/body.ts';
+import { JsonValue } from '../items/body/json-value.ts';
+import type { NewItem } from '../items/content.ts';
+import { pathOf } from '../items/json/json-pointer.ts';
+
+/** A member of the content, or a header or query parameter of a webhook. `text` is the place as it was written. */
+export type Place = { readonly text: string } & (
+  | { readonly path: readonly string[] }
+  | { readonly header: string }
+  | { readonly parameter: string }
+);
+
+/** What stands at a place. A `JsonValue` fits; objects and lists have no `scalar`. */
+export type Value = { readonly scalar: string | undefined };
+
+export const A_PLACE = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
+
+/** Parses `/type`, `body:/type`, `header:x-shopify-topic` or `query:shop`. Returns null if the text is invalid. */
+export function placeIn(text: string): Place | null {
+  const header = /^header:([\w-]{1,100})$/.exec(text)?.[1];
+  if (header !== undefined) return { text, header: header.toLowerCase() };
+  const parameter = /^query:(\S{1,100})$/.exec(text)?.[1];
+  if (parameter !== undefined) return { text, parameter };
+  const path = pathOf(text.replace(/^body:/, ''));
+  return path && { text, path };
+}
+
+/** All values at this place, but `null`. If a list is there, its elements. */
+export function valuesAt(place: Place, item: NewItem): readonly Value[] {
+  if ('path' in place) {
+    const found = jsonAt(place.path, item).flatMap((value) => (value.isList ? value.elements : [value]));
+    return found.filter((value) => !value.isNull);
+  }
+  if ('parameter' in place)
+    return new URLSearchParams(item.original?.query).getAll(place.parameter).map((scalar) => ({ scalar }));
+  const scalar = ownValue(item.details.headers, place.header) ?? ownValue(item.original?.headers, place.header);
+  return scalar === undefined ? [] : [{ scalar }];
+}
+
+const ownValue = (headers: Readonly<Record<string, string>> = {}, name: string): string | undefined =>
+  Object.hasOwn(headers, name) ? headers[name] : undefined;
+
+/** So that all conditions of all subscriptions read an item once. */
+const bodies = new WeakMap<NewItem, Body>();
+
+export function jsonAt(path: readonly string[], item: NewItem): JsonValue[] {
+  const body = bodies.get(item) ?? Body.ofItem(item);
+  bodies.set(item, body);
+  const { members } = body;
+  return members === null ? [] : path.reduce((found, name) => found.flatMap((value) => step(value, name)), [members]);
+}
+
+function step(value: JsonValue, name: string): JsonValue[] {
+  // Amazon SNS has its event as JSON in a text, and so have the forms of GitHub and Slack.
+  const inner = value.isString ? JsonValue.in(Buffer.from(value.scalar ?? '')) : null;
+  if (inner?.isContainer === true) return inner.step(name);
+  // A field of a form is a list only if it comes several times.
+  return name === '*' && !value.isContainer ? [value] : value.step(name);
+}

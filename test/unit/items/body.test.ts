@@ -1,0 +1,177 @@
+// The reader of bodies: it agrees with the parsers of Node, decodes by the named charset, and never throws.
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { Body } from '../../../src/items/body/body.ts';
+import { JsonValue } from '../../../src/items/body/json-value.ts';
+import { levelsOf } from '../../../src/items/json/json-scan.ts';
+import { anyBodies, damaged, jsonTexts, multipartBodies } from '../../support/bodies.ts';
+
+const RUNS = { seed: 46, numRuns: 1_500 };
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Every member and element is where JSON.parse has it. */
+function expectSame(value: JsonValue, expected: unknown): void {
+  expect(JSON.parse(value.text)).toEqual(expected);
+  if (typeof expected !== 'object' || expected === null) return;
+  for (const [name, member] of Object.entries(expected)) expectSame(value.step(name)[0] as JsonValue, member);
+}
+
+describe('JSON', () => {
+  test('is valid exactly if JSON.parse accepts it', () => {
+    const scraps = fc.string({
+      unit: fc.constantFrom(...'[]{},:"\\u0-1.eE+ \n\0'.split(''), 'true', 'nul', '"a":'),
+      maxLength: 7,
+    });
+    fc.assert(
+      fc.property(fc.oneof(damaged(jsonTexts), scraps), (text) => {
+        const bytes = Buffer.from(text);
+        expect(JsonValue.in(bytes) !== null).toBe(parsed(bytes.toString()) !== undefined);
+      }),
+      { ...RUNS, numRuns: 10_000 },
+    );
+  });
+
+  test.each([
+    '',
+    ' ',
+    '[1,]',
+    '{"a":1,}',
+    '{"a"}',
+    '[1}',
+    '01',
+    '1.',
+    '-',
+    '1e',
+    '"\\u12"',
+    '"\\x"',
+    '"\t"',
+    '1\0',
+    '[]]',
+  ])('%j is invalid', (text) => expect(JsonValue.in(Buffer.from(text))).toBeNull());
+
+  test('has the members and the depth that others find', () => {
+    fc.assert(
+      fc.property(jsonTexts, (text) => {
+        const value = JsonValue.in(Buffer.from(text)) as JsonValue;
+        expectSame(value, JSON.parse(text));
+        expect(value.outline.levels).toBe(levelsOf(text));
+      }),
+      RUNS,
+    );
+  });
+
+  test('can be very long and very deep', () => {
+    const numbers = Array.from({ length: 5_000 }, (_, i) => i);
+    expect(JsonValue.in(Buffer.from(JSON.stringify(numbers)))?.scalarAt(['4999'])).toBe('4999');
+    expect(JsonValue.in(Buffer.from('['.repeat(200_000) + ']'.repeat(200_000)))?.outline.levels).toBe(200_000);
+  });
+});
+
+/** The fields as Node finds them; undefined if it rejects the form. */
+async function fieldsByNode(text: string, type: string): Promise<unknown> {
+  try {
+    const form = await new Response(text, { headers: { 'content-type': type } }).formData();
+    const fields: Record<string, unknown[]> = Object.create(null) as never;
+    for (const [name, value] of form) {
+      const field =
+        typeof value === 'string' ? value : { filename: value.name, type: value.type, text: await value.text() };
+      (fields[name] ??= []).push(field);
+    }
+    return Object.fromEntries(Object.entries(fields).map(([name, all]) => [name, all.length === 1 ? all[0] : all]));
+  } catch {
+    return undefined;
+  }
+}
+
+test('a multipart form has the fields that Node finds', async () => {
+  await fc.assert(
+    fc.asyncProperty(multipartBodies, async ({ bytes, type }) => {
+      const body = Body.ofRequest(bytes, type);
+      // Node overlooks half a line break in the headers of a part, in some places.
+      fc.pre(!/\r(?!\n)|(?<!\r)\n/.test(body.text));
+      expect(parsed(body.members?.text ?? '')).toEqual(await fieldsByNode(body.text, type));
+    }),
+    RUNS,
+  );
+});
+
+test('no body and no type makes the reader throw, and its text is always valid', () => {
+  fc.assert(
+    fc.property(
+      anyBodies,
+      fc.array(fc.constantFrom('*', '0', 'id', 'a'), { maxLength: 3 }),
+      ({ bytes, type }, path) => {
+        const body = Body.ofRequest(bytes, type);
+        expect(Buffer.from(body.text).equals(body.utf8)).toBe(true);
+        for (const one of [body, body.asReadEarlier]) one?.members?.scalarAt(path);
+      },
+    ),
+    { ...RUNS, numRuns: 5_000 },
+  );
+});
+
+const latin1 = (text: string) => Buffer.from(text, 'latin1');
+const xml = (encoding: string, text: string) => `<?xml version="1.0" encoding="${encoding}"?><a>${text}</a>`;
+const part = (name: string, value: string, type?: string) =>
+  `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n${type ? `Content-Type: ${type}\r\n` : ''}\r\n${value}\r\n`;
+const MULTIPART = 'multipart/form-data; boundary=b0';
+const END = '--b0--\r\n';
+const UTF8_UMLAUT = Buffer.from('ä').toString('latin1');
+
+test.each<[string, Buffer, string, string]>([
+  ['the request', latin1('\x80'), 'text/plain; charset=windows-1252', '€'],
+  ['the XML', latin1(xml('Shift_JIS', '\x93\xfa')), 'text/xml', xml('Shift_JIS', '日')],
+  ['the XML, in seven bits', latin1(xml('ISO-2022-JP', '\x1b$BF|\x1b(B')), 'text/xml', xml('ISO-2022-JP', '日')],
+  ['the mark of the XML', Buffer.from('\ufeff<a>ä</a>', 'utf16le'), 'application/xml', '<a>ä</a>'],
+  [
+    'the request, before that of the XML',
+    latin1(xml('koi8-r', '\xe4')),
+    'text/xml; charset=latin1',
+    xml('koi8-r', 'ä'),
+  ],
+  ['UTF-8, if the XML is wrong about it', Buffer.from(xml('ISO-8859-1', 'ä')), 'text/xml', xml('ISO-8859-1', 'ä')],
+  ['UTF-8, if the XML claims UTF-16', Buffer.from(xml('utf-16', 'ab')), 'text/xml', xml('utf-16', 'ab')],
+  [
+    'each part',
+    latin1(part('a', '\xe4', 'text/plain; charset=koi8-r') + part('b', UTF8_UMLAUT) + END),
+    MULTIPART,
+    part('a', 'Д', 'text/plain; charset=koi8-r') + part('b', 'ä') + END,
+  ],
+  [
+    '_charset_',
+    latin1(part('_charset_', 'koi8-r') + part('a', '\xe4') + END),
+    MULTIPART,
+    part('_charset_', 'koi8-r') + part('a', 'Д') + END,
+  ],
+  [
+    'the list of SendGrid',
+    latin1(part('a', '\xe4') + part('charsets', '{"a":"koi8-r"}') + END),
+    MULTIPART,
+    part('a', 'Д') + part('charsets', '{"a":"koi8-r"}') + END,
+  ],
+])('text is decoded by the charset of %s', (_name, bytes, type, expected) => {
+  const { text, hasRawBytes } = Body.ofRequest(bytes, type);
+  expect([text, hasRawBytes]).toEqual([expected, false]);
+});
+
+test('an attachment does not spoil the text beside it', () => {
+  const body = Body.ofRequest(
+    latin1(part('subject', UTF8_UMLAUT) + part('scan', '\xff\xd8', 'image/jpeg') + END),
+    MULTIPART,
+  );
+  expect([body.members?.scalarAt(['subject']), body.members?.scalarAt(['scan'])]).toEqual(['ä', '\xff\xd8']);
+  expect(body.hasRawBytes).toBe(true);
+  expect(body.asReadEarlier?.members?.scalarAt(['subject'])).toBe(UTF8_UMLAUT);
+});
+
+test('UTF-8 is not copied', () => {
+  const bytes = Buffer.from('{"a":"ä"}');
+  expect(Body.ofRequest(bytes, 'application/json; charset=UTF-8').utf8).toBe(bytes);
+});

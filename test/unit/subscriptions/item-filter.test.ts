@@ -1,0 +1,191 @@
+// Which items `where` selects, their order keys, and the warnings about both.
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import type { Item } from '../../../src/items/item.ts';
+import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
+import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+
+const subscriptionWith = (one: object) =>
+  readSubscriptions(JSON.stringify({ subscriptions: { one } })).get('one') ?? expect.fail('missing');
+
+const itemOf = (kind: 'json' | 'string', text: string, more: Partial<Item> = {}): Item => ({
+  id: '1-0-0',
+  source: 'shop',
+  createdAt: '',
+  content: { kind, text },
+  details: {},
+  ...more,
+});
+const json = (text: string, more?: Partial<Item>) => itemOf('json', text, more);
+/** Without a type, an item of a client or of an earlier release. */
+const text = (body: string, type?: string, query = '') =>
+  itemOf(
+    'string',
+    body,
+    type === undefined ? {} : { original: { method: 'POST', query, headers: { 'content-type': type } } },
+  );
+const wants = (where: object, item: Item) => meets(subscriptionWith({ where }).where, item);
+
+const FORM = 'application/x-www-form-urlencoded';
+const MULTIPART = '--b0\r\nContent-Disposition: form-data; name="order"\r\n\r\nMärz 1\r\n--b0--\r\n';
+
+describe.each([
+  ['JSON', json('{"order":"März 1"}')],
+  ['JSON as text/plain', text('{"order":"März 1"}', 'text/plain')],
+  ['JSON as a form', text('{"order":"März 1"}', FORM)],
+  ['JSON in a text without a type', text(' {"order":"M\\u00e4rz 1"}')],
+  ['JSON with half an emoji', json('{"note":"\\ud83d","order":"März 1"}')],
+  ['a form', text('order=M%C3%A4rz+1', FORM)],
+  ['a form with a raw space', text('a=b c&order=März 1', FORM)],
+  ['a form without a type', text('order=M%C3%A4rz+1')],
+  ['a form in Latin-1', text('order=M%E4rz+1')],
+  ['a form in the charset of its type', text('order=M%8Arz+1', `${FORM}; charset=macintosh`)],
+  ['a multipart form', text(MULTIPART, 'multipart/form-data; boundary=b0')],
+  ['a multipart form without a type', text(MULTIPART)],
+])('in %s', (_name, item) => {
+  test('a filter finds a member', () => {
+    expect([wants({ '/order': 'März 1' }, item), wants({ '/order': 'März 2' }, item)]).toEqual([true, false]);
+  });
+
+  test('the order key is the same', () => {
+    expect(orderKeyOf('/order', item)).toBe(hash('sha1', 'März 1').slice(0, 16));
+  });
+});
+
+const ORDER = json(
+  '{"type":"invoice.paid","total":"12.50","id":9007199254740993,"note":null,"tags":["a","b"],"buyer":{},"lines":[{"n":1,"cold":true},{"n":7}]}',
+);
+
+test.each<[object, boolean]>([
+  [{ '/type': 'invoice.*' }, false],
+  [{ 'body:/type': 'invoice.paid' }, true],
+  [{ '/type': { prefix: 'invoice.' } }, true],
+  [{ '/type': { prefix: ['charge.', 'paid'] } }, false],
+  [{ '/type': ['x', { prefix: 'invoice.' }] }, true],
+  [{ '/type': { prefix: 'invoice.', not: 'invoice.paid' } }, false],
+  [{ '/type': { not: ['x', 'y'] } }, true],
+  [{ '/type': { not: { prefix: 'invoice.' } } }, false],
+  [{ '/missing': { not: 'x' } }, true],
+  [{ '/missing': { not: 'x', exists: true } }, false],
+  [{ '/buyer': { exists: true } }, true],
+  [{ '/note': { exists: true } }, false],
+  [{ '/note': { exists: false }, '/missing': { exists: false } }, true],
+  [{ '/total': { gte: 12.5, lte: 12.5 } }, true],
+  [{ '/total': { gt: 12.5 } }, false],
+  [{ '/total': { lt: 12.5 } }, false],
+  [{ '/total': { gt: 9, lt: 100 } }, true],
+  [{ '/type': { lt: 1 } }, false],
+  [{ '/missing': { lt: 1 } }, false],
+  [{ '/id': '9007199254740993' }, true],
+  [{ '/id': '9007199254740992' }, false],
+  [{ '/id': { gt: '9007199254740992' } }, true],
+  [{ '/lines/*/n': 7 }, true],
+  [{ '/lines/*/n': 2 }, false],
+  [{ '/lines/*/cold': true }, true],
+  [{ '/lines/*/n': { not: 7 } }, false],
+  [{ '/lines/*/n': { gt: 2, lt: 6 } }, false],
+  [{ '/tags': 'b' }, true],
+  [{ '/tags/*': 'b' }, true],
+  [{ '/tags/0': 'b' }, false],
+  [{ 'header:constructor': { exists: true } }, false],
+])('%j selects an order: %s', (where, expected) => expect(wants(where, ORDER)).toBe(expected));
+
+test.each(['/tag', '/tag/*'])('%s finds a field of a form, whether it comes once or twice', (place) => {
+  const forms = ['tag=b', 'tag=a&tag=b', 'tag=a'].map((form) => text(form, FORM));
+  expect(forms.map((form) => wants({ [place]: 'b' }, form))).toEqual([true, true, false]);
+});
+
+test('a pointer leads into JSON in a text, as Amazon SNS and the forms of GitHub have it', () => {
+  expect(wants({ '/Message/kind': 'Bounce' }, text(JSON.stringify({ Message: '{"kind":"Bounce"}' })))).toBe(true);
+  expect(wants({ '/payload/action': 'opened' }, text('payload=%7B%22action%22%3A%22opened%22%7D', FORM))).toBe(true);
+});
+
+test('the headers and the query of a webhook are places', () => {
+  const item = text('x', 'text/plain', 'shop=a%20b');
+  expect(wants({ 'header:Content-Type': 'text/plain', 'query:shop': 'a b' }, item)).toBe(true);
+  expect(wants({ 'query:shop': 'a b' }, text('x'))).toBe(false);
+  expect(orderKeyOf('query:shop', item)).toBe(orderKeyOf('/shop', json('{"shop":"a b"}')));
+});
+
+test.each([
+  [{}, 'must have one of prefix'],
+  [{ startsWith: 'a' }, 'startsWith'],
+  [{ gt: 'ten' }, '0.gt: must be a number'],
+  [{ not: [] }, '0.not'],
+  [{ not: { not: 'a' } }, '0.not.0'],
+  [null, 'must be a text, a number, true or false'],
+])('%j is a mistake in the file', (choice, message) => {
+  expect(() => subscriptionWith({ where: { '/a': choice } })).toThrow(message);
+});
+
+const keyOf = (id: string, read = orderKeyOf) => read('/id', json(`{"id":${id}}`));
+
+describe('an order key', () => {
+  test('is the same for a number and its text, and tells long numbers apart', () => {
+    expect(keyOf('17.0')).toBe(keyOf('"17"'));
+    expect(keyOf('9007199254740993')).toBe(keyOf('"9007199254740993"'));
+    expect(keyOf('9007199254740993')).not.toBe(keyOf('9007199254740992'));
+    expect(['null', '{}', '[]'].map((id) => keyOf(id))).toEqual(['', '', '']);
+  });
+
+  // The results of string.format('%.17g', …) in the Lua of Redis.
+  test.each([
+    ['17', '17'],
+    ['0', '0'],
+    ['1000', '1000'],
+    ['-0.1', '-0.10000000000000001'],
+    ['0.00001', '1.0000000000000001e-05'],
+    ['9007199254740993', '9007199254740992'],
+    ['1234567890123456789', '1.2345678901234568e+18'],
+    ['1e20', '1e+20'],
+    ['"a"', 'a'],
+  ])('of release 0.3.0 for %s is that of %s', (id, written) => {
+    expect(keyOf(id, formerOrderKeyOf)).toBe(hash('sha1', written).slice(0, 16));
+  });
+});
+
+const warnings = (entry: object, ...recent: Item[]) =>
+  warningsOf(subscriptionWith(entry), ['shop', 'acme/crm'], recent);
+
+describe('a warning', () => {
+  test.each<[object, string]>([
+    [{ sources: ['shop', 'shops'] }, 'no webhook source or API client named "shops"'],
+    [{ sources: ['shop'], space: 'acme' }, 'named "shop"'],
+    [{ where: { '/type': 'invoice.*' } }, 'where "/type": the * in "invoice.*"'],
+    [{ where: { '/type': { not: { prefix: 'a*' } } } }, 'the * in "a*"'],
+    [{ where: { '/id': 2 ** 60 } }, 'write it in quotes'],
+    [{ where: { '/n': { gt: 5, lte: 5 } } }, 'no value can meet'],
+    [{ where: { '/n': { exists: false, prefix: 'a' } } }, 'no value can meet'],
+    [{ where: { 'header:Authorization': 'x' } }, 'not stored'],
+    [{ orderKey: '/lines/*/n' }, 'only the first one counts'],
+  ])('is given for %j', (entry, expected) => {
+    expect(warnings(entry)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  test.each<[object, string]>([
+    [{ where: { '/content/type': 'a' } }, 'none of the newest 2 items has a value there'],
+    [{ where: { 'header:x-topic': 'a' } }, 'none of the newest 2'],
+    [{ where: { '/buyer': 'a' } }, 'have an object there'],
+    [{ orderKey: '/order' }, 'orderKey "/order": none of the newest 2 items has a value there. Items without a key'],
+    [{ orderKey: '/tags' }, 'only the first one counts'],
+  ])('is given for %j once there are items', (entry, expected) => {
+    expect(warnings(entry)).toEqual([]);
+    expect(warnings(entry, ORDER, ORDER)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  test('is not given for what can match, nor for items that the subscription does not get', () => {
+    const where = { '/type': { prefix: 'x' }, '/total': { gte: 5, lte: 5 }, '/gone': { exists: false } };
+    expect(warnings({ sources: ['shop'], where, orderKey: '/order' }, ORDER, json('{}'))).toEqual([]);
+    expect(warnings({ space: 'acme', sources: ['crm'], where: { '/a': 1 } }, ORDER)).toEqual([]);
+    expect(warnings({ where: { '/a': 1 } }, json('{}', { source: 'acme/crm' }))).toEqual([]);
+  });
+});
+
+test('the examples of the manual are valid, and get no warning', () => {
+  const page = readFileSync('docs/filters.md', 'utf8');
+  const examples = [...page.matchAll(/^\| `(\{ ".*\})` \|/gm)].map(([, where = '']) => JSON.parse(where) as object);
+  expect(examples.length).toBeGreaterThan(8);
+  expect(examples.flatMap((where) => warningsOf(subscriptionWith({ where }), []))).toEqual([]);
+});
