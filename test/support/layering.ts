@@ -15,7 +15,7 @@ type Rule = {
 // them but items, and imports none.
 const RULES: Readonly<Record<string, Rule>> = {
   items: { ours: [], packages: [] },
-  access: { ours: [], packages: ['zod'] },
+  access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
