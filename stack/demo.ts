@@ -9,7 +9,12 @@ const HELP = `npm run demo -- [options]
   --url URL       the service (http://127.0.0.1:8080)
   --contents N    different contents, 1 to 1000 (5)
   --times N       how often each is posted, all at once, 1 to 1000 (40)
-  --help          this text`;
+  --help          this text
+
+ITEMS_API_KEY is an API key, if the service needs one.`;
+
+const { ITEMS_API_KEY = '' } = process.env;
+const AUTHORIZATION = ITEMS_API_KEY === '' ? {} : { authorization: `Bearer ${ITEMS_API_KEY}` };
 
 type Item = { readonly id: string; readonly content: unknown };
 type Answer = { readonly content: string; readonly status: number | null };
@@ -72,7 +77,7 @@ async function post(url: string, content: string, startedAtMs: number): Promise<
   try {
     const response = await fetch(`${url}/v1/items`, {
       method: 'POST',
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', ...AUTHORIZATION },
       body: JSON.stringify({ content }),
       signal: AbortSignal.timeout(60_000),
     });
@@ -92,7 +97,10 @@ async function findRecorded(url: string, contents: ReadonlySet<string>): Promise
   let cursor: string | null = null;
   do {
     const query = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-    const response = await fetch(`${url}/v1/items?limit=1000${query}`, { signal: AbortSignal.timeout(30_000) });
+    const response = await fetch(`${url}/v1/items?limit=1000${query}`, {
+      headers: AUTHORIZATION,
+      signal: AbortSignal.timeout(30_000),
+    });
     if (!response.ok) throw new Error(`GET /v1/items answered ${response.status}: ${await response.text()}`);
     const page = (await response.json()) as { items: Item[]; nextCursor: string | null };
     for (const { id, content } of page.items) {

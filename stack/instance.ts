@@ -11,6 +11,8 @@ export type InstanceOptions = {
   readonly port: number;
   /** The port for streams from nginx. */
   readonly streamPort: number;
+  /** The port of metrics and status page, if they are not on `port`. */
+  readonly metricsPort?: number | undefined;
   /** Where it listens. */
   readonly host?: string | undefined;
   /** Of the set. */
@@ -25,10 +27,11 @@ export class Instance extends Part {
   readonly host: string;
   readonly port: number;
   readonly streamPort: number;
+  readonly metricsPort: number;
   /** Its address without nginx. */
   readonly url: string;
 
-  constructor({ launcher, name, port, streamPort, env, ...options }: InstanceOptions) {
+  constructor({ launcher, name, port, streamPort, metricsPort, env, ...options }: InstanceOptions) {
     const { host = '127.0.0.1', main = programAt('src/main'), secrets } = options;
     const url = `http://${host}:${port}`;
     super({
@@ -47,6 +50,7 @@ export class Instance extends Part {
           HOST: host,
           PORT: `${port}`,
           STREAM_PORT: `${streamPort}`,
+          METRICS_PORT: `${metricsPort ?? ''}`,
           ...loginSettings(secrets, 'service'),
           PUSH_KEY_FILE: pushKeyOf(secrets),
           TRUST_PROXY: 'loopback',
@@ -63,6 +67,7 @@ export class Instance extends Part {
     this.host = host;
     this.port = port;
     this.streamPort = streamPort;
+    this.metricsPort = metricsPort ?? port;
     this.url = url;
   }
 }

@@ -1,6 +1,6 @@
 // Adapts nginx.conf of production to local instances and ports.
 
-/** The ports of nginx on 127.0.0.1, and the `host:port` of each instance for requests and streams. */
+/** The ports of nginx on 127.0.0.1, and the `host:port` of each instance for requests, streams and metrics. */
 export type NginxPorts = {
   readonly listen: number;
   readonly status: number;
@@ -8,18 +8,19 @@ export type NginxPorts = {
   readonly operators: number;
   readonly instances: readonly string[];
   readonly streams: readonly string[];
+  readonly metrics: readonly string[];
   /** For TLS: the certificates, the files of ops/nginx/tls, and the port that redirects plain HTTP. */
   readonly tls?: { readonly dir: string; readonly server: string; readonly http: string; readonly plain: number };
 };
 
 /** Returns the adapted text of nginx.conf. Throws if it does not find the parts to replace. */
 export function renderNginxConfig(production: string, ports: NginxPorts): string {
-  const { listen, status, operators, instances, streams, tls } = ports;
+  const { listen, status, operators, instances, streams, metrics, tls } = ports;
   const entry = tls === undefined ? `listen 127.0.0.1:${listen};` : tlsServer(tls, listen);
   return replaceAll(production, [
     [/# upstream begin[^]*?# upstream end/, serversOf(instances)],
     [/# streams begin[^]*?# streams end/, serversOf(streams)],
-    [/# operators begin[^]*?# operators end/, serversOf(instances)],
+    [/# operators begin[^]*?# operators end/, serversOf(metrics)],
     [/include entry\/server\.conf;/, entry],
     [/include entry\/http\*\.conf;/, tls === undefined ? '' : tlsHttp(tls, listen)],
     [/listen 8082;/, `listen 127.0.0.1:${operators};`],

@@ -2,32 +2,38 @@
 import type { RedisServers } from './redis-servers.ts';
 import type { Stack } from './stack.ts';
 
+/** The file of API keys that is in use. The status page then has a port of its own. */
+type Keys = { readonly keyFile: string; readonly statusUrl: string };
+
 /** Example requests. */
-export function whatToTry(url: string): string {
-  const post = `curl -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
+export function whatToTry(url: string, keys: Keys | null): string {
+  const curl = keys === null ? 'curl' : 'curl -H "authorization: Bearer $ITEMS_API_KEY"';
+  const needsKey =
+    keys === null ? '' : `Requests need one of the API keys in ${keys.keyFile}. Put it into ITEMS_API_KEY.\n\n`;
+  const post = `${curl} -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
   // The installed package has no scripts.
   const demo = import.meta.filename.endsWith('.ts')
     ? `\n\n  # Send the same items many times in parallel, and count what was saved.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
-  return `Try this in another terminal:
+  return `${needsKey}Try this in another terminal:
 
   # 201: saved. Location has its URL.
   ${post}
   # 409: a duplicate. The response has the original item.
   ${post}
   # Read an item. Replace ID by its id.
-  curl -i ${url}/v1/items/ID
+  ${curl} -i ${url}/v1/items/ID
   # List all items.
-  curl -i ${url}/v1/items
+  ${curl} -i ${url}/v1/items
 
   # Deliver a webhook twice. The second time, isDuplicate is true, although the body differs.
   curl -i ${url}/v1/sources/demo -H 'webhook-id: event-1' -d "sentAt=$(date +%s)"
 
   # Take both items for your own system. They come again after 30 s, unless you confirm them.
-  curl ${url}/v1/subscriptions/demo/pull -H 'content-type: application/json' -d '{"max":10}'
+  ${curl} ${url}/v1/subscriptions/demo/pull -H 'content-type: application/json' -d '{"max":10}'
 
   # The status page: rates, instances and Redis nodes. And what became of an item.
-  ${url}/status
+  ${keys?.statusUrl ?? url}/status
   ${url}/item${demo}
 
 For your own sources and subscriptions, create keys/sources.json and keys/subscriptions.json, and start this again.`;

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { keysFolder } from '../src/access/key-path.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
 import { PartError } from './part.ts';
@@ -51,7 +52,11 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     });
     const { settings, ignored } = handedOn(process.env);
     if (ignored.length > 0) say(`Not used, because the stack sets it itself: ${ignored.join(', ')}`);
-    const env = { SHUTDOWN_GRACE_MS: '5000', ...demoFiles(dir), ...settings };
+    const folder = keysFolder({ cwd: process.cwd(), env: process.env });
+    const keyFile = resolve(settings['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
+    const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keyFile);
+    const keys = hasKeys ? { API_KEYS_FILE: keyFile } : {};
+    const env = { SHUTDOWN_GRACE_MS: '5000', ...demoFiles(dir, folder), ...settings, ...keys };
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
     const options = {
       dir,
@@ -63,11 +68,14 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       say,
       restart: true,
       push: true,
+      metricsPorts: hasKeys,
       signal: stop.signal,
     };
     await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
     const masters = await masterNames(stack.redis);
-    console.log(`\n${whatToTry(stack.url)}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
+    const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null);
+    console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
+    if (!hasKeys) void reportNewKeys(keyFile);
     await reportMasters(stack.redis, masters);
   } finally {
     removeTemporary();
@@ -79,10 +87,10 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
  * Your own files as with Docker Compose, or new ones with a source and a subscription. This source needs no signature, because
  * only this machine can reach it.
  */
-function demoFiles(dir: string): Record<string, string> {
+function demoFiles(dir: string, folder: string): Record<string, string> {
   mkdirSync(dir, { recursive: true });
   const create = (name: string, text: object): string => {
-    const own = resolve('keys', `${name}.json`);
+    const own = join(folder, `${name}.json`);
     if (existsSync(own)) return own;
     const path = join(dir, `${name}.json`);
     if (!existsSync(path)) writeFileSync(path, `${JSON.stringify({ [name]: { demo: text } }, null, 2)}\n`);
@@ -92,6 +100,12 @@ function demoFiles(dir: string): Record<string, string> {
     SOURCES_FILE: create('sources', { verify: 'none' }),
     SUBSCRIPTIONS_FILE: create('subscriptions', { from: 'beginning' }),
   };
+}
+
+/** The instances were started without a key file, so they do not notice a new one. */
+async function reportNewKeys(keyFile: string): Promise<void> {
+  while (!stop.signal.aborted && !existsSync(keyFile)) await sleep(500, undefined, { ref: false });
+  if (!stop.signal.aborted) say(`${keyFile} is new. Requests need no key until you start this again.`);
 }
 
 /** Reports each new master until the stop. */

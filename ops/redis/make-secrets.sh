@@ -41,11 +41,13 @@ put() {
 }
 # create NAME FILE: a secret, unless it exists.
 create() {
+  before=$(cat "$2" 2>/dev/null || true)
   if [ -n "${PASSWORD_SEED:-}" ]; then
     { printf '%s ' "$1"; cat "$PASSWORD_SEED"; } | sha256 | tr -d '\n' | put "$2"
   elif [ ! -s "$2" ]; then
     head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' | put "$2"
   fi
+  [ "$(cat "$2")" = "$before" ] || printf 'make-secrets: wrote %s\n' "$2"
 }
 
 users=

@@ -1,6 +1,6 @@
 // `npm run key`: creates, lists and revokes API keys in the file that the instances read.
-import { chmodSync, existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { FileError, jsonIn, readTextFile } from './json-file.ts';
 import {
@@ -14,31 +14,50 @@ import {
   revokeKey,
   SCOPES,
 } from './key-file.ts';
+import { otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
 
 export const KEY_HELP = `npm run key -- create --client NAME [--space NAME] [--scopes items:write,items:read] [--subscriptions NAME,NAME]
                      [--expires-days 365] [--file PATH]
 npm run key -- list [--file PATH]
 npm run key -- revoke ID [--file PATH]
 
-The default file is keys/api-keys.json, as in compose. API_KEYS_FILE names it for the service, which applies changes
-within seconds. A key is shown once, when it is created: only its hash is stored.
+Without --file, the file is API_KEYS_FILE, or else api-keys.json in keys/ (KEYS_DIR, also from .env), as for compose. The
+service applies changes within seconds. A key is shown once, when it is created: only its hash is stored.
 Scopes: ${SCOPES.join(', ')}.
 Clients with different --space know nothing of each other's items.
 --subscriptions limits the last two to these subscriptions. Without --expires-days a key does not expire.`;
 
-/** The default of earlier releases. It wins if it exists, because the service then reads no other key file. */
-const FORMER_FILE = 'api-keys.json';
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;
+
+/** `notes` are for people, and go to standard error. */
+type Output = { readonly text: string; readonly notes: readonly string[] };
 
 export class KeyUsageError extends Error {
   override readonly name = 'KeyUsageError';
 }
 
-/** Runs one command and returns its output. Throws `KeyUsageError` and `FileError`. */
-export function runKeyCommand(args: readonly string[], now: Date): string {
-  const { values, positionals } = read(args);
-  const { file: path, client } = values;
+type Arguments = ReturnType<typeof read>;
+
+/** Runs one command and returns its output, which names the file. Throws `KeyUsageError` and `FileError`. */
+export function runKeyCommand(args: readonly string[], now: Date, shell: Shell): Output {
+  const given = read(args);
+  const { file } = given.values;
+  const path = file === undefined ? usualKeyPath(shell) : resolve(shell.cwd, file);
+  const notes = otherKeyPaths(path, shell).map(
+    (other) => `${other} was not used. If your service reads that file, add --file ${other}`,
+  );
+  try {
+    const { text, note } = runOn(path, given, now);
+    return { text, notes: note === undefined ? notes : [note, ...notes] };
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    throw new FileError([`${path}: ${error.message}. Nothing was changed.`, ...notes].join('\n'));
+  }
+}
+
+function runOn(path: string, { values, positionals }: Arguments, now: Date): { text: string; note?: string } {
+  const { client } = values;
   const [command, id, ...more] = positionals;
   if (command === 'create' && id === undefined && client !== undefined) {
     const wanted = {
@@ -49,18 +68,23 @@ export function runKeyCommand(args: readonly string[], now: Date): string {
       expiresAt: expiryIn(values['expires-days'], now),
     };
     refuseSourceName(path, client);
+    const isFirst = !existsSync(path);
     const { record, key } = editKeyFile(path, (file) => createKey(file, wanted, now));
     const until = record.expiresAt === null ? 'does not expire' : `expires at ${record.expiresAt}`;
-    return `${key}\n\nThis is the only time that it is shown. Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}, ${until}.`;
+    const about = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}, ${until}`;
+    const where = isFirst
+      ? `Created ${path}. A service that reads it requires keys from now on; "up" must be started again for that.`
+      : `Changed ${path}.`;
+    return { text: `${key}\n\nThis is the only time that it is shown. ${about}.\n${where}` };
   }
   if (command === 'list' && id === undefined) {
     const { keys } = existsSync(path) ? readKeyFile(path) : EMPTY_KEY_FILE;
-    return keys.map((key) => lineOf(key, now)).join('\n') || 'There are no keys.';
+    return { text: keys.map((key) => lineOf(key, now)).join('\n') || 'There are no keys.', note: `Read ${path}.` };
   }
   if (command === 'revoke' && id !== undefined && more.length === 0) {
     if (!existsSync(path)) throw new FileError('there is no such file');
     editKeyFile(path, (file) => ({ file: revokeKey(file, id) }));
-    return `${id} is revoked; instances reject it within seconds.`;
+    return { text: `${id} is revoked in ${path}; instances that read this file reject it within seconds.` };
   }
   throw new KeyUsageError('expected create --client NAME, list, or revoke and the id of one key');
 }
@@ -83,7 +107,7 @@ function read(args: readonly string[]) {
       args: [...args],
       allowPositionals: true,
       options: {
-        file: { type: 'string', default: existsSync(FORMER_FILE) ? FORMER_FILE : 'keys/api-keys.json' },
+        file: { type: 'string' },
         client: { type: 'string' },
         space: { type: 'string' },
         scopes: { type: 'string', default: 'items:write,items:read' },
@@ -127,6 +151,7 @@ const MODE_OF_NEW_FILE = 0o644;
 function editKeyFile<T extends { readonly file: KeyFile }>(path: string, edit: (file: KeyFile) => T): T {
   const next = `${path}.next`;
   try {
+    mkdirSync(dirname(path), { recursive: true });
     // Fails if another edit is running.
     writeFileSync(next, '', { flag: 'wx' });
   } catch (error) {

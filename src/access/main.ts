@@ -5,12 +5,13 @@ import { FileError } from './json-file.ts';
 const args = process.argv.slice(2);
 try {
   const isHelp = args.length === 0 || args.some((arg) => ['help', '--help', '-h'].includes(arg));
-  console.log(isHelp ? KEY_HELP : runKeyCommand(args, new Date()));
+  const shell = { cwd: process.cwd(), env: {} };
+  const { text, notes } = isHelp ? { text: KEY_HELP, notes: [] } : runKeyCommand(args, new Date(), shell);
+  console.log(text);
+  for (const note of notes) console.error(note);
   process.exitCode = args.length === 0 ? 2 : 0;
 } catch (error) {
   if (!(error instanceof FileError) && !(error instanceof KeyUsageError)) throw error;
-  console.error(
-    error instanceof KeyUsageError ? `${error.message}\n\n${KEY_HELP}` : `The file of keys: ${error.message}.`,
-  );
+  console.error(error instanceof KeyUsageError ? `${error.message}\n\n${KEY_HELP}` : error.message);
   process.exitCode = error instanceof KeyUsageError ? 2 : 1;
 }

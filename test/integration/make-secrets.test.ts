@@ -1,6 +1,6 @@
 // The common Redis passwords of several machines.
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
@@ -44,4 +44,14 @@ test('several scripts at once keep the passwords and write complete user lists',
   const files = read();
   await Promise.all(Array.from({ length: 24 }, () => promisify(execFile)('sh', [SCRIPT, dir])));
   expect(read()).toEqual(files);
+});
+
+test('names each secret that it writes, and no other', () => {
+  const { dir } = seeded('');
+  const run = (): string => execFileSync('sh', [SCRIPT, dir], { encoding: 'utf8' });
+  expect(run().trimEnd().split('\n').length).toBeGreaterThan(ROLES.length);
+  rmSync(join(dir, 'push/key'));
+  expect(run()).toBe(`make-secrets: wrote ${dir}/push/key\n`);
+  expect(readFileSync(join(dir, 'service/push-key'), 'utf8')).toBe(readFileSync(join(dir, 'push/key'), 'utf8'));
+  expect(run()).toBe('');
 });

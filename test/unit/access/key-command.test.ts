@@ -1,7 +1,16 @@
 // `npm run key`: its output and the file.
-import { readFileSync, readdirSync, statSync, writeFileSync, chmodSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+  chmodSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { FileError } from '../../../src/access/json-file.ts';
 import { KeyUsageError, runKeyCommand } from '../../../src/access/key-command.ts';
 import { readKeyFile } from '../../../src/access/key-file.ts';
@@ -16,7 +25,7 @@ beforeEach(() => {
   path = join(dir, 'keys.json');
 });
 
-const run = (...args: string[]): string => runKeyCommand([...args, '--file', path], NOW);
+const run = (...args: string[]): string => runKeyCommand([...args, '--file', path], NOW, { cwd: dir, env: {} }).text;
 
 function create(...args: string[]): { key: string; id: string } {
   const [key = ''] = run('create', '--client', 'acme', ...args).split('\n', 1);
@@ -93,4 +102,49 @@ test.each([
   [['list', '--verbose']],
 ])('%j is rejected', (args) => {
   expect(() => run(...args)).toThrow(KeyUsageError);
+});
+
+const here = (args: string, env = {}) => runKeyCommand(args.split(' '), NOW, { cwd: dir, env });
+const clientsIn = (file: string): string[] => readKeyFile(join(dir, file)).keys.map(({ client }) => client);
+
+describe('without --file', () => {
+  test.each([
+    ['keys/api-keys.json', '', {}],
+    ['keys/api-keys.json', 'KEYS_DIR=\n', {}],
+    ['own keys/api-keys.json', '# KEYS_DIR=old\nexport KEYS_DIR="./own keys" # ours\n', {}],
+    ['shell/api-keys.json', 'KEYS_DIR=file\n', { KEYS_DIR: 'shell' }],
+    ['base/keys/api-keys.json', 'KEYS_DIR=${BASE}/keys\n', { BASE: 'base' }],
+    ['service.json', 'KEYS_DIR=file\n', { API_KEYS_FILE: 'service.json' }],
+  ])('creates and names %s if .env is %j and the environment %j', (file, dotEnv, env) => {
+    writeFileSync(join(dir, '.env'), dotEnv);
+    expect(here('create --client acme', env).text).toContain(`Created ${join(dir, file)}.`);
+    expect(here('create --client other', env).text).toContain(`Changed ${join(dir, file)}.`);
+    expect(clientsIn(file)).toEqual(['acme', 'other']);
+    expect(here('list', env).notes).toEqual([`Read ${join(dir, file)}.`]);
+  });
+
+  test('does not guess a folder with an unknown variable', () => {
+    writeFileSync(join(dir, '.env'), 'KEYS_DIR=${BASE:-/etc}/keys\n');
+    expect(() => here('create --client acme')).toThrow('write the folder without variables');
+    expect(here('create --client acme --file own.json').text).toContain('Created');
+  });
+
+  test('changes the file of compose although there is one in the directory, and says so', () => {
+    const id = here('create --client acme').text.slice(6, 18);
+    renameSync(join(dir, 'keys/api-keys.json'), join(dir, 'api-keys.json'));
+    expect(() => here(`revoke ${id}`)).toThrow(/Nothing was changed\.\n.*add --file/);
+    copyFileSync(join(dir, 'api-keys.json'), join(dir, 'keys/api-keys.json'));
+    const { text, notes } = here(`revoke ${id}`);
+    expect(text).toContain(`is revoked in ${join(dir, 'keys/api-keys.json')}`);
+    expect(notes).toEqual([expect.stringContaining(`${join(dir, 'api-keys.json')} was not used`)]);
+    expect([clientsIn('keys/api-keys.json'), clientsIn('api-keys.json')]).toEqual([[], ['acme']]);
+  });
+
+  test('uses the file of 0.1.0 until there is a folder of keys', () => {
+    here('create --client acme --file api-keys.json');
+    here('create --client second');
+    mkdirSync(join(dir, 'keys'));
+    here('create --client third');
+    expect([clientsIn('api-keys.json'), clientsIn('keys/api-keys.json')]).toEqual([['acme', 'second'], ['third']]);
+  });
 });

@@ -1,0 +1,44 @@
+// Finds the key file that the running service reads, so that a command never changes another one in silence.
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseEnv } from 'node:util';
+import { FileError, readTextFile } from './json-file.ts';
+
+/** Where a command runs. */
+export type Shell = { readonly cwd: string; readonly env: Readonly<Record<string, string | undefined>> };
+
+const NAME = 'api-keys.json';
+
+/** The folder of keys, sources and subscriptions, as Docker Compose finds it. Throws `FileError`. */
+export function keysFolder({ cwd, env }: Shell): string {
+  const dotEnv = join(cwd, '.env');
+  const given = env['KEYS_DIR'] ?? (existsSync(dotEnv) ? parseEnv(readTextFile(dotEnv))['KEYS_DIR'] : undefined);
+  if (given === undefined || given === '') return resolve(cwd, 'keys');
+  const folder = given.replace(/^~(?=\/|$)/, homedir()).replaceAll(/\$\{(\w+)\}|\$(\w+)/g, (variable, a, b) => {
+    return env[String(a ?? b)] ?? variable;
+  });
+  if (folder.includes('$')) throw new FileError(`KEYS_DIR is ${given}: write the folder without variables`);
+  return resolve(cwd, folder);
+}
+
+/** The key file of the service that is set up here. Throws `FileError`. */
+export function usualKeyPath(shell: Shell): string {
+  const { API_KEYS_FILE = '' } = shell.env;
+  if (API_KEYS_FILE !== '') return resolve(shell.cwd, API_KEYS_FILE);
+  const folder = keysFolder(shell);
+  const former = resolve(shell.cwd, NAME);
+  // The default of 0.1.0. Compose does not start without its folder, so it cannot be running here.
+  return existsSync(former) && !existsSync(folder) ? former : join(folder, NAME);
+}
+
+/** Other key files here, which the service may read instead of `path`. */
+export function otherKeyPaths(path: string, shell: Shell): string[] {
+  const candidates = new Set([resolve(shell.cwd, NAME), resolve(shell.cwd, 'keys', NAME)]);
+  try {
+    candidates.add(join(keysFolder(shell), NAME)).add(usualKeyPath(shell));
+  } catch {
+    // --file is the way around a .env that cannot be read.
+  }
+  return [...candidates].filter((other) => other !== path && existsSync(other));
+}
