@@ -17,7 +17,7 @@ export type NginxOptions = {
   readonly port?: number | undefined;
   /** The directory of the certificates. Turns TLS on. */
   readonly tls?: string | undefined;
-  readonly instances: readonly Pick<Instance, 'host' | 'port' | 'streamPort' | 'metricsPort'>[];
+  readonly instances: readonly (Pick<Instance, 'host' | 'port' | 'streamPort'> & { readonly metricsPort?: number })[];
 };
 
 type OtherPorts = { readonly status: number; readonly operators: number; readonly plain: number | null };
@@ -68,7 +68,7 @@ export class Nginx extends Part {
       operators,
       instances: instances.map(({ host, port }) => `${host}:${port}`),
       streams: instances.map(({ host, streamPort }) => `${host}:${streamPort}`),
-      metrics: instances.map(({ host, metricsPort }) => `${host}:${metricsPort}`),
+      metrics: instances.map(({ host, port, metricsPort = port }) => `${host}:${metricsPort}`),
       ...(options.tls === undefined || plain === null
         ? {}
         : {

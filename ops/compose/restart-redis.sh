@@ -22,17 +22,18 @@ operator() { docker compose run --rm -T --no-deps operator sh "$@" </dev/null 2>
 # ask HOST:PORT COMMAND…: the lines of the reply.
 ask() { docker compose run --rm -T --no-deps operator sh /ops/redis/cli.sh "$@" </dev/null 2>/dev/null | tr -d '\r'; }
 settle() { operator /ops/redis/settled.sh || fail 'the set is not whole: nothing else is restarted; mend that and run this again'; }
-# is_current SERVICE: whether a restart would change nothing.
+port_of() { case $1 in sentinel-*) echo 26379 ;; *) echo 6379 ;; esac; }
+# is_current SERVICE: whether a restart would change nothing. The server itself says which files it has read, see version.sh.
 is_current() {
   [ "$only" = --changed ] || return 1
   case $(docker compose --dry-run up --detach --no-deps "$1" 2>&1) in
     *Recreate*) return 1 ;;
-    *Running*) docker compose exec -T "$1" sh -c 'sh /ops/redis/version.sh 2>/dev/null | cmp -s - /data/started-with' </dev/null ;;
+    *Running*) [ -n "$version" ] && ask "$1:$(port_of "$1")" acl users | grep -qxF "version-$version" ;;
     *) return 1 ;;
   esac
 }
 renew() {
-  say "$1"
+  say "restarting $1, then waiting until all are in sync"
   output=$(docker compose up --detach --wait --no-deps --force-recreate "$1" 2>&1) || {
     printf '%s\n' "$output" | tail -n 3 >&2
     fail "$1 did not become healthy, see \"docker compose logs $1\"; mend that and run this again"
@@ -77,6 +78,9 @@ if ! nodes=$(printf '%s\n' "$services" | grep -E '^redis-[0-9]+-[0-9]+$'); then
     fail 'no Sentinels are in the compose file'
   nodes=$(printf '%s\n' "$services" | grep -E '^redis-[0-9]+$') || fail 'no Redis nodes are in the compose file'
 fi
+# Empty in the first releases, whose servers are always restarted.
+version=
+if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi
 settle
 for service in $sentinels; do is_current "$service" || renew "$service"; done
 # The master comes last. Ask each time who it is, because a failover can change it meanwhile.

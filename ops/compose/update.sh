@@ -2,7 +2,7 @@
 # Brings all containers to the version of this directory, in an order in which clients notice nothing:
 #
 #   git pull && sh ops/compose/update.sh      in the directory of docker-compose.yml; with three machines, on one after the other
-#   sh ops/compose/update.sh --back VERSION   checks out this older version, and returns to it
+#   sh ops/compose/update.sh --back VERSION   checks out this older version (a number or a commit), and returns to it
 #
 # First checks the settings and backs up the items. If something is wrong, it stops, and the old version continues: correct
 # that and run it again. docs/update.md describes it.
@@ -11,10 +11,15 @@
 set -eu
 
 say() { printf 'update: %s\n' "$*"; }
-newer=
+# What a failure must undo after --back has checked out the older version.
+newer= branch= has_older_image=
 fail() {
   # The older version has other scripts, or none, and this one must be run again.
-  [ -z "$newer" ] || git checkout --quiet "$newer"
+  if [ -n "$newer" ]; then
+    check_out "$newer"
+    # Otherwise the next "docker compose up" would start the older version.
+    [ -z "$has_older_image" ] || docker compose build >/dev/null 2>&1 || say 'run "docker compose build" before the next "up"' >&2
+  fi
   say "$*" >&2
   exit 1
 }
@@ -26,6 +31,8 @@ quietly() {
   output=$("$@" 2>&1 </dev/null) || { printf '%s\n' "$output" | tail -n 5 >&2; fail "$message"; }
 }
 free() { awk 'NR == 2 { print $4 }'; }
+# setting NAME: its value in .env or in the shell.
+setting() { docker compose config --environment | sed -n "s/^$1=//p"; }
 # shard_of NODE: the master that it belongs to. With three masters on three machines, each machine has one node of each.
 shard_of() {
   case $1 in
@@ -34,100 +41,122 @@ shard_of() {
   esac
 }
 service_names() { docker compose ps --services --status running; }
-# commit_of VERSION: what git knows it by. The first releases have no tag, so the changelog names their commits.
-commit_of() {
-  named=$(awk -v heading="## ${1#v}" '/^## / { here = ($0 == heading) } here && /^Commit / { print substr($2, 1, 7) }' CHANGELOG.md)
-  case $1 in [0-9]*.*.*) printf '%s\n' "${named:-v$1}" ;; *) printf '%s\n' "${named:-$1}" ;; esac
+
+# --- steps of both directions ---
+
+check_settings() {
+  quietly 'the compose files or .env have a mistake; nothing was changed' docker compose config --quiet
+  quietly 'nothing was changed' docker compose run --rm --no-deps -T secrets
 }
 
-[ -f docker-compose.yml ] || fail 'run it in the directory of docker-compose.yml'
-scripts=$(cd "$(dirname "$0")" && pwd)
-if [ "${1:-}" = --back ]; then
-  version=${2:?update: name the version to return to}
-  copy=$(mktemp -d)
-  trap 'rm -rf "$copy"' EXIT
-  cp "$scripts"/*.sh "$copy"
-  scripts=$copy
-  git checkout --quiet "$(commit_of "$version")" || fail 'nothing was changed'
-  newer=-
-elif [ $# -gt 0 ]; then
-  fail "unknown argument $1"
-fi
+check_redis() {
+  [ -z "$is_managed" ] || return 0
+  say 'waiting until all Redis nodes are in sync'
+  docker compose run --rm -T --no-deps operator sh /ops/redis/settled.sh </dev/null || fail 'nothing was changed'
+  nodes=$(service_names | grep -E '^redis-[0-9]+(-[0-9]+)?$' | sort -r) || fail 'no Redis node runs here'
+  (umask 077 && mkdir -p "$backups")
+  # The backup is as large as the data of a node. A node that restarts copies its data from the master.
+  for node in $nodes; do
+    data_kb=$(docker compose exec -T "$node" du -sk /data </dev/null | cut -f 1)
+    needed_kb=$((2 * data_kb + 1000000))
+    [ "$(df -Pk "$backups" | free)" -gt "$needed_kb" ] ||
+      fail "$backups needs $((needed_kb / 1000)) MB of free disk space; nothing was changed"
+    [ "$(docker compose exec -T "$node" df -Pk /data </dev/null | free)" -gt "$needed_kb" ] ||
+      fail "$node needs $((needed_kb / 1000)) MB of free disk space; nothing was changed"
+  done
+}
 
-# --- checks, without any effect ---
+get_image() {
+  if [ -n "$(setting IMAGE)" ]; then
+    say 'pulling the image'
+    quietly 'IMAGE in .env could not be pulled; nothing was changed' docker compose pull --policy missing
+  else
+    say 'building the image, which can take some minutes'
+    has_older_image=$newer
+    quietly 'the image could not be built; nothing was changed' docker compose build
+  fi
+}
 
-service_names | grep -qx api || fail 'no instance runs here; "docker compose up --wait" starts the new version'
-quietly 'the compose files or .env have a mistake; nothing was changed' docker compose config --quiet
-quietly 'nothing was changed' docker compose run --rm --no-deps -T secrets
-say 'waiting until all Redis nodes are in sync'
-quietly 'nothing was changed' docker compose run --rm -T --no-deps operator sh /ops/redis/settled.sh
+# One node for each master.
+back_up() {
+  [ -z "$is_managed" ] || { say 'no backup is made of a managed Redis: take a snapshot at your provider'; return; }
+  saved= wanted=
+  for node in $nodes; do
+    shard=$(shard_of "$node")
+    case " $saved " in *" $shard "*) continue ;; esac
+    wanted="$wanted $shard"
+    file=$backups/items-$shard-$(date -u +%Y%m%dT%H%M%SZ).tar
+    if (umask 077 && docker compose exec -T "$node" sh /ops/redis/backup.sh </dev/null >"$file.new" 2>"$file.log"); then
+      mv "$file.new" "$file"
+      saved="$saved $shard"
+      say "backup: $file"
+    else
+      cat "$file.log" >&2
+    fi
+    rm -f "$file.new" "$file.log"
+  done
+  for shard in $wanted; do
+    case " $saved " in *" $shard "*) ;; *) fail 'the backup is incomplete; nothing was changed' ;; esac
+  done
+}
 
-nodes=$(service_names | grep -E '^redis-[0-9]+(-[0-9]+)?$' | sort -r) || fail 'no Redis node runs here'
-backups=${BACKUP_DIR:-./backups}
-(umask 077 && mkdir -p "$backups")
-# The backup is as large as the data of a node. A node that restarts copies its data from the master.
-for node in $nodes; do
-  data_kb=$(docker compose exec -T "$node" du -sk /data </dev/null | cut -f 1)
-  needed_kb=$((2 * data_kb + 1000000))
-  [ "$(df -Pk "$backups" | free)" -gt "$needed_kb" ] ||
-    fail "$backups needs $((needed_kb / 1000)) MB of free disk space; nothing was changed"
-  [ "$(docker compose exec -T "$node" df -Pk /data </dev/null | free)" -gt "$needed_kb" ] ||
-    fail "$node needs $((needed_kb / 1000)) MB of free disk space; nothing was changed"
-done
+# replace_redis MESSAGE
+replace_redis() {
+  [ -z "$is_managed" ] || return 0
+  say 'restarting the Sentinels and Redis nodes that run another version'
+  sh "$scripts/restart-redis.sh" --changed || fail "$1"
+}
 
-if docker compose config --environment | grep -q '^IMAGE=.'; then
-  say 'pulling the new version'
-  quietly 'IMAGE in .env could not be pulled; nothing was changed' docker compose pull --policy missing
-else
-  say 'building the new version'
-  quietly 'the new version could not be built; nothing was changed' docker compose build
-fi
-if [ "${1:-}" != --back ]; then
+replace_instances() {
+  say 'replacing the instances'
+  sh "$scripts/restart-instances.sh" || fail 'the old version continues; correct the cause and run this again'
+  [ -n "$is_managed" ] || quietly 'the keepers did not start' docker compose up --detach --wait --no-deps keeper
+}
+
+replace_others() {
+  say 'replacing what else has changed'
+  # Only a changed nginx service gets a new container, which refuses connections for some seconds. Do not wait for feeds.
+  quietly 'nginx did not start' docker compose up --detach --wait --no-deps --timeout 3 nginx
+  if [ -f ops/nginx/reload.sh ]; then
+    docker compose exec -T nginx sh /ops/nginx/reload.sh <nginx.conf || fail 'nginx continues with its former configuration'
+  fi
+  count=$(docker compose ps --quiet api | grep -c .)
+  quietly 'a container did not start, see "docker compose ps --all"' docker compose up --detach --wait --scale "api=$count"
+  # These read their files only when they start, or after a signal.
+  docker compose kill --signal HUP prometheus alertmanager >/dev/null 2>&1 || true
+  docker compose restart alert-log >/dev/null 2>&1 || true
+}
+
+update() {
+  check_settings
+  check_redis
+  get_image
   quietly 'the new version rejects a setting; nothing was changed' \
     docker compose run --rm --no-deps -T api node src/main.ts --check
   quietly 'nginx.conf has a mistake; nothing was changed' \
     docker compose run --rm --no-deps -T nginx sh /ops/nginx/start.sh -t
-fi
-
-# --- backup: one node for each master ---
-
-saved= wanted=
-for node in $nodes; do
-  shard=$(shard_of "$node")
-  case " $saved " in *" $shard "*) continue ;; esac
-  wanted="$wanted $shard"
-  file=$backups/items-$shard-$(date -u +%Y%m%dT%H%M%SZ).tar
-  if (umask 077 && docker compose exec -T "$node" sh /ops/redis/backup.sh </dev/null >"$file.new" 2>"$file.log"); then
-    mv "$file.new" "$file"
-    saved="$saved $shard"
-    say "backup: $file"
-  else
-    cat "$file.log" >&2
-  fi
-  rm -f "$file.new" "$file.log"
-done
-for shard in $wanted; do
-  case " $saved " in *" $shard "*) ;; *) fail 'the backup is incomplete; nothing was changed' ;; esac
-done
-
-# --- replace ---
-
-# Newer instances can need permissions that older Redis nodes do not give. The newer nodes also serve older instances.
-redis() { sh "$scripts/restart-redis.sh" --changed || fail 'the instances were not changed'; }
-instances() {
-  sh "$scripts/restart-instances.sh" || fail 'the old version continues; correct the cause and run this again'
-  quietly 'the keepers did not start' docker compose up --detach --wait --no-deps keeper
+  back_up
+  # Newer instances can need permissions that older Redis nodes do not give. The newer nodes also serve older instances.
+  replace_redis 'the instances were not changed'
+  replace_instances
+  replace_others
+  say done
 }
-if [ "${1:-}" = --back ]; then instances && redis; else redis && instances; fi
 
-# Only a changed nginx service gets a new container, which refuses connections for some seconds. Do not wait for feeds.
-quietly 'nginx did not start' docker compose up --detach --wait --no-deps --timeout 3 nginx
-if [ -f ops/nginx/reload.sh ]; then
-  docker compose exec -T nginx sh /ops/nginx/reload.sh <nginx.conf || fail 'nginx continues with its former configuration'
+[ -f docker-compose.yml ] || fail 'run it in the directory of docker-compose.yml'
+scripts=$(cd "$(dirname "$0")" && pwd)
+backups=${BACKUP_DIR:-./backups}
+case $#:${1:-} in
+  0: | 2:--back) ;;
+  1:--back) fail 'name the version to return to; CHANGELOG.md lists them' ;;
+  *) fail "unknown arguments: $*" ;;
+esac
+service_names | grep -qx api || fail 'no instance runs here; "docker compose up --wait" starts the version of this directory'
+is_managed=$(setting REDIS_URL)
+if [ $# -eq 0 ]; then
+  update
+else
+  # shellcheck source=/dev/null
+  . "$scripts/go-back.sh"
+  go_back "$2"
 fi
-count=$(docker compose ps --quiet api | grep -c .)
-quietly 'a container did not start, see "docker compose ps --all"' docker compose up --detach --wait --scale "api=$count"
-# These read their files only when they start, or after a signal.
-docker compose kill --signal HUP prometheus alertmanager >/dev/null 2>&1 || true
-docker compose restart alert-log >/dev/null 2>&1 || true
-say "done${newer:+; this directory is at $version now, and \"git checkout -\" returns to the newer one}"

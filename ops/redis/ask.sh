@@ -34,6 +34,7 @@ users() {
     /^user / { if (line != "") print line; line = "user " $2 (($2 in hash) ? " on " hash[$2] : " off"); next }
     { gsub(/%PREFIX%/, prefix); for (i = 1; i <= NF; i++) if (!index(" " unknown " ", " " $i " ")) line = line " " $i }
     END { print line }' "$SECRETS/users" "$1"
+  printf 'user version-%s off\n' "$(sh "$(dirname "$1")/version.sh")"
 }
 
 # A paused process accepts connections but never responds, and redis-cli has no timeout for that. macOS has no `timeout`

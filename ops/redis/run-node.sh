@@ -123,7 +123,6 @@ run_node() {
   mv "$dir/node.conf.new" "$dir/node.conf"
   touch "$dir/alive" 2>/dev/null || true
   until flush; do wait_because "the disk of $dir rejects data: $error"; done
-  { sh "$here/version.sh" >"$dir/started-with"; } 2>/dev/null || true
   flush_while_alive "$$" &
   exec "$engine" "$dir/node.conf" "$@"
 }

@@ -11,6 +11,9 @@
 # start-redis.sh. SECRETS: directory of the role "operator".
 set -eu
 
+# How often to say what it waits for.
+REPORT_SECONDS=10
+
 least=${1:-0}
 case $least in *[!0-9]* | '') printf 'settled: "%s" is not a number of replicas\n' "$1" >&2; exit 1 ;; esac
 # shellcheck disable=SC2034 # read by ask.sh
@@ -79,7 +82,12 @@ sees_well() {
 }
 
 end=$(($(date +%s) + ${WAIT_SECONDS:-300}))
+report_at=$(($(date +%s) + REPORT_SECONDS))
 while look && [ -n "$what" ]; do
+  if [ "$(date +%s)" -ge "$report_at" ]; then
+    printf 'settled: waiting, because %s\n' "$what" >&2
+    report_at=$(($(date +%s) + REPORT_SECONDS))
+  fi
   [ "$(date +%s)" -lt "$end" ] || { printf 'settled: not yet: %s\n' "$what" >&2; exit 1; }
   sleep 0.5
 done

@@ -74,6 +74,5 @@ mv "$dir/users.acl.new" "$dir/users.acl"
 } >"$file.new"
 mv "$file.new" "$file"
 
-{ sh "$here/version.sh" >"$dir/started-with"; } 2>/dev/null || true
 # Not redis-sentinel, which some packages lack.
 exec "$engine" "$file" --sentinel "$@"

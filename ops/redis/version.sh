@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints a checksum of the files that Redis nodes and Sentinels read only when they start. They keep it in the file
-# "started-with", so that restart-redis.sh can find those that need a restart.
+# Prints a checksum of the files that Redis nodes and Sentinels read only when they start. Each has a user "version-CHECKSUM",
+# as which nobody can log in, so that restart-redis.sh can ask it what it runs. A file would outlive the start of another release.
 set -eu
 cd "$(dirname "$0")"
-cat ./*.acl redis.conf start-*.sh run-node.sh | cksum
+cat ./*.acl redis.conf ask.sh start-*.sh run-node.sh | cksum | cut -d ' ' -f 1

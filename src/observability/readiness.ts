@@ -10,6 +10,9 @@ export type ReadinessReport = {
 /** A problem of the Redis setup. With the effect `forbids`, Redis could lose items, so the process is never ready. */
 type Obstacle = { readonly effect: string; readonly text: string };
 
+/** A problem that stops subscriptions, but no saves. */
+type Impairment = { readonly kind: string; readonly text: string };
+
 /**
  * Ready between `started` and `drain`, if Redis responded within the tolerance. The tolerance is longer than a
  * failover: removing all instances from the load balancer would only hide it.
@@ -22,6 +25,8 @@ export class Readiness {
   #storeSeenMs = Number.NEGATIVE_INFINITY;
   #storeReachable = false;
   #obstacles: readonly Obstacle[] = [];
+  /** While there is one, the process is not ready, but serves the requests that it gets. */
+  impairments: readonly Impairment[] = [];
 
   constructor(toleranceMs: number, nowMs: () => number = () => performance.now()) {
     this.#toleranceMs = toleranceMs;
@@ -69,7 +74,7 @@ export class Readiness {
     return {
       status: this.#status(),
       storeReachable: this.#storeReachable,
-      reasons: this.#obstacles.map(({ text }) => text),
+      reasons: [...this.#obstacles, ...this.impairments].map(({ text }) => text),
     };
   }
 
@@ -77,7 +82,8 @@ export class Readiness {
     if (this.#isDraining) return 'draining';
     if (this.#isForbidden) return 'misconfigured';
     if (!this.#hasStarted) return 'starting';
-    return this.#hasLostStore ? 'store-unreachable' : 'ready';
+    if (this.#hasLostStore) return 'store-unreachable';
+    return this.impairments.length > 0 ? 'misconfigured' : 'ready';
   }
 
   get #isForbidden(): boolean {

@@ -72,12 +72,13 @@ export async function start(
     lockOutcomes: LOCK_OUTCOMES,
     buildInfo: { version, node: process.version },
     pendingSaves: () => queue.pending,
-    setup: { kinds: SETUP_PROBLEMS, problems: () => store.setup.problems },
+    setup: { kinds: SETUP_PROBLEMS, problems: () => setupProblems() },
     shards: () => (config.REDIS_CLUSTER === undefined ? [] : store.reports.sets()),
   });
   const tracing = await openTracing(config, version, metrics, logger);
   undo.defer(() => tracing?.close(TRACING_GRACE_MS));
   const readiness = new Readiness(STORE_LOST_AFTER_MS);
+  const setupProblems = () => [...store.setup.problems, ...readiness.impairments];
   const sourceNames = (): string[] => [...sources.entries().values()].map(({ space, name }) => inSpace(space, name));
   const checkFiles = async (): Promise<string | null> => {
     const lost = await findLostFile(config, store, logger);
@@ -116,7 +117,7 @@ export async function start(
       totals: await saveTotals(metrics),
       waiting: queue.pending,
       sources: await sourceTotals(metrics),
-      problems: [...store.setup.problems.map(({ text }) => text), ...sourceWatch.problems],
+      problems: [...setupProblems().map(({ text }) => text), ...sourceWatch.problems],
     }),
     subscriptions: subscriptions.counts,
     intervalMs: STATUS_INTERVAL_MS,
@@ -171,7 +172,8 @@ export async function start(
     return lost;
   };
   const refuse = (reason: string): void => onFatal(new ConfigError(reason));
-  undo.defer(watchStore(store, readiness, logger, refuse, beforeReady));
+  const impairment = async () => (subscriptions.entries().size === 0 ? null : store.subscriptionProblem());
+  undo.defer(watchStore(store, readiness, logger, refuse, beforeReady, impairment));
   const rest = undo.move();
   return {
     url: urlOf(app),
@@ -229,7 +231,7 @@ function openRateLimit(config: Config): RateLimit | null {
   return new RateLimit({ perSecond, burst: config.RATE_LIMIT_BURST ?? 2 * (perSecond ?? 1), maxConcurrent, nowMs });
 }
 
-function storeSettings(config: Config): StoreSettings {
+export function storeSettings(config: Config): StoreSettings {
   return {
     access: accessOf(config),
     space: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },

@@ -1,5 +1,5 @@
 // Checks the store every second, so that /readyz can respond at once.
-import type { OpenStore } from '../items/ports.ts';
+import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { Logger } from '../observability/logger.ts';
 import type { Readiness } from '../observability/readiness.ts';
 import { PollLoop } from '../poll-loop.ts';
@@ -8,7 +8,8 @@ const INTERVAL_MS = 1_000;
 
 /**
  * Updates `readiness` until the returned function is called, and logs each setup problem once. The process becomes ready when
- * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason.
+ * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason. `impairment` returns
+ * why subscriptions do not work.
  */
 export function watchStore(
   store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'setup'>,
@@ -16,6 +17,7 @@ export function watchStore(
   logger: Logger,
   onMismatch: (detail: string) => void,
   beforeReady: () => Promise<string | null> = async () => null,
+  impairment: () => Promise<StoreProblem | null> = async () => null,
 ): () => void {
   let logged: ReadonlySet<string> = new Set();
 
@@ -24,10 +26,21 @@ export function watchStore(
     if (mismatch !== null) {
       polls.close();
       onMismatch(mismatch);
-    } else if (!readiness.hasStarted) {
+      return;
+    }
+    // Before the start, so that the process is not ready for a moment. Without a response, the last result stays.
+    await checkImpairment().catch(() => {});
+    if (!readiness.hasStarted) {
       readiness.started();
       logger.info('ready');
     }
+  }
+
+  async function checkImpairment(): Promise<void> {
+    const problem = await impairment();
+    if (problem !== null && problem.text !== readiness.impairments[0]?.text)
+      logger.error({ kind: problem.kind }, problem.text);
+    readiness.impairments = problem === null ? [] : [problem];
   }
 
   const polls: PollLoop = new PollLoop(async () => {

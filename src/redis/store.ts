@@ -1,9 +1,10 @@
 // Opens and closes everything that uses Redis.
-import type { OpenStore } from '../items/ports.ts';
+import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { StoreReports } from '../status/board.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
+import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
@@ -16,6 +17,7 @@ import type { LockObserver } from './save/content-locks.ts';
 import { RedisItemErasure } from './save/item-erasure.ts';
 import { KeyClaims } from './save/key-claims.ts';
 import { RedisSaveStore, type StoreHooks } from './save/save-store.ts';
+import { subscriptionRightsProblem } from './setup/subscription-rights.ts';
 import { openMasters, type TopologyObserver, type TopologySettings } from './topology/open-masters.ts';
 import { openMigration } from './topology/open-migration.ts';
 
@@ -39,12 +41,18 @@ export type StoreObservers = TopologyObserver &
     dataNoticed(level: 'info' | 'warn', text: string): void;
   };
 
+export type RedisStore = OpenStore & {
+  readonly reports: StoreReports;
+  readonly deliveries: Deliveries;
+  readonly lastBackup: () => number;
+  /** Why Redis would reject the commands of subscriptions, or null. */
+  readonly subscriptionProblem: () => Promise<StoreProblem | null>;
+  /** Why an earlier release must not get this data. */
+  readonly obstaclesFor: (release: EarlierRelease) => Promise<string[]>;
+};
+
 /** Opens the connections and returns at once, even if Redis is unreachable. */
-export function openStore(
-  settings: StoreSettings,
-  observers: StoreObservers,
-  hooks: StoreHooks = {},
-): OpenStore & { readonly reports: StoreReports; readonly deliveries: Deliveries; readonly lastBackup: () => number } {
+export function openStore(settings: StoreSettings, observers: StoreObservers, hooks: StoreHooks = {}): RedisStore {
   const { deadlineMs, contentRetentionMs } = settings;
   const space = new StoredKeyspace(settings.space.prefix);
   const { kind } = settings.access.target;
@@ -90,6 +98,8 @@ export function openStore(
       channel: topology.statusChannel,
     },
     lastBackup: () => data.lastBackup,
+    subscriptionProblem: () => subscriptionRightsProblem(shards),
+    obstaclesFor: (release) => findObstacles(shards, release),
     usedFiles: data,
     ping: () =>
       Promise.any(shards.all.map(({ commands }) => commands.ping())).then(

@@ -32,7 +32,11 @@ case "$*" in
     echo "move to $to" >>calls
     sed -i.before "s/^\${to%-*}-.*/$to/" masters ;;
   'compose --dry-run up --detach --no-deps '*) grep -qxF "$service" other-settings && echo Recreate || echo Running ;;
-  'compose exec -T '*' sh /ops/redis/version.sh '*) ! grep -qxF "$4" other-files ;;
+  *' operator sh /ops/redis/version.sh') cat version ;;
+  *'/cli.sh redis-'*':6379 acl users' | *'/cli.sh sentinel-'?':26379 acl users')
+    node="\${*%:*6379 acl users}" node="\${node##* }"
+    echo default
+    if grep -qxF "$node" other-files; then echo version-170; else echo version-17; fi ;;
   'compose up --detach --wait --no-deps --force-recreate '*)
     echo "$service while $(cat master) is master" >>calls
     [ "$service" != "$(cat ill)" ] || { printf '%s\\n' one two three four; exit 1; }
@@ -63,15 +67,18 @@ type Set = {
   /** What runs with other settings, or started with other files, than the directory has. */
   readonly otherSettings?: readonly string[];
   readonly otherFiles?: readonly string[];
+  /** The output of version.sh. */
+  readonly version?: string;
 };
 
 function restart(set: Set = {}) {
   const { master = 'redis-1', moves = ['redis-2'], link = 'up', notWholeAt = 0, ill = '', takesOverAfter = '' } = set;
   const { numbers = [1, 2, 3], sentinels = true, shards = [], masters = [] } = set;
-  const { args = [], otherSettings = [], otherFiles = [] } = set;
+  const { args = [], otherSettings = [], otherFiles = [], version = '17' } = set;
   const dir = temporaryFolder('restart-redis');
   const files = {
     master,
+    version,
     moves: moves.join('\n'),
     link: `master_link_status:${link}`,
     'not-whole-at': `${notWholeAt}`,
@@ -112,6 +119,11 @@ test('--changed restarts only what runs with other settings or files', () => {
   expect(renewed).toEqual([...of('redis-1', 'sentinel-2', 'redis-3'), ...of('redis-2', 'redis-1')]);
   expect(status).toBe(0);
   expect(restart({ args: ['--changed'] }).calls).toEqual(['settled']);
+});
+
+test('--changed restarts everything for a release without version.sh', () => {
+  const { renewed } = restart({ args: ['--changed'], version: 'sh: 0: cannot open /ops/redis/version.sh' });
+  expect(renewed).toEqual(restart().renewed);
 });
 
 test('restarts a former master that cannot follow its newer successor, without waiting for it', () => {

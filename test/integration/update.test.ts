@@ -1,18 +1,29 @@
 // The order in which update.sh replaces everything, and where it stops. Scripts replace `docker` and the restarts.
+import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runWith } from '../support/fake-programs.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const SCRIPT = join(import.meta.dirname, '../../ops/compose/update.sh');
+const SCRIPTS = join(import.meta.dirname, '../../ops/compose');
+const MANAGED = { REDIS_URL: 'rediss://redis.example.com' };
 
 /** Names the steps by their commands. The file "fails-at" has the name of a step that fails. */
 const DOCKER = `
 case "$*" in
   'compose ps --services --status running') cat "$DIR/services"; exit ;;
   'compose config --services') cat "$DIR/services"; exit ;;
-  'compose config --environment') echo "IMAGE=$IMAGE"; exit ;;
+  'compose config --environment') env; exit ;;
+  'compose --profile * config --services') cat "$DIR/older-services"; exit ;;
+  'compose config') grep -qx 0.1.0 version || echo '  API_KEYS_FILE: /keys/api-keys.json'; exit ;;
+  'compose ps --all --format '*) sed 's/.*/& id-&/' "$DIR/services"; exit ;;
+  *'API_KEYS_FILE'*) [ -n "$HAS_KEYS" ]; exit ;;
+  'exec '?' test -f '*) [ -z "$LACKS_CHECK" ]; exit ;;
+  *' node src/process/check-going-back.ts '*) for release; do step="data for $release"; done ;;
+  'compose build api') step='build of the check' ;;
+  *" await import("*) step='older settings' ;;
+  'stop '* | 'rm '*) step=$* ;;
   'compose ps --quiet api') printf 'a\\nb\\n'; exit ;;
   *' du -sk /data') printf '1000\\t/data\\n'; exit ;;
   *' df -Pk /data') printf 'Filesystem\\n/dev/a 9 9 %s 1%% /data\\n' "$(cat "$DIR/free")"; exit ;;
@@ -42,17 +53,48 @@ type Case = {
   readonly failsAt?: string;
   readonly freeKb?: number;
   readonly args?: readonly string[];
-  readonly image?: string;
+  readonly env?: Readonly<Record<string, string>>;
+  /** The services of the version to return to. */
+  readonly olderServices?: readonly string[];
+  readonly clone?: ReturnType<typeof cloneWithReleases>;
 };
 
-function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args = [], ...options }: Case = {}) {
-  const { failsAt = '', image = '' } = options;
+const gitIn =
+  (cwd: string) =>
+  (...args: string[]): string =>
+    execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], {
+      cwd,
+      env: { PATH: process.env['PATH'] },
+      encoding: 'utf8',
+    }).trim();
+
+/** A clone with a commit for each release, and one after the last. Its changelog names the first three. */
+function cloneWithReleases() {
+  const origin = temporaryFolder('origin');
   const dir = temporaryFolder('update');
+  const git = gitIn(origin);
+  git('init', '--quiet', '--initial-branch=main');
+  let changelog = '';
+  for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'next']) {
+    writeFileSync(join(origin, 'version'), version);
+    writeFileSync(join(origin, 'CHANGELOG.md'), changelog);
+    git('add', '--all');
+    git('commit', '--quiet', '--message', version);
+    if (version === '0.4.0') git('tag', 'v0.4.0');
+    const commit = version === '0.4.0' ? '' : `Commit ${git('rev-parse', '--short=7', 'HEAD')}.`;
+    changelog = `## ${version}\n\n${commit}\n\n${changelog}`;
+  }
+  git('clone', '--quiet', '.', dir);
+  return { dir, git: gitIn(dir) };
+}
+
+function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args = [], ...options }: Case = {}) {
+  const { failsAt = '', env = {}, olderServices = services, clone = cloneWithReleases() } = options;
+  const { dir } = clone;
   const scripts = join(dir, 'ops/compose');
   mkdirSync(scripts, { recursive: true });
-  mkdirSync(join(dir, 'ops/nginx'));
-  copyFileSync(SCRIPT, join(scripts, 'update.sh'));
-  copyFileSync(join(import.meta.dirname, '../../CHANGELOG.md'), join(dir, 'CHANGELOG.md'));
+  mkdirSync(join(dir, 'ops/nginx'), { recursive: true });
+  for (const name of ['update.sh', 'go-back.sh']) copyFileSync(join(SCRIPTS, name), join(scripts, name));
   const files = {
     'docker-compose.yml': '',
     'nginx.conf': '',
@@ -60,18 +102,20 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
     'ops/compose/restart-redis.sh': restartOf('Redis'),
     'ops/compose/restart-instances.sh': restartOf('instances'),
     services: `${services.join('\n')}\n`,
+    'older-services': `${olderServices.join('\n')}\n`,
     'fails-at': failsAt,
     free: `${freeKb}`,
     steps: '',
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(dir, name), text);
-  const programs = { docker: DOCKER, git: 'echo "git $*" >>"$DIR/steps"' };
   const command = ['sh', 'ops/compose/update.sh', ...args] as const;
-  const { status, stdout, stderr } = runWith(programs, dir, command, { IMAGE: image });
+  const { status, stdout, stderr } = runWith({ docker: DOCKER }, dir, command, env);
   const steps = readFileSync(join(dir, 'steps'), 'utf8').trimEnd().split('\n');
   const backups = existsSync(join(dir, 'backups')) ? readdirSync(join(dir, 'backups')) : [];
-  return { status, output: stdout + stderr, steps, backups };
+  return { status, output: stdout + stderr, steps, backups, version: versionIn(dir) };
 }
+
+const versionIn = (dir: string): string => readFileSync(join(dir, 'version'), 'utf8');
 
 const CHECKS = ['compose files', '.env', 'sync', 'build', 'settings', 'nginx.conf'];
 const REST = ['nginx', 'reload', 'others'];
@@ -92,7 +136,7 @@ test.each([...CHECKS, 'Redis', 'instances'])('stops if "%s" fails, and replaces 
 });
 
 test('pulls IMAGE instead of building one', () => {
-  const { steps } = update({ image: 'registry.example.com/item-integration:1.0.0' });
+  const { steps } = update({ env: { IMAGE: 'registry.example.com/item-integration:1.0.0' } });
   expect(steps.slice(0, 5)).toEqual(CHECKS.map((step) => (step === 'build' ? 'pull' : step)).slice(0, 5));
 });
 
@@ -111,23 +155,93 @@ test('needs free disk space', () => {
   expect(steps.at(-1)).toBe('sync');
 });
 
-test('--back checks out the older version, and replaces the instances before Redis', () => {
-  const { status, steps } = update({ args: ['--back', '09824f2'] });
-  expect(steps[0]).toBe('git checkout --quiet 09824f2');
-  expect(steps.slice(-6)).toEqual(['instances ', 'keepers', 'Redis --changed', ...REST]);
+test('with a managed Redis, touches no node and no keeper, and says that there is no backup', () => {
+  const { status, steps, output } = update({ services: ['api'], env: MANAGED });
+  expect(steps).toEqual([...CHECKS.filter((step) => step !== 'sync'), 'instances ', ...REST]);
+  expect(output).toContain('take a snapshot');
   expect(status).toBe(0);
 });
 
-test('--back can be run again after a failure, because the newer version has the script', () => {
-  const { steps } = update({ args: ['--back', '09824f2'], failsAt: 'keepers' });
-  expect(steps.slice(-2)).toEqual(['keepers', 'git checkout --quiet -']);
-});
+describe('--back', () => {
+  const args = ['--back', '0.2.0'];
+  const OLDER_CHECKS = ['sync', 'data for 0.2.0', 'compose files', '.env', 'build', 'older settings'];
 
-test.each([
-  ['0.1.0', 'e2ab88c'],
-  ['0.2.0', '09824f2'],
-  ['v0.3.0', 'b8304e4'],
-  ['0.4.0', 'v0.4.0'],
-])('--back %s checks out %s', (version, commit) => {
-  expect(update({ args: ['--back', version] }).steps[0]).toBe(`git checkout --quiet ${commit}`);
+  test('checks the data, then the older version, and replaces the instances before Redis', () => {
+    const { status, steps, version } = update({ args });
+    expect(steps).toEqual([...OLDER_CHECKS, 'backup of redis-2', 'instances ', 'keepers', 'Redis --changed', ...REST]);
+    expect([status, version]).toEqual([0, '0.2.0']);
+  });
+
+  test.each([
+    ['0.1.0', '0.1.0'],
+    ['v0.3.0', '0.3.0'],
+    ['0.4.0', '0.4.0'],
+    ['main~3', '0.2.0'],
+  ])('%s returns to %s', (name, release) => {
+    const { steps, version } = update({ args: ['--back', name] });
+    expect([steps[1], version]).toEqual([`data for ${release}`, release]);
+  });
+
+  test('takes a hash, and checks a commit after a release as that release', () => {
+    const clone = cloneWithReleases();
+    const { steps } = update({ clone, args: ['--back', clone.git('rev-parse', '--short', 'HEAD')] });
+    expect(steps[1]).toBe('data for 0.4.0');
+  });
+
+  test.each([
+    [['--back', '0.9.0'], {}, 'there is no version 0.9.0'],
+    [['--back'], {}, 'name the version'],
+    [args, MANAGED, 'cannot use REDIS_URL'],
+  ])('%j with %j is refused at once', (given, env, reason) => {
+    expect(update({ args: given, env })).toMatchObject({
+      status: 1,
+      output: expect.stringContaining(reason) as string,
+      steps: [''],
+      version: 'next',
+    });
+  });
+
+  test.each(OLDER_CHECKS)('changes nothing if "%s" fails', (failsAt) => {
+    const { status, steps, output, version } = update({ args, failsAt });
+    const checks = OLDER_CHECKS.slice(0, OLDER_CHECKS.indexOf(failsAt) + 1);
+    // The image of the newer version is built again.
+    expect(steps).toEqual(checks.includes('build') ? [...checks, 'build'] : checks);
+    expect(output).toContain('nothing was changed');
+    expect([status, version]).toEqual([1, 'next']);
+  });
+
+  test('refuses a version that would run without the API keys', () => {
+    const { status, output, version } = update({ args: ['--back', '0.1.0'], env: { HAS_KEYS: 'yes' } });
+    expect(output).toContain('0.1.0 would run without API_KEYS_FILE');
+    expect([status, version]).toEqual([1, 'next']);
+    expect(update({ args, env: { HAS_KEYS: 'yes' } }).status).toBe(0);
+  });
+
+  test('builds the check if no running instance has it', () => {
+    const { steps } = update({ args, env: { LACKS_CHECK: 'yes' } });
+    expect(steps.slice(1, 3)).toEqual(['build of the check', 'data for 0.2.0']);
+  });
+
+  test('removes services that the older version lacks, and checks the data again', () => {
+    const { steps } = update({ args, services: ['api', 'archiver', 'redis-1'], olderServices: ['api', 'redis-1'] });
+    const removal = ['stop id-archiver', 'rm id-archiver', 'data for 0.2.0', 'instances '];
+    expect(steps.slice(OLDER_CHECKS.length + 1, OLDER_CHECKS.length + 5)).toEqual(removal);
+  });
+
+  test('stays on the branch, so that "git pull" brings the newer version again, also after a failure', () => {
+    const clone = cloneWithReleases();
+    expect(update({ clone, args, failsAt: 'keepers' }).version).toBe('next');
+    expect(update({ clone, args }).output).toContain('To update again: git pull &&');
+    clone.git('pull', '--quiet');
+    expect([clone.git('branch', '--show-current'), versionIn(clone.dir)]).toEqual(['main', 'next']);
+  });
+
+  test('does not move a branch with commits of its own', () => {
+    const clone = cloneWithReleases();
+    clone.git('commit', '--quiet', '--allow-empty', '--message', 'own');
+    update({ clone, args, failsAt: 'keepers' });
+    expect(clone.git('branch', '--show-current')).toBe('main');
+    expect(update({ clone, args }).output).toContain('To update again: git checkout main &&');
+    expect(clone.git('log', '-1', '--format=%s', 'main')).toBe('own');
+  });
 });

@@ -50,7 +50,9 @@ export function writeKeysFolder(dir: string): Record<string, string> {
   writeFileSync(files.SOURCES_FILE, `${JSON.stringify({ sources: SOURCES }, null, 2)}\n`);
   writeFileSync(files.SUBSCRIPTIONS_FILE, `${JSON.stringify({ subscriptions: SUBSCRIPTIONS }, null, 2)}\n`);
   const create = (...options: string[]): string =>
-    runKeyCommand(['create', '--file', files.API_KEYS_FILE, ...options], new Date()).split('\n')[0] ?? '';
+    runKeyCommand(['create', '--file', files.API_KEYS_FILE, ...options], new Date(), { cwd: '/', env: {} }).text.split(
+      '\n',
+    )[0] ?? '';
   const everything = ['--scopes', 'items:write,items:read,items:delete,items:deliver,subscriptions:manage'];
   return {
     main: create('--client', 'main', ...everything),

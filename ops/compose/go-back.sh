@@ -1,0 +1,110 @@
+# The steps of "update.sh --back". It reads this file, and has the functions that are not defined here.
+# shellcheck shell=sh disable=SC2034,SC2154
+
+CHECK=src/process/check-going-back.ts
+
+# commit_of VERSION: the hash of a release, or of what else git knows by this name. The first releases have no tag, so the
+# changelog names their commits.
+commit_of() {
+  named=$(awk -v heading="## ${1#v}" '/^## / { here = ($0 == heading) } here && /^Commit / { print substr($2, 1, 7) }' CHANGELOG.md)
+  case $1 in [0-9]*.*.*) named=${named:-v$1} ;; esac
+  git rev-parse --quiet --verify "${named:-$1}^{commit}"
+}
+
+# release_of COMMIT: the last release that it contains. Only that one says for certain what the commit can read.
+release_of() {
+  for number in $(sed -n 's/^## \([0-9.]*\)$/\1/p' CHANGELOG.md); do
+    if released=$(commit_of "$number") && git merge-base --is-ancestor "$released" "$1"; then
+      printf '%s\n' "$number"
+      return
+    fi
+  done
+  return 1
+}
+
+# check_out COMMIT: moves $branch there, if there is one, so that "git pull" works afterwards.
+check_out() { git checkout --quiet --detach && git checkout --quiet ${branch:+-B "$branch"} "$1"; }
+
+# Asks a running instance, because it knows what it has written. Before 0.4.0 none can say it, and this directory is built.
+check_data() {
+  say "checking whether $release can use the data"
+  checker=
+  for id in $(docker compose ps --quiet api); do
+    if docker exec "$id" test -f "$CHECK" 2>/dev/null; then checker=$id && break; fi
+  done
+  if [ -n "$checker" ]; then
+    ask_checker
+  else
+    quietly 'the check could not be built; nothing was changed' env IMAGE= docker compose build api
+    IMAGE='' docker compose run --rm --no-deps -T api node "$CHECK" "$release" </dev/null
+  fi || fail 'nothing was changed'
+}
+
+# With the layout in .env, because a running instance has the values of its start.
+ask_checker() {
+  docker exec --env "PARTITIONS=$(setting PARTITIONS)" --env "INDEX_BUCKETS=$(setting INDEX_BUCKETS)" \
+    "$checker" node "$CHECK" "$release"
+}
+
+# The settings that protect the service now, one in each line.
+protections() {
+  if docker compose exec -T api sh -c 'test -e "${API_KEYS_FILE:-}"' </dev/null; then echo API_KEYS_FILE; fi
+  if docker compose config | grep -q ' REDIS_TLS_CA_FILE:'; then echo REDIS_TLS_CA_FILE; fi
+}
+
+check_older_version() {
+  check_settings
+  # 0.1.0 needs further compose files for them.
+  for name in $protected_by; do
+    docker compose config | grep -q " $name:" ||
+      fail "$release would run without $name: add its compose files for keys and TLS to COMPOSE_FILE in .env; nothing was changed"
+  done
+  get_image
+  # As --check does, which the first releases lack.
+  quietly "$release rejects a setting or a file in keys/: remove what it does not know; nothing was changed" \
+    docker compose run --rm --no-deps -T api node --input-type=module -e "await import('./src/main.ts'); process.exit()"
+}
+
+# Services that the older version does not have. Left running, they would go on changing the data.
+remove_newer_services() {
+  known=$(docker compose --profile '*' config --services)
+  removed=$(printf '%s\n' "$containers" | while read -r service id; do
+    printf '%s\n' "$known" | grep -qxF -e "$service" || { docker stop "$id" >/dev/null && docker rm "$id" >/dev/null && echo "$service"; }
+  done)
+  [ -n "$removed" ] || return 0
+  say "removed, because $release does not have it: $(printf %s "$removed" | tr '\n' ' ')"
+  # They may have changed the data since the first check.
+  [ -z "$checker" ] || ask_checker || fail 'the newer version continues; "docker compose up --wait" starts what was removed'
+}
+
+go_back() {
+  commit=$(commit_of "$1") || fail "there is no version $1; CHANGELOG.md lists them, and a shallow clone needs \"git fetch --unshallow\""
+  release=$(release_of "$commit") || fail "$1 is older than the first release; nothing was changed"
+  case ${is_managed:+managed}:$release in
+    managed:0.[123].0) fail "the compose files of $release cannot use REDIS_URL; nothing was changed" ;;
+  esac
+  check_redis
+  check_data
+  protected_by=$(protections)
+  containers=$(docker compose ps --all --format '{{.Service}} {{.ID}}')
+
+  copy=$(mktemp -d)
+  trap 'rm -rf "$copy"' EXIT
+  cp "$scripts"/*.sh "$copy"
+  scripts=$copy
+  head=$(git rev-parse HEAD)
+  former_branch=$(git symbolic-ref --quiet --short HEAD || true)
+  # A branch with commits of its own stays where it is, because "git pull" would not bring them back.
+  if git merge-base --is-ancestor HEAD '@{upstream}' 2>/dev/null; then branch=$former_branch; fi
+  if [ -n "$branch" ]; then newer=$head; else newer=${former_branch:-$head}; fi
+  check_out "$commit" || fail 'nothing was changed'
+
+  check_older_version
+  back_up
+  remove_newer_services
+  replace_instances
+  replace_redis 'the instances run the older version; correct the cause and run this again'
+  replace_others
+  if [ -n "$branch" ]; then again='git pull'; else again="git checkout $newer"; fi
+  say "done; this directory is at $1 now. To update again: $again && sh ops/compose/update.sh"
+}

@@ -1,0 +1,50 @@
+// Process entry: `node src/process/check-going-back.ts VERSION`, with the settings of an instance. Ends with 1, and says why,
+// if that earlier release would expose or misread the stored data. `update.sh --back` runs it.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createLogger } from '../observability/logger.ts';
+import { createMetrics, observeStore } from '../observability/metrics.ts';
+import { openStore, type RedisStore } from '../redis/store.ts';
+import { type Config, loadConfig } from './config.ts';
+import { readProcessConfig } from './entry.ts';
+import { storeSettings } from './runtime.ts';
+
+/** Longer than a failover. */
+const CONNECT_TIMEOUT_MS = 60_000;
+
+const [version = ''] = process.argv.slice(2);
+if (/^\d+\.\d+\.\d+$/.test(version)) {
+  const reasons = await reasonsAgainst(readProcessConfig(loadConfig));
+  if (reasons.length === 0) console.log(`${version} can use the stored data.`);
+  else console.error([`Do not go back to ${version}:`, ...reasons].join('\n- '));
+  process.exitCode = reasons.length === 0 ? 0 : 1;
+} else {
+  console.error('Name the release to return to, such as 0.3.0.');
+  process.exitCode = 2;
+}
+
+async function reasonsAgainst(config: Config): Promise<string[]> {
+  const labels = { connections: [], unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 };
+  const metrics = createMetrics({ ...labels, buildInfo: { version, node: process.version } });
+  const settings = { ...storeSettings(config), contentRetentionMs: undefined };
+  const store = openStore(settings, observeStore(metrics, createLogger('silent')));
+  try {
+    await readLayout(store);
+    return await store.obstaclesFor({ version, layout: settings.space });
+  } catch (error) {
+    const causes = [(error as Error).message, ...store.setup.problems.map(({ text }) => text)];
+    return [`The data could not be checked: ${causes.join('; ')}`];
+  } finally {
+    await store.close(0);
+  }
+}
+
+async function readLayout(store: RedisStore): Promise<void> {
+  const deadlineMs = performance.now() + CONNECT_TIMEOUT_MS;
+  for (;;) {
+    const result = await store.checkDataVersion().catch((error: Error) => error);
+    if (result === null) return;
+    if (typeof result === 'string') throw new Error(result);
+    if (performance.now() > deadlineMs) throw result;
+    await sleep(100);
+  }
+}

@@ -1,0 +1,47 @@
+// The check of `update.sh --back`, on the data of the releases.
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { RedisServer } from '../support/redis-server.ts';
+import { startReleasedRedis } from '../support/released/archive.ts';
+import { ServiceProcess } from '../support/service-process.ts';
+
+const CHECK = join(import.meta.dirname, '../../src/process/check-going-back.ts');
+
+async function check({ url }: RedisServer, version: string, settings = {}) {
+  const program = new ServiceProcess({ REDIS_URL: url, ...settings }, undefined, [CHECK, version]);
+  const { code } = await program.ended();
+  return `${code} ${program.stdout}${program.stderr}`;
+}
+
+test('items in a space keep the service from returning to 0.2.0, but not to 0.3.0', async () => {
+  const redis = await startReleasedRedis('b8304e4');
+  expect(await check(redis, '0.3.0')).toMatch(/^0 /);
+  expect(await check(redis, '0.2.0')).toMatch(/^1 Do not go back to 0\.2\.0:\n- It knows no spaces, .* space "\w+"/);
+});
+
+test('data of 0.2.0 can return to it, but not to 0.1.0', async () => {
+  const redis = await startReleasedRedis('09824f2');
+  expect(await check(redis, '0.2.0')).toMatch(/^0 /);
+  expect(await check(redis, '0.1.0')).toMatch(/^1 .*\n- It cannot use data that a later version has created/);
+});
+
+test('data of 0.1.0 needs its layout in the settings of 0.2.0, and no deduplication keys in 0.1.0', async () => {
+  const redis = await startReleasedRedis('e2ab88c');
+  expect(await check(redis, '0.2.0')).toMatch(/^1 [^]*PARTITIONS=16 and INDEX_BUCKETS=2048/);
+  expect(await check(redis, '0.2.0', { PARTITIONS: '16', INDEX_BUCKETS: '2048' })).toMatch(/^0 /);
+  expect(await check(redis, '0.1.0')).toMatch(/^0 /);
+  const url = await new ServiceProcess({ REDIS_URL: redis.url }).ready();
+  const body = '{"content":"last","dedupKey":"order-17"}';
+  await fetch(`${url}/v1/items`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  expect(await check(redis, '0.1.0')).toMatch(/^1 .*\n- It knows no deduplication keys/);
+});
+
+test('a newer format in one partition is enough to refuse', async () => {
+  const server = await RedisServer.started();
+  expect(await check(server, '0.3.0')).toMatch(/^0 /);
+  const redis = new Redis(server.url);
+  onTestFinished(() => redis.disconnect());
+  await redis.hset('meta:{7}', 'version', '6');
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 6/);
+});
