@@ -5,7 +5,7 @@ import { FileError } from './json-file.ts';
 const args = process.argv.slice(2);
 try {
   const isHelp = args.length === 0 || args.some((arg) => ['help', '--help', '-h'].includes(arg));
-  const shell = { cwd: process.cwd(), env: {} };
+  const shell = { cwd: process.cwd(), env: process.env };
   const { text, notes } = isHelp ? { text: KEY_HELP, notes: [] } : runKeyCommand(args, new Date(), shell);
   console.log(text);
   for (const note of notes) console.error(note);

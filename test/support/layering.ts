@@ -45,6 +45,9 @@ const RULES: Readonly<Record<string, Rule>> = {
 const ROOMS = [['connection'], ['masters'], ['confirm'], ['data'], ['save', 'read', 'deliver', 'setup'], ['topology']];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));
 
+/** `npm run key` reads the environment to find the file of the service. */
+const READ_ENVIRONMENT = ['process/entry.ts', 'access/main.ts'];
+
 type Import = { readonly from: string; readonly to: string };
 
 const IMPORT = /(?:^|[;\n])\s*(?:import|export)\s+(?:type\s+)?(?:[^'"();]*?\sfrom\s*)?['"]([^'"]+)['"]/g;
@@ -59,7 +62,7 @@ export function findViolations(sources: Sources): string[] {
     if (why !== null) found.push(`${from} imports ${to}: ${why}`);
   }
   for (const [path, text] of Object.entries(sources)) {
-    if (path !== 'process/entry.ts' && /\bprocess\s*(\.|\[\s*['"])\s*(env|exit)\b/.test(withoutComments(text))) {
+    if (!READ_ENVIRONMENT.includes(path) && /\bprocess\s*(\.|\[\s*['"])\s*(env|exit)\b/.test(withoutComments(text))) {
       found.push(`${path} uses process.env or process.exit, which only entry.ts may`);
     }
   }

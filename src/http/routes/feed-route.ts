@@ -8,20 +8,20 @@ import { inSpace, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../server/authentication.ts';
 import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../server/cursors.ts';
-import { ClientPlaces } from '../server/client-places.ts';
 import { ProblemError } from '../server/problems.ts';
 import { clientOf } from '../server/rate-limit.ts';
 import { recordRequest } from '../server/request-log.ts';
 import { EVENT_HEADERS, sendEvents } from '../server/responses.ts';
 import { feedQuery } from '../server/queries.ts';
 import { parseQuery } from '../server/validation.ts';
+import { FeedPlaces } from './feed-places.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
 
 export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
-  const consumers = new ClientPlaces(maxFeedConsumers);
+  const consumers = new FeedPlaces(maxFeedConsumers);
 
   app.get(
     '/v1/items/feed',
@@ -40,7 +40,7 @@ export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
           members: { cursor: cursors.encode(skipping) },
         });
       }
-      const leave = consumers.take(clientOf(request));
+      const leave = consumers.take(clientOf(request), () => reply.raw.destroy());
       if (leave === null) {
         throw new ProblemError('overloaded', `this instance has its maximum of ${maxFeedConsumers} feed consumers`);
       }

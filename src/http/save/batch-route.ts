@@ -70,8 +70,8 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
       const { body } = request;
       const mode = body instanceof Readable ? 'stream' : 'batch';
       const form = readPreferences(request.headers);
-      const { first, source } = parseQuery(batchQuery, request.query);
-      const events = source === undefined ? null : ownSource(source, request, deps);
+      const { first } = parseQuery(firstQuery, request.query);
+      const events = namedSource(request, deps);
       const options = { mode, form, first, events } as const;
       const items = new BatchSave(request, deps, options);
       const applied = preferenceApplied(form);
@@ -167,18 +167,28 @@ function cutOff({ raw: input }: FastifyRequest, { raw: output }: FastifyReply, e
   }
 }
 
-/** The webhook source that a client fills. Throws if there is none with this name, or if the client may not do that. */
-function ownSource(name: string, request: FastifyRequest, { sources }: AppDeps): Source {
+/**
+ * The webhook source that a client fills, or null. Throws if the client may not do that. Programs for 0.2.0 can have a
+ * parameter `source` of their own, so another value is an error only beside `first`, which our client always sends.
+ */
+function namedSource(request: FastifyRequest, { sources }: AppDeps): Source | null {
   const { caller } = request;
+  const { source: name, first } = request.query as Readonly<Record<string, unknown>>;
+  if (name === undefined) return null;
+  const found = typeof name === 'string' ? sources.get(name) : undefined;
+  if (found === undefined || (caller !== null && spaceIn(request) !== (found.space ?? ''))) {
+    if (first === undefined) return null;
+    const errors = [{ parameter: 'source', detail: 'is not the name of a source in the sources file' }];
+    throw new ProblemError('validation-failed', 'there is no source with this name', { errors });
+  }
   if (caller !== null && !caller.scopes.has('items:delete'))
     throw new ProblemError('forbidden', 'to save events of a source, an API key needs the scope items:delete', {
       headers: { 'www-authenticate': 'Bearer realm="items", error="insufficient_scope", scope="items:delete"' },
     });
-  const found = sources.get(name);
-  if (found !== undefined && (caller === null || spaceIn(request) === (found.space ?? ''))) return found;
-  const errors = [{ parameter: 'source', detail: 'is not the name of a source in the sources file' }];
-  throw new ProblemError('validation-failed', 'there is no source with this name', { errors });
+  return found;
 }
+
+const firstQuery = batchQuery.pick({ first: true });
 
 const isNdjson = ({ mediaType = '' }: FastifyRequest): boolean => NDJSON_TYPES.test(mediaType);
 
