@@ -1,6 +1,6 @@
 // Contents, and what makes two items equal.
-import { hash } from 'node:crypto';
-import { canonicalJson } from './json/canonical-json.ts';
+import { createHash, hash } from 'node:crypto';
+import { canonicalBytes } from './json/canonical-json.ts';
 import { levelsOf } from './json/json-scan.ts';
 import { markedDigest, spaceOf } from './space.ts';
 
@@ -109,8 +109,10 @@ export function eventWith({ hex }: Identity, source: string): Identity {
 }
 
 function contentIdentity(content: Content, space: string): Identity {
-  const { kind, text } = comparedForm(content);
-  return identityFrom(space === '' ? `${kind}\n${text}` : `space\n${space}\n${kind}\n${text}`, space);
+  const { kind, value } = comparedForm(content);
+  const prefix = space === '' ? `${kind}\n` : `space\n${space}\n${kind}\n`;
+  const hex = createHash('sha256').update(prefix).update(value).digest('hex');
+  return new Identity(markedDigest(hex.slice(0, 2 * DIGEST_BYTES), space));
 }
 
 /** Whether the saved item with the same deduplication key has another content. Undefined without a key. */
@@ -120,15 +122,13 @@ export function contentDiffers({ content: a, details }: NewItem, { content: b }:
   return a.text !== b.text && (a.kind === 'string' || contentIdentity(a, '').hex !== contentIdentity(b, '').hex);
 }
 
-/**
- * The compared text: a string itself; the canonical form (RFC 8785) of any other JSON value, or the text as
- * sent if it has none.
- */
-export function comparedForm({ kind, text }: Content): {
-  readonly kind: 'string' | 'json' | 'text';
-  readonly text: string;
-} {
-  if (kind === 'string') return { kind, text };
-  const canonical = canonicalJson(text);
-  return canonical === null ? { kind: 'text', text } : { kind, text: canonical };
+/** What is compared, as text or in UTF-8. */
+type ComparedForm = { readonly kind: 'string' | 'json' | 'text'; readonly value: string | Buffer };
+
+/** A string itself; the canonical form (RFC 8785) of any other JSON value, or the text as sent if it has none. */
+export function comparedForm(content: Content): ComparedForm {
+  if (content.kind === 'string') return { kind: 'string', value: content.bytes ?? content.text };
+  const bytes = content.bytes ?? Buffer.from(content.text);
+  const canonical = canonicalBytes(bytes);
+  return canonical === null ? { kind: 'text', value: bytes } : { kind: 'json', value: canonical };
 }

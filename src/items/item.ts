@@ -56,9 +56,19 @@ export const expiredItemAt = (position: ItemPosition): ExpiredItem => ({
 /** The item as JSON. Its content is as it was sent: members keep their order, and numbers their digits. */
 export function itemJson(item: Item | ExpiredItem): string {
   if ('contentExpired' in item) return JSON.stringify(item);
-  const { id, content, details, source, createdAt } = item;
-  return `{"id":"${id}","content":${contentJson(content)},"source":${JSON.stringify(nameIn(source))}${detailsJson(details)},"createdAt":"${createdAt}"}`;
+  return beforeContent(item) + contentJson(item.content) + afterContent(item);
 }
+
+/** The same in UTF-8. A JSON content that came as bytes is not decoded for it. */
+export function itemBytes(item: Item): Buffer {
+  const { kind, bytes } = item.content;
+  if (kind !== 'json' || bytes === undefined) return Buffer.from(itemJson(item));
+  return Buffer.concat([Buffer.from(beforeContent(item)), bytes, Buffer.from(afterContent(item))]);
+}
+
+const beforeContent = ({ id }: Item): string => `{"id":"${id}","content":`;
+const afterContent = ({ source, details, createdAt }: Item): string =>
+  `,"source":${JSON.stringify(nameIn(source))}${detailsJson(details)},"createdAt":"${createdAt}"}`;
 
 const contentJson = ({ kind, text }: Content): string => (kind === 'string' ? JSON.stringify(text) : text);
 

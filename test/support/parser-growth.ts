@@ -77,11 +77,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ['the canonical form', JSON_SHAPES, canonicalJson],
   ['the parts of a JSON text', JSON_SHAPES, partsOf],
   ['the number of values', mixed(['[', '"', '\\', ',']), (text) => hasMoreValues(text, Infinity)],
-  ['a posted item', JSON_SHAPES, (text) => readItem(`{"content":${text}}`, Infinity)],
+  ['a posted item', JSON_SHAPES, (text) => readItem(Buffer.from(`{"content":${text}}`), Infinity)],
   [
     'a posted batch',
     JSON_SHAPES,
-    (text) => readBatch(`{"items":[{"content":${text}},{"content":${text}}]}`, Infinity).map((read) => read()),
+    (text) =>
+      readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), Infinity).map((read) => read()),
   ],
   ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
   ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],

@@ -93,13 +93,13 @@ function startOf(
  * why items are equal or not.
  */
 function lookupRoute(app: FastifyInstance, { store, maxContentBytes }: AppDeps): void {
-  app.post<{ Body: string | undefined }>(
+  app.post<{ Body: Buffer | undefined }>(
     '/v1/items/lookup',
     { config: { scope: 'items:read', statusCodes: [200, 400, 401, 403, 404, 410, 413, 415, 422, 429, 500, 503] } },
     async (request, reply) => {
       const wanted = readItem(request.body, maxContentBytes);
-      const { kind, text: canonical } = comparedForm(wanted.content);
-      const compared = { kind, canonical, sha256: hash('sha256', canonical) };
+      const { kind, value } = comparedForm(wanted.content);
+      const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
       const item = await store.lookup(identityOf(wanted, sourceOf(request.caller)));
       if (item === null) {
         throw new ProblemError('item-not-found', 'no such item is saved', { members: compared });

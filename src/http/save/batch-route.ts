@@ -33,7 +33,7 @@ const NDJSON_TYPES =
   /^(?:application\/stream\+json|(?:application|text)\/(?:x-)?(?:ndjson|ldjson|jsonl|jsonlines|json-lines))(?:;|$)/;
 
 /** A stream is read while it arrives. */
-type Body = string | undefined | Readable;
+type Body = Buffer | undefined | Readable;
 
 export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
   const { admission, maxContentBytes } = deps;

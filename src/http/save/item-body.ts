@@ -1,7 +1,8 @@
 // Reads posted items: single ones, and those of a batch in one JSON body.
 import { z } from 'zod';
-import { type Content, isTooDeep, MAX_CONTENT_LEVELS, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { hasMoreValues, levelsOf, type Part, partsOf } from '../../items/json/json-scan.ts';
+import { JsonValue } from '../../items/body/json-value.ts';
+import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem, NO_DETAILS } from '../../items/content.ts';
+import { hasMoreValues } from '../../items/json/json-scan.ts';
 import { MAX_BATCH_ITEMS } from '../server/limits.ts';
 import { type ProblemDetail, ProblemError } from '../server/problems.ts';
 import { parseBody } from '../server/validation.ts';
@@ -40,29 +41,22 @@ export const newItem = z
   .strictObject({ content: sentContent, dedupKey: dedupKey.optional() }, 'must be an object with the member content')
   .meta({ id: 'NewItem' });
 
-type Posted = z.input<typeof newItem>;
-
 /** `problem`: why it is rejected if it is new. Earlier versions saved such items, whose duplicates still get a 409. */
 export type SentItem = NewItem & { readonly problem?: ProblemError };
 
-/** Room for the other parts of a body, in characters and in JSON values. */
-const AROUND_CONTENT = { length: 4_096, values: 16 };
+/** Room for the other parts of a body, in bytes and in JSON values. */
+const AROUND_CONTENT = { bytes: 4_096, values: 16 };
 
 /**
- * Parses the item in a body. Its content has at most `maxContentBytes` in UTF-8. Throws a `malformed-json` or
+ * Reads the item in a body of valid UTF-8. Its content has at most `maxContentBytes`. Throws a `malformed-json` or
  * `validation-failed` problem.
  */
-export function readItem(text: string | undefined, maxContentBytes: number): SentItem {
+export function readItem(body: Buffer | undefined, maxContentBytes: number): SentItem {
   // A body this long is valid only if its content is a string with escapes, and then it has few values. Others are rejected
-  // before JSON.parse, which blocked the process for 850 ms on 8 MB of member names.
-  if (
-    text !== undefined &&
-    text.length > maxContentBytes + AROUND_CONTENT.length &&
-    hasMoreValues(text, AROUND_CONTENT.values)
-  ) {
-    throw tooLarge('', maxContentBytes);
-  }
-  return itemFrom(readJson(text), text ?? '', maxContentBytes);
+  // first, because validating 8 MB of member names would block the process for a second.
+  const isLong = body !== undefined && body.length > maxContentBytes + AROUND_CONTENT.bytes;
+  if (isLong && hasMoreValues(body.toString('latin1'), AROUND_CONTENT.values)) throw tooLarge('', maxContentBytes);
+  return itemFrom(readJson(body), maxContentBytes);
 }
 
 /** The body of a batch. Items are validated one by one, see `itemFrom`. */
@@ -80,71 +74,75 @@ const batchBody = z.strictObject(
  * Returns a function for each item, which returns the item or throws a `validation-failed` problem with pointers into
  * the body. Throws at once if the body is not a batch.
  */
-export function readBatch(text: string | undefined, maxContentBytes: number): (() => SentItem)[] {
-  if (text !== undefined && hasMoreValues(text, MAX_BATCH_VALUES)) {
+export function readBatch(body: Buffer | undefined, maxContentBytes: number): (() => SentItem)[] {
+  const json = readJson(body);
+  if (json.outline.values > MAX_BATCH_VALUES) {
     throw new ProblemError(
       'payload-too-large',
       `the items must have at most ${MAX_BATCH_VALUES} values in all; more can be sent as application/x-ndjson`,
     );
   }
-  const { items } = parseBody(batchBody, readJson(text));
-  const body = text ?? '';
-  const parts = partsOf(body, onlyPart(partsOf(body), 'items').start);
-  return items.map((item, index) => {
-    const { start = 0, end = 0 } = parts[index] ?? {};
-    return () => itemFrom(item, body.slice(start, end), maxContentBytes, `/items/${index}`);
-  });
+  const { members } = json;
+  const { items } = parseBody(
+    batchBody,
+    shallow(json, members, (_name, value) => (value.isList ? value.firstElements(MAX_BATCH_ITEMS + 1) : null)),
+  );
+  rejectRepeated(members);
+  return items.map((item, index) => () => itemFrom(item as JsonValue, maxContentBytes, `/items/${index}`));
 }
 
-/** Parses a body. Throws a `malformed-json` problem without the text, which the parser's own error quotes. */
-export function readJson(text: string | undefined): unknown {
-  if (text === undefined) throw new ProblemError('malformed-json', 'the request has no body');
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new ProblemError('malformed-json', text.trim() === '' ? 'the body is empty' : 'the body is not valid JSON');
-  }
+/** Checks a body without building its values. Throws a `malformed-json` problem. */
+export function readJson(body: Buffer | undefined): JsonValue {
+  if (body === undefined) throw new ProblemError('malformed-json', 'the request has no body');
+  const json = JsonValue.in(body);
+  if (json !== null) return json;
+  throw new ProblemError(
+    'malformed-json',
+    body.toString().trim() === '' ? 'the body is empty' : 'the body is not valid JSON',
+  );
 }
 
-/**
- * Converts a parsed value to an item. `text` is its JSON, from which the content is copied unchanged. `at` is the
- * pointer to the item in the body. Throws a `validation-failed` problem.
- */
-function itemFrom(value: unknown, text: string, maxContentBytes: number, at = ''): SentItem {
-  const parts = typeof value === 'object' && value !== null && 'content' in value ? partsOf(text) : [];
-  const { sent, details } = membersOf(value, parts, at);
-  const { start, end } = onlyPart(parts, 'content', at);
-  const json = text.slice(start, end);
-  // A lone surrogate has no UTF-8 form, so the content keeps its JSON notation.
-  const content: Content =
-    typeof sent === 'string' && sent.isWellFormed() ? { kind: 'string', text: sent } : { kind: 'json', text: json };
-  // UTF-8 never takes fewer bytes than a string has UTF-16 units, so most texts need no second pass.
-  if (content.text.length > maxContentBytes || Buffer.byteLength(content.text) > maxContentBytes) {
-    throw tooLarge(at, maxContentBytes);
-  }
-  if (content.kind === 'string' || !isTooDeep(json)) return { content, details };
-  const detail = `must have at most ${MAX_CONTENT_LEVELS} levels of objects and arrays, and has ${levelsOf(json)}`;
+type Members = JsonValue['members'];
+
+/** What a schema gets to validate: the object with a value of our choice for each member, so that no content is parsed. */
+const shallow = (
+  json: JsonValue,
+  members: Members,
+  valueOf: (name: string, value: JsonValue) => unknown,
+): object | null =>
+  json.isContainer && !json.isList
+    ? Object.fromEntries(members.map(([name, value]) => [name, valueOf(name, value)]))
+    : null;
+
+/** The content is taken as it is written. `at` is the pointer to the item in the body. Throws a `validation-failed` problem. */
+function itemFrom(json: JsonValue, maxContentBytes: number, at = ''): SentItem {
+  const { members } = json;
+  const sent = shallow(json, members, (name, value) => (name === 'dedupKey' && value.isString ? value.scalar : value));
+  const { content: value, dedupKey: key } = parseBody(newItem, sent, at);
+  rejectRepeated(members, at);
+  const content = contentOf(value as JsonValue);
+  if ((content.bytes?.length ?? Buffer.byteLength(content.text)) > maxContentBytes) throw tooLarge(at, maxContentBytes);
+  const details = key === undefined ? NO_DETAILS : { dedupKey: key };
+  // The item itself is the first level.
+  const levels = json.outline.levels - 1;
+  if (levels <= MAX_CONTENT_LEVELS) return { content, details };
+  const detail = `must have at most ${MAX_CONTENT_LEVELS} levels of objects and arrays, and has ${levels}`;
   return { content, details, problem: invalid({ pointer: `${at}/content`, detail }) };
 }
 
-/** Validates the members of an item. Most have only a content, which can be any value. */
-function membersOf(value: unknown, parts: readonly Part[], at: string) {
-  if (parts.length === 1 && parts[0]?.name === 'content')
-    return { sent: (value as Posted).content, details: NO_DETAILS };
-  const { content: sent, ...details } = parseBody(newItem, value, at);
-  return { sent, details };
+function contentOf(value: JsonValue): Content {
+  const text = value.isString ? value.scalar : undefined;
+  // A lone surrogate has no UTF-8 form, so the content keeps its JSON notation.
+  return text?.isWellFormed() === true ? { kind: 'string', text } : new EncodedContent('json', value.bytes);
 }
 
 /**
- * The member with this name. Throws a `validation-failed` problem if any member occurs twice: parsers differ in which one counts.
- * Call it after the names are validated, so that there are few different ones.
+ * Throws a `validation-failed` problem if a member occurs twice: parsers differ in which one counts. Call it after the names
+ * are validated, so that there are few different ones.
  */
-function onlyPart(parts: readonly Part[], name: string, at = ''): Part {
-  const repeated = parts.find((part, i) => parts.findIndex((other) => other.name === part.name) < i);
-  if (repeated !== undefined) throw invalid({ pointer: `${at}/${repeated.name}`, detail: 'occurs more than once' });
-  const found = parts.find((part) => part.name === name);
-  if (found === undefined) throw new Error(`a checked body has no member ${name}`);
-  return found;
+function rejectRepeated(members: Members, at = ''): void {
+  const repeated = members.find(([name], i) => members.findIndex(([other]) => other === name) < i);
+  if (repeated !== undefined) throw invalid({ pointer: `${at}/${repeated[0]}`, detail: 'occurs more than once' });
 }
 
 const tooLarge = (at: string, maxContentBytes: number): ProblemError =>

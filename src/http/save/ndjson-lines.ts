@@ -1,15 +1,14 @@
 // Splits a stream into lines.
 import { isUtf8 } from 'node:buffer';
-import { textOf } from '../server/body-parser.ts';
 import { MAX_BODY_BYTES } from '../server/limits.ts';
 import { ProblemError } from '../server/problems.ts';
 
-/** The text of a line without its line feed, or the reason why it has none. */
-export type Line = string | ProblemError;
+/** The valid UTF-8 of a line without its line feed, or the reason why it cannot be read. */
+export type Line = Buffer | ProblemError;
 
 export const TOO_LONG = new ProblemError('payload-too-large', `a line may have at most ${MAX_BODY_BYTES} bytes`);
 const NOT_UTF8 = new ProblemError('malformed-json', 'the line is not valid UTF-8');
-const LINE_FEED = Buffer.from('\n');
+const LINE_FEED = 0x0a;
 /** Chunks of an incomplete line that are joined, because thousands of tiny ones would take much memory. */
 const MAX_CHUNKS = 1_024;
 
@@ -31,7 +30,7 @@ export class NdjsonLines {
 
   /** The last line, if it has no line feed. */
   end(): Line[] {
-    return this.#bytes === 0 ? [] : this.push(LINE_FEED);
+    return this.#bytes === 0 ? [] : this.push(Buffer.of(LINE_FEED));
   }
 
   #complete(chunk: Buffer): Line[] {
@@ -49,16 +48,18 @@ export class NdjsonLines {
   }
 }
 
-const isEmpty = (line: Line | undefined): boolean => line === '' || line === '\r';
+const CARRIAGE_RETURN = 0x0d;
 
-/** Decodes all lines at once, which takes a fraction of the time. `bytes` ends with a line feed. */
+const isEmpty = (line: Line | undefined): boolean =>
+  Buffer.isBuffer(line) && (line.length === 0 || (line.length === 1 && line[0] === CARRIAGE_RETURN));
+
+/** `bytes` ends with a line feed. */
 function linesIn(bytes: Buffer): Line[] {
-  const lines = isUtf8(bytes)
-    ? bytes.toString().split('\n')
-    : bytes
-        .toString('latin1')
-        .split('\n')
-        .map((line) => textOf(Buffer.from(line, 'latin1')) ?? NOT_UTF8);
-  lines.pop();
+  const lines: Line[] = [];
+  for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
+    end = bytes.indexOf(LINE_FEED, start);
+    const line = bytes.subarray(start, end);
+    lines.push(isUtf8(line) ? line : NOT_UTF8);
+  }
   return lines;
 }

@@ -1,6 +1,7 @@
 // Saves lines while they arrive, and sends a result for each: in order, in bounded memory, at the pace of the slower end.
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { withoutByteOrderMark } from '../server/body-parser.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../server/limits.ts';
 import { ProblemError } from '../server/problems.ts';
 import { type BatchAdmission, MIN_LINE_BYTES } from './batch-admission.ts';
@@ -188,12 +189,13 @@ function readLine(line: Line, maxContentBytes: number): SentItem {
   if (line instanceof ProblemError) throw line;
   if (line.length > MAX_BODY_BYTES) throw TOO_LONG;
   // Files that were joined can each begin with a byte order mark.
-  if (line.startsWith('\ufeff')) return readLine(line.slice(1), maxContentBytes);
+  let json = line;
+  while (withoutByteOrderMark(json) !== json) json = withoutByteOrderMark(json);
   try {
-    return readItem(line, maxContentBytes);
+    return readItem(json, maxContentBytes);
   } catch (error) {
     if (!(error instanceof ProblemError) || error.code !== 'malformed-json') throw error;
-    if (line.trim() === '') throw new ProblemError('malformed-json', 'the line is empty');
+    if (json.toString().trim() === '') throw new ProblemError('malformed-json', 'the line is empty');
     throw line.includes('}{') ? new ProblemError('malformed-json', SEVERAL_VALUES) : error;
   }
 }

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { identityOf } from '../../items/content.ts';
 import { requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
-import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
+import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../items/item.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { preferenceApplied, readPreferences } from '../server/prefer.ts';
 import { sendProblem } from '../server/problems.ts';
@@ -13,7 +13,7 @@ import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from
 
 export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
   const { metrics } = deps;
-  app.post<{ Body: string | undefined }>(
+  app.post<{ Body: Buffer | undefined }>(
     '/v1/items',
     {
       config: { scope: 'items:write', statusCodes: [200, 201, 400, 401, 403, 409, 413, 415, 422, 429, 500, 503, 507] },
@@ -55,7 +55,7 @@ function respondToSave(outcome: SaveOutcome, request: FastifyRequest, reply: Fas
     case 'replayed': {
       const { item } = outcome;
       if (outcome.kind === 'replayed') void reply.header('idempotent-replayed', 'true');
-      return reply.code(201).headers(headersOf(item)).send(itemJson(item));
+      return reply.code(201).headers(headersOf(item)).send(itemBytes(item));
     }
     case 'duplicate': {
       const { item, contentDiffers } = outcome;

@@ -39,7 +39,7 @@ export function addBodyParser(
 }
 
 /**
- * Replaces the default parsers by one that returns JSON as text, because its exact notation matters. Other media types
+ * Replaces the default parsers by one that returns JSON as bytes of valid UTF-8, because its exact notation matters. Other media types
  * are a 415. That also stops forms and text/plain, which other websites can send without a CORS preflight.
  */
 export function parseJsonBodies(app: FastifyInstance): Check {
@@ -47,9 +47,9 @@ export function parseJsonBodies(app: FastifyInstance): Check {
   app.removeAllContentTypeParsers();
   addBodyParser(app, JSON_TYPES, (bytes, request) => {
     rejectOtherCharsets(request);
-    const text = textOf(bytes);
-    if (text === null) throw new ProblemError('malformed-json', 'the body is not valid UTF-8');
-    return text;
+    // Decoding would replace wrong bytes by U+FFFD and make different items equal.
+    if (!isUtf8(bytes)) throw new ProblemError('malformed-json', 'the body is not valid UTF-8');
+    return withoutByteOrderMark(bytes);
   });
   return ({ headers }) => {
     const { 'content-type': type } = headers;
@@ -64,15 +64,11 @@ function withoutRepetition(type: string): string {
   return essences.size === 1 ? (types[0] ?? type) : type;
 }
 
-const BYTE_ORDER_MARK = '\ufeff';
+export const withoutByteOrderMark = (bytes: Buffer): Buffer =>
+  bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
 
 /** Decodes UTF-8 and removes a byte order mark. Returns null if the bytes are not valid UTF-8. */
-export function textOf(bytes: Buffer): string | null {
-  // Decoding would replace wrong bytes by U+FFFD and make different items equal.
-  if (!isUtf8(bytes)) return null;
-  const text = bytes.toString();
-  return text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text;
-}
+export const textOf = (bytes: Buffer): string | null => (isUtf8(bytes) ? withoutByteOrderMark(bytes).toString() : null);
 
 /** Names of UTF-8 and ASCII, without punctuation. */
 const UTF8_NAMES = new Set(['utf8', 'unicode11utf8', 'ascii', 'usascii', 'ansix341968']);

@@ -75,7 +75,7 @@ export function installResponseShare(app: FastifyInstance): void {
   const answers = new MemoryShare(MAX_RESPONSES_BYTES);
   app.decorate('responseShare', answers);
   app.addHook('onSend', (_request, reply, payload, done) => {
-    const isLarge = typeof payload === 'string' && payload.length > SMALL_ANSWER_LENGTH;
+    const isLarge = (typeof payload === 'string' || Buffer.isBuffer(payload)) && payload.length > SMALL_ANSWER_LENGTH;
     // If the client has disconnected, nothing would clear the timer.
     if (!isLarge || reply.raw.destroyed) return done(null, payload);
     try {

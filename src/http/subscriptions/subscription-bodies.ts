@@ -1,6 +1,5 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
-import { hasMoreValues } from '../../items/json/json-scan.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, MAX_LEASE_SECONDS } from '../../subscriptions/subscription-file.ts';
 import { readJson } from '../save/item-body.ts';
@@ -20,11 +19,11 @@ const MAX_VALUES = 8_192;
 
 /** Parses and validates a body. Throws a problem. */
 export function readBody<T extends z.ZodType>(schema: T, body: unknown): z.output<T> {
-  const text = body as string | undefined;
-  if (text !== undefined && hasMoreValues(text, MAX_VALUES)) {
+  const json = readJson(body as Buffer | undefined);
+  if (json.outline.values > MAX_VALUES) {
     throw new ProblemError('payload-too-large', `the body must have at most ${MAX_VALUES} values`);
   }
-  return parseBody(schema, readJson(text));
+  return parseBody(schema, JSON.parse(json.text));
 }
 
 const OBJECT = 'must be an object';

@@ -73,7 +73,18 @@ export class JsonValue {
 
   /** The elements of a list; none for other values. */
   get elements(): JsonValue[] {
-    return this.isList ? this.#allSpans().map((_, index) => this.#partAt(index)) : [];
+    return this.firstElements(Infinity);
+  }
+
+  firstElements(count: number): JsonValue[] {
+    const length = this.isList ? Math.min(count, this.#allSpans().length) : 0;
+    return Array.from({ length }, (_, index) => this.#partAt(index));
+  }
+
+  /** The members of an object in their order, also those whose name is repeated; none for other values. */
+  get members(): (readonly [name: string, value: JsonValue])[] {
+    if (this.#first !== '{') return [];
+    return this.#allSpans().map((span, index) => [this.#nameOf(span), this.#partAt(index)]);
   }
 
   /** What one step of a path finds: a member, the element with this number, or for `*` every element. */

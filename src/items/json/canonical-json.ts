@@ -1,130 +1,221 @@
-// Creates the canonical form of a JSON text, to compare values.
-import {
-  CLOSE_ARRAY,
-  CLOSE_OBJECT,
-  endOfValue,
-  nextToken,
-  OPEN_ARRAY,
-  OPEN_OBJECT,
-  QUOTE,
-  stringAt,
-} from './json-scan.ts';
+// Creates the canonical form of JSON (RFC 8785), to compare values. It works on UTF-8 and decodes only the rare tokens that
+// change, because decoding a whole event and encoding it again took longer than all the rest.
+import { canonicalNumber } from './canonical-number.ts';
 
-/** A member of an object: its decoded name, and its canonical text, which begins with the name. */
-type Member = { readonly name: string; text: string };
+const codeOf = (char: string): number => char.charCodeAt(0);
+const QUOTE = codeOf('"');
+const BACKSLASH = codeOf('\\');
+const COMMA = codeOf(',');
+const COLON = codeOf(':');
+const SPACE = codeOf(' ');
+const ZERO = codeOf('0');
+const NINE = codeOf('9');
+const MINUS = codeOf('-');
+const OPEN_OBJECT = codeOf('{');
+const CLOSE_OBJECT = codeOf('}');
+const OPEN_ARRAY = codeOf('[');
+const CLOSE_ARRAY = codeOf(']');
 
-/** An open object or array during the scan. */
-type Open = {
-  readonly outer: Open | null;
-  /** Null for an array. */
-  readonly members: Member[] | null;
-  /** The member whose value is next. */
-  member: Member | null;
-  /** Of an array, in canonical form. Joined with `+`, because `join` would copy the inner text again at each level. */
-  elements: string;
-};
+/** A name or a value. Its bytes reach from `start` to `end`. */
+class Token {
+  readonly start: number;
+  end = 0;
+  /** Whether it is not written in its canonical form for sure: a string with escapes, or a number that is no small integer. */
+  mayChange = false;
+  /** The elements of an array, or the names of an object. */
+  parts: Token[] | null = null;
+  /** Of a name. */
+  value: Token | null = null;
+  /** The characters of a name, once they were needed. */
+  text: string | null = null;
 
-/**
- * Returns the RFC 8785 form of a valid JSON text; null for repeated names and lone surrogates. Numbers that a double
- * cannot represent keep their digits, see `canonicalNumber`. Iterative, so nesting has no limit.
- */
-export function canonicalJson(text: string): string | null {
-  let inside: Open = { outer: null, members: null, member: null, elements: '' };
-  for (let at = nextToken(text, 0), end = 0; at < text.length; at = nextToken(text, end)) {
-    const code = text.charCodeAt(at);
-    let value: string | null;
-    end = at + 1;
-    if (code === OPEN_OBJECT || code === OPEN_ARRAY) {
-      inside = { outer: inside, members: code === OPEN_OBJECT ? [] : null, member: null, elements: '' };
-      continue;
-    } else if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) {
-      value = inside.members === null ? `[${inside.elements}]` : canonicalObject(inside.members);
-      inside = inside.outer ?? inside;
-    } else {
-      end = endOfValue(text, at);
-      value = code === QUOTE ? canonicalString(text.slice(at, end)) : canonicalWord(text.slice(at, end));
-    }
-    if (value === null) return null;
-    if (inside.members === null) {
-      inside.elements += inside.elements === '' ? value : `,${value}`;
-    } else if (inside.member === null) {
-      inside.member = { name: stringAt(text, at, end), text: value };
-      inside.members.push(inside.member);
-    } else {
-      inside.member.text += `:${value}`;
-      inside.member = null;
-    }
+  constructor(start: number) {
+    this.start = start;
   }
-  return inside.elements;
 }
 
-function canonicalString(written: string): string | null {
-  if (!written.includes('\\')) return written;
+/** The same as `canonicalBytes`, for a text. */
+export const canonicalJson = (text: string): string | null => canonicalBytes(Buffer.from(text))?.toString() ?? null;
+
+/**
+ * Returns the canonical form of valid JSON; null for repeated names and lone surrogates. Numbers that a double cannot
+ * represent keep their digits, see `canonicalNumber`. Iterative, so nesting has no limit.
+ */
+export function canonicalBytes(json: Buffer): Buffer | null {
+  const output = new Output(json);
+  /** What is left to write, the next one last. A number is a comma or a closing bracket. */
+  const rest: (Token | number)[] = tokensOf(json);
+  for (let next = rest.pop(); next !== undefined; next = rest.pop()) {
+    if (typeof next === 'number') {
+      output.byte(next);
+    } else if (next.parts === null) {
+      if (!output.scalar(next)) return null;
+      if (next.value !== null) {
+        output.byte(COLON);
+        rest.push(next.value);
+      }
+    } else {
+      const isObject = json[next.start] === OPEN_OBJECT;
+      if (isObject && !sortNames(json, next.parts)) return null;
+      output.byte(isObject ? OPEN_OBJECT : OPEN_ARRAY);
+      rest.push(isObject ? CLOSE_OBJECT : CLOSE_ARRAY);
+      for (let i = next.parts.length - 1; i >= 0; i--) {
+        rest.push(next.parts[i] as Token);
+        if (i > 0) rest.push(COMMA);
+      }
+    }
+  }
+  return output.bytes;
+}
+
+/** A list with the outermost value. */
+function tokensOf(json: Buffer): Token[] {
+  const outermost: Token[] = [];
+  const outer: Token[][] = [];
+  let parts = outermost;
+  /** The name whose value is next. */
+  let name: Token | null = null;
+  for (let at = 0; at < json.length;) {
+    const byte = json[at] as number;
+    if (byte <= SPACE || byte === COMMA) {
+      at++;
+    } else if (byte === COLON) {
+      name = parts[parts.length - 1] as Token;
+      at++;
+    } else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
+      parts = outer.pop() ?? outermost;
+      at++;
+    } else {
+      const token = new Token(at);
+      if (name === null) parts.push(token);
+      else name.value = token;
+      name = null;
+      if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
+        outer.push(parts);
+        parts = token.parts = [];
+        at++;
+      } else {
+        at = token.end = byte === QUOTE ? endOfString(json, token) : endOfWord(json, token);
+      }
+    }
+  }
+  return outermost;
+}
+
+function endOfString(json: Buffer, token: Token): number {
+  const { length } = json;
+  for (let at = token.start + 1; at < length; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) return at + 1;
+    if (byte !== BACKSLASH) continue;
+    token.mayChange = true;
+    at++;
+  }
+  return length;
+}
+
+/** A double holds every integer of this many digits. */
+const EXACT_DIGITS = 15;
+
+/** Of a number, `true`, `false` or `null`. */
+function endOfWord(json: Buffer, token: Token): number {
+  let hasOnlyDigits = true;
+  let at = token.start;
+  for (; at < json.length; at++) {
+    const byte = json[at] as number;
+    if (byte <= SPACE || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) break;
+    if (byte < ZERO || byte > NINE) hasOnlyDigits = false;
+  }
+  const first = json[token.start] as number;
+  const isNumber = first === MINUS || first <= NINE;
+  token.mayChange = isNumber && !(hasOnlyDigits && at - token.start <= EXACT_DIGITS);
+  return at;
+}
+
+/** Sorts names by their UTF-16 code units (RFC 8785, section 3.2.3). Returns false if one is repeated. */
+function sortNames(json: Buffer, names: Token[]): boolean {
+  let isRepeated = false;
+  // Every way of sorting has to compare equal names with each other.
+  names.sort((a, b) => {
+    const order = compareNames(json, a, b);
+    if (order === 0) isRepeated = true;
+    return order;
+  });
+  return !isRepeated;
+}
+
+/** UTF-8 has the order of UTF-16, except among the characters from U+E000 on, whose first byte is at least this. */
+const FIRST_OUT_OF_ORDER = 0xee;
+
+function compareNames(json: Buffer, a: Token, b: Token): number {
+  if (a.mayChange || b.mayChange) return compareTexts(json, a, b);
+  const lengthOfA = a.end - a.start;
+  const lengthOfB = b.end - b.start;
+  // Without the quotes.
+  const length = Math.min(lengthOfA, lengthOfB) - 1;
+  for (let i = 1; i < length; i++) {
+    const ofA = json[a.start + i] as number;
+    const ofB = json[b.start + i] as number;
+    if (ofA !== ofB) return Math.min(ofA, ofB) >= FIRST_OUT_OF_ORDER ? compareTexts(json, a, b) : ofA - ofB;
+  }
+  return lengthOfA - lengthOfB;
+}
+
+function compareTexts(json: Buffer, a: Token, b: Token): number {
+  a.text ??= JSON.parse(json.toString('utf8', a.start, a.end)) as string;
+  b.text ??= JSON.parse(json.toString('utf8', b.start, b.end)) as string;
+  return a.text < b.text ? -1 : Number(a.text > b.text);
+}
+
+function canonicalScalar(written: string): string | null {
+  if (!written.startsWith('"')) return canonicalNumber(written);
   const decoded = JSON.parse(written) as string;
   return decoded.isWellFormed() ? JSON.stringify(decoded) : null;
 }
 
-const canonicalWord = (written: string): string | null =>
-  written === 'true' || written === 'false' || written === 'null' ? written : canonicalNumber(written);
+/** The canonical form so far. It always has room for the rest of the JSON as it is written. */
+class Output {
+  readonly #json: Buffer;
+  #bytes: Buffer;
+  #length = 0;
+  /** Free bytes beyond that. */
+  #spare = 0;
 
-/** Sorts members by UTF-16 code units (RFC 8785, section 3.2.3). Returns null if a name is repeated. */
-function canonicalObject(members: Member[]): string | null {
-  const isSorted = members.every(({ name }, i) => i === 0 || (members[i - 1] as Member).name < name);
-  if (!isSorted) members.sort((a, b) => (a.name < b.name ? -1 : 1));
-  let text = '{';
-  let previous: string | null = null;
-  for (const member of members) {
-    if (member.name === previous) return null;
-    text += previous === null ? member.text : `,${member.text}`;
-    previous = member.name;
+  constructor(json: Buffer) {
+    this.#json = json;
+    this.#bytes = Buffer.allocUnsafe(json.length);
   }
-  return `${text}}`;
-}
 
-/** The digits needed to represent any double exactly. */
-const DOUBLE_DIGITS = 17;
-/** The most digits that `toPrecision` accepts. */
-const MAX_PRECISION = 100;
+  get bytes(): Buffer {
+    return this.#bytes.subarray(0, this.#length);
+  }
 
-/**
- * Formats a number as in RFC 8785, section 3.2.2.3. Numbers that would change as a double keep their own digits: large
- * integers such as 64-bit ids, fractions such as 1.0000000000000001, and values out of range. Returns null if the number cannot be compared.
- */
-function canonicalNumber(source: string): string | null {
-  const double = Number(source);
-  const written = String(double);
-  if (written === source) return source;
-  const own = decimalOf(source);
-  if (own === null) return null;
-  if (own.digits === '') return '0';
-  const forms = [written];
-  // Some clients write 19.99 with 17 digits, as 19.989999999999998.
-  // Others write all digits of the double, up to 50 for usual amounts.
-  const isShort = own.digits.length <= DOUBLE_DIGITS;
-  // A double with k decimals has at least 0.69 k digits. `toPrecision` is slow for numbers near 0.
-  if (own.exponent < 0 && (isShort || own.digits.length * 2 > -own.exponent))
-    forms.push(double.toPrecision(isShort ? own.digits.length : MAX_PRECISION));
-  if (forms.map(decimalOf).some((kept) => kept?.digits === own.digits && kept.exponent === own.exponent))
-    return written;
-  return `${source.startsWith('-') ? '-' : ''}${own.digits}e${own.exponent}`;
-}
+  byte(value: number): void {
+    this.#bytes[this.#length++] = value;
+  }
 
-/** An unsigned decimal value: its significant digits, times ten to `exponent`. */
-type Decimal = { readonly digits: string; readonly exponent: number };
+  /** Returns false if the token has no canonical form. */
+  scalar({ start, end, mayChange }: Token): boolean {
+    const json = this.#json;
+    if (!mayChange) {
+      // Tokens are short, and `copy` costs more for each call than this loop.
+      const bytes = this.#bytes;
+      let length = this.#length;
+      for (let at = start; at < end; at++) bytes[length++] = json[at] as number;
+      this.#length = length;
+      return true;
+    }
+    const canonical = canonicalScalar(json.toString('utf8', start, end));
+    if (canonical === null) return false;
+    // A number can get longer, as 1e20 does.
+    this.#spare -= Buffer.byteLength(canonical) - (end - start);
+    if (this.#spare < 0) this.#grow(this.#bytes.length - this.#spare);
+    this.#length += this.#bytes.write(canonical, this.#length);
+    return true;
+  }
 
-const NUMBER = /^-?(\d+)(?:\.(\d+))?(?:e([-+]?\d+))?$/i;
-
-/** Longer exponents are not exact as a double. */
-const MAX_EXPONENT_LENGTH = 15;
-
-function decimalOf(number: string): Decimal | null {
-  const [, whole = '', fraction = '', exponent = '0'] = NUMBER.exec(number) ?? [];
-  const digits = whole + fraction;
-  // The regular expression /0+$/ would take quadratic time.
-  let [start, end] = [0, digits.length];
-  while (digits[start] === '0') start++;
-  while (end > start && digits[end - 1] === '0') end--;
-  if (start === digits.length) return { digits: '', exponent: 0 };
-  if (exponent.length > MAX_EXPONENT_LENGTH) return null;
-  return { digits: digits.slice(start, end), exponent: Number(exponent) - fraction.length + digits.length - end };
+  #grow(bytes: number): void {
+    this.#bytes = Buffer.concat([this.bytes], this.#bytes.length + bytes);
+    this.#spare += bytes;
+  }
 }

@@ -22,6 +22,9 @@ test.each([
   ['{"\u20ac":1,"\\r":2,"\ufb33":3,"1":4,"\ud83d\ude00":5}', '{"\\r":2,"1":4,"\u20ac":1,"\u{1f600}":5,"\ufb33":3}'],
   ['"\\u20ac$\\u000F\\u000aA\'\\u0042\\u0022\\u005c\\\\\\"\\/"', '"\u20ac$\\u000f\\nA\'B\\"\\\\\\\\\\"/"'],
   [' -0.0 ', '0'],
+  // Longer than it was written, and names of which one begins with the other.
+  ['[1e20,1e20,"end"]', '[100000000000000000000,100000000000000000000,"end"]'],
+  ['{"a b":1,"a":2,"a!":-0,"":1234567890123456789}', '{"":1234567890123456789e0,"a":2,"a b":1,"a!":0}'],
 ])('%j has the form %j', (text, canonical) => expect(canonicalJson(text)).toBe(canonical));
 
 test.each([

@@ -44,8 +44,8 @@ describe('an item without a deduplication key', () => {
     const [a, b] = [json('{"price":19.99,"id":1}'), json(' { "id": 1.0, "price": 19.989999999999998 }')];
     expect(idOf(a, NO_DETAILS, 'acme')).toBe(idOf(b, NO_DETAILS, 'other'));
     expect(differ(a, b)).toBe(false);
-    expect(comparedForm(b)).toEqual({ kind: 'json', text: '{"id":1,"price":19.99}' });
-    expect(comparedForm(json('{"a":1,"a":2}'))).toEqual({ kind: 'text', text: '{"a":1,"a":2}' });
+    expect(comparedForm(b)).toEqual({ kind: 'json', value: Buffer.from('{"id":1,"price":19.99}') });
+    expect(comparedForm(json('{"a":1,"a":2}'))).toEqual({ kind: 'text', value: Buffer.from('{"a":1,"a":2}') });
   });
 });
 

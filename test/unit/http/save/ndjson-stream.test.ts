@@ -95,13 +95,13 @@ test('a stream of invalid lines lets other requests have their turn', async () =
 test('lines can arrive in any pieces', () => {
   const lines = new NdjsonLines();
   const pieces = [...Buffer.from('"ä"\r\n\n"b"\n\n\n"c"')].map((byte) => Buffer.from([byte]));
-  expect(pieces.flatMap((piece) => lines.push(piece))).toEqual(['"ä"\r', '', '"b"', '']);
-  expect(lines.end()).toEqual(['', '"c"']);
+  expect(pieces.flatMap((piece) => lines.push(piece)).map(String)).toEqual(['"ä"\r', '', '"b"', '']);
+  expect(lines.end().map(String)).toEqual(['', '"c"']);
 });
 
 test('a line that is too long is not kept in memory, and the next one is read', () => {
   const lines = new NdjsonLines();
   const piece = Buffer.alloc(MAX_BODY_BYTES / 8, 'x');
   for (let i = 0; i < 9; i++) expect(lines.push(piece)).toEqual([]);
-  expect(lines.push(Buffer.from('x\n"next"\n'))).toEqual([TOO_LONG, '"next"']);
+  expect(lines.push(Buffer.from('x\n"next"\n'))).toEqual([TOO_LONG, Buffer.from('"next"')]);
 });
