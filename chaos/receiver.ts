@@ -79,8 +79,8 @@ export class Receiver implements AsyncDisposable {
     if (manner === 'late') response.end();
     if (manner === 'redirecting') response.writeHead(307, { location: '/elsewhere' }).end();
     if (manner === 'resetting') request.socket.resetAndDestroy();
-    if (manner === 'cutting')
-      response.writeHead(200, { 'content-length': 100 }).write('o', () => request.socket.destroy());
+    // A whole head would be a confirmation.
+    if (manner === 'cutting') request.socket.write('HTTP/1.1 200 OK\r\ncontent-', () => request.socket.destroy());
   }
 
   #isSigned({ headers }: IncomingMessage, id: string, body: string): boolean {

@@ -1,20 +1,22 @@
 // A subscription: works through saved items, and shows what failed.
-import type { ItemHistory, ParkedPage, SubscriptionState } from './contract.ts';
-import { Delivery, type Report } from './delivery.ts';
+import type { Item, ItemHistory, ParkedPage, SubscriptionState } from './contract.ts';
+import type { Delivery } from './delivery.ts';
 import { type Connection, type Exchange, exchange } from './exchange.ts';
-import { DEFAULT_RETRY, isRetryable, pause, pauseMs } from './retry.ts';
-
-const WAIT_SECONDS = 20;
-const MAX_PAUSE_MS = 30_000;
-/** How long the end of the work waits for the last acknowledgement. */
-const LAST_REPORT_MS = 5_000;
+import { type Channel, Leases } from './leases.ts';
+import { DEFAULT_RETRY } from './retry.ts';
+import { Worker } from './worker.ts';
 
 export type WorkOptions = {
-  /** Ends the work: the current item is finished and acknowledged, others are given back. */
+  /** Ends the work: the current item is finished and confirmed, others are given back. */
   readonly signal?: AbortSignal;
-  /** How long other workers wait for an item if this one dies (30). It is extended while you work. */
+  /**
+   * How long other workers wait for an item if this one dies. By default the `leaseSeconds` of the subscription. It is
+   * extended while you work.
+   */
   readonly leaseSeconds?: number;
-  /** Items per request, 1 to 100 (1). They are handled one after the other, and acknowledged together. */
+  /** An item that takes longer has failed: it comes again later, and `delivery.signal` is aborted. No limit by default. */
+  readonly timeLimitSeconds?: number;
+  /** Items per request, 1 to 100 (1). They are handled one after the other, and confirmed together. */
   readonly batch?: number;
   /** Called before each retry of a request. */
   readonly onInterruption?: (error: Error, pauseMs: number) => void;
@@ -24,7 +26,6 @@ export type HandlerOptions = WorkOptions & {
   readonly concurrency?: number;
 };
 type Call = { readonly signal?: AbortSignal };
-type Reported = Pick<Delivery, 'receipt' | 'report'>;
 
 export class Subscription implements AsyncIterable<Delivery> {
   readonly name: string;
@@ -41,24 +42,7 @@ export class Subscription implements AsyncIterable<Delivery> {
    * later. Rejects only if the service rejects the requests for good, as for a wrong API key.
    */
   async work(handler: (delivery: Delivery) => unknown, options: HandlerOptions = {}): Promise<void> {
-    const { concurrency = 1, signal, ...rest } = options;
-    const failed = new AbortController();
-    const end = AbortSignal.any(signal === undefined ? [failed.signal] : [signal, failed.signal]);
-    const workAlone = async (): Promise<void> => {
-      for await (const delivery of this.deliveries({ ...rest, signal: end })) {
-        try {
-          await handler(delivery);
-        } catch (error) {
-          delivery.retry({ error: error instanceof Error ? error.message : String(error) });
-        }
-      }
-    };
-    const workers = Array.from({ length: concurrency }, workAlone);
-    // If one is rejected, the others would be, too.
-    await Promise.all(workers).catch((error: unknown) => {
-      failed.abort();
-      throw error;
-    });
+    await new Worker<Item>(this.channel(), handler, options).run();
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<Delivery, void, undefined> {
@@ -70,46 +54,19 @@ export class Subscription implements AsyncIterable<Delivery> {
    * current item comes again later.
    */
   async *deliveries(options: WorkOptions = {}): AsyncGenerator<Delivery, void, undefined> {
-    const { leaseSeconds = 30, batch = 1, signal } = options;
-    const request = { max: batch, waitSeconds: WAIT_SECONDS, leaseSeconds };
+    const { batch = 1, signal } = options;
     const hasEnded = (): boolean => signal?.aborted === true;
-    let finished: Reported[] = [];
-    let open: Delivery[] = [];
-    let current: Delivery | null = null;
-    const extending = setInterval(() => void this.#extend(open, leaseSeconds), (leaseSeconds * 1_000) / 3);
+    const leases = new Leases<Item>(this.channel(), options);
     try {
       while (!hasEnded()) {
-        // Other reports than `done` need a request of their own.
-        if (finished.some(({ report }) => report.kind !== 'done')) {
-          await this.#persist('settle', settlementOf(finished), options);
-          finished = [];
-        }
-        const done = finished.map(({ receipt }) => receipt);
-        const taken = (await this.#persist('pull', { ...request, done }, options)) as { deliveries: Delivery[] };
-        finished = [];
-        open = taken.deliveries.map((given) => new Delivery(this.name, given));
-        for (const delivery of open) {
-          if (hasEnded()) break;
-          current = delivery;
-          yield delivery;
-          current = null;
-          finished.push(delivery);
-          open = open.filter((one) => one !== delivery);
-        }
+        const waiting = await leases.take({ max: batch });
+        for (let next = waiting.shift(); next !== undefined && !hasEnded(); next = waiting.shift())
+          yield* handOver(next, waiting, leases);
       }
     } catch (error) {
       if (!hasEnded()) throw error;
     } finally {
-      clearInterval(extending);
-      for (const { receipt } of open) {
-        // It counts as an attempt only if the loop got it.
-        const isCurrent = receipt === current?.receipt;
-        finished.push({
-          receipt,
-          report: isCurrent ? { kind: 'retry', details: { error: LEFT } } : { kind: 'release' },
-        });
-      }
-      if (finished.length > 0) await this.#send('settle', settlementOf(finished), LAST_REPORT_MS).catch(() => {});
+      await leases.close();
     }
   }
 
@@ -163,61 +120,57 @@ export class Subscription implements AsyncIterable<Delivery> {
     await this.#ask({ method: 'DELETE', path: '', expected: [204] }, signal);
   }
 
-  /** Repeats a request until it succeeds or the service rejects it for good. */
-  async #persist(action: 'pull' | 'settle', body: object, { signal, onInterruption }: WorkOptions): Promise<unknown> {
-    const retry = { ...(this.#connection.retry ?? DEFAULT_RETRY), capMs: MAX_PAUSE_MS };
-    for (let failures = 1; ; failures++) {
-      try {
-        return await this.#send(action, body, null, action === 'pull' ? signal : undefined);
-      } catch (error) {
-        signal?.throwIfAborted();
-        if (!isRetryable(error)) throw error;
-        const waitMs = pauseMs(failures, error, retry);
-        onInterruption?.(error as Error, waitMs);
-        await pause(waitMs, signal);
-      }
-    }
+  /**
+   * `parse` replaces that of the client for pulls, and `members` are added to them.
+   * @internal
+   */
+  channel(parse = this.#connection.parse, members: object = {}): Channel {
+    return {
+      name: this.name,
+      retry: this.#connection.retry ?? DEFAULT_RETRY,
+      send: async (action, request, { signal, timeoutMs }) => {
+        const isPull = action === 'pull';
+        const retry = timeoutMs === undefined ? null : { ...DEFAULT_RETRY, deadlineMs: timeoutMs };
+        const connection = { ...this.#connection, retry, ...(isPull && { parse }) };
+        const asked = postOf(this.#path(`/${action}`), isPull ? { ...request, ...members } : request);
+        return (await exchange(connection, { ...asked, expected: [200] }, signal)).body;
+      },
+    };
   }
 
-  /** Repeats the request for `deadlineMs`; null sends it once. */
-  async #send(action: string, body: object, deadlineMs: number | null, signal?: AbortSignal): Promise<unknown> {
-    const retry = deadlineMs === null ? null : { ...DEFAULT_RETRY, deadlineMs };
-    return await this.#ask({ ...postOf(`/${action}`, body), expected: [200] }, signal, { ...this.#connection, retry });
+  async #ask(asked: Exchange, signal?: AbortSignal): Promise<unknown> {
+    return (await exchange(this.#connection, { ...asked, path: this.#path(asked.path) }, signal)).body;
   }
 
-  async #ask(asked: Exchange, signal?: AbortSignal, connection = this.#connection): Promise<unknown> {
-    const path = `/v1/subscriptions/${encodeURIComponent(this.name)}${asked.path}`;
-    return (await exchange(connection, { ...asked, path }, signal)).body;
-  }
-
-  /** Tells workers that lost their item. If the request fails, the next one is in time. */
-  async #extend(open: readonly Delivery[], leaseSeconds: number): Promise<void> {
-    if (open.length === 0) return;
-    const extend = open.map(({ receipt }) => ({ receipt, leaseSeconds }));
-    const answer = await this.#send('settle', { extend }, null).catch(() => null);
-    const { results = [] } = (answer ?? {}) as { readonly results?: readonly { receipt: string; outcome: string }[] };
-    const lost = new Set(results.filter(({ outcome }) => outcome === 'taken-over').map(({ receipt }) => receipt));
-    for (const delivery of open) if (lost.has(delivery.receipt)) delivery.lose();
+  #path(rest: string): string {
+    return `/v1/subscriptions/${encodeURIComponent(this.name)}${rest}`;
   }
 }
 
-const LEFT = 'the worker stopped before it was done';
+/** Yields one item to a loop, and keeps its result. `waiting` is the rest of its batch. */
+function* handOver(
+  delivery: Delivery,
+  waiting: Delivery[],
+  leases: Leases<Item>,
+): Generator<Delivery, void, undefined> {
+  const stopLimit = leases.limitTime(delivery, () => {
+    // The loop is stuck, so other workers get the rest.
+    for (const other of waiting.splice(0)) leases.finish(other, { kind: 'release' });
+    leases.report().catch(() => {});
+  });
+  let isLeft = true;
+  try {
+    yield delivery;
+    isLeft = false;
+  } finally {
+    stopLimit();
+    if (isLeft && delivery.report.kind === 'done') delivery.retry({ error: 'the worker stopped before it was done' });
+    leases.finish(delivery);
+  }
+}
 
 const postOf = (path: string, body: object) =>
   ({ method: 'POST', path, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }) as const;
-
-/** The body of a settle request. */
-function settlementOf(reported: readonly Reported[]): object {
-  const of = (wanted: Report['kind']) => reported.filter(({ report }) => report.kind === wanted);
-  const detailed = (wanted: Report['kind']) =>
-    of(wanted).map(({ receipt, report }) => ({ receipt, ...report.details }));
-  return {
-    done: of('done').map(({ receipt }) => receipt),
-    release: of('release').map(({ receipt }) => receipt),
-    retry: detailed('retry'),
-    park: detailed('park'),
-  };
-}
 
 /** All subscriptions that the API key can use. */
 export async function listSubscriptions(connection: Connection, { signal }: Call): Promise<SubscriptionState[]> {

@@ -18,6 +18,9 @@ export type PushOptions = {
 /** It shows the service that a request comes from the push workers. */
 export const pushKeyOf = (secrets: string): string => join(secrets, 'push', 'key');
 
+/** How the push workers reach receivers. */
+const NETWORK = /^(https_proxy|no_proxy|node_extra_ca_certs)$/i;
+
 export function createPush({ launcher, port, secrets, url, env }: PushOptions): Part {
   const { SUBSCRIPTIONS_FILE = '', SOURCES_FILE = '' } = env;
   return new Part({
@@ -26,6 +29,7 @@ export function createPush({ launcher, port, secrets, url, env }: PushOptions): 
       name: 'push',
       argv: [process.execPath, programAt('src/push/main')],
       env: {
+        ...Object.fromEntries(Object.entries(env).filter(([name]) => NETWORK.test(name))),
         HOST: '127.0.0.1',
         PORT: `${port}`,
         ITEMS_URL: url,

@@ -45,7 +45,7 @@ export const PUSHES: readonly Scenario[] = [
         const before = receiver.misbehaved;
         const isEnough = (): boolean => receiver.misbehaved >= before + REQUESTS;
         await waitFor(isEnough, { timeoutMs: TIMEOUT_MS, what: `too few requests while it ${MANNERS[manner]}` });
-        // Otherwise it would be recognised as down, and get a request every 30 s.
+        // Otherwise it would be recognised as down, and get few requests.
         receiver.manner = 'honest';
         await chaos.rest(1_500);
       }

@@ -1,9 +1,9 @@
 // Decides which addresses a receiver can have. With the agents that filter addresses, an allowed range also opens loopback and
 // the metadata of clouds.
 import ipaddr from 'ipaddr.js';
-import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import type { PushTarget } from '../subscriptions/push-target.ts';
+import { NotConnected } from './failure-reasons.ts';
 
 /** Credentials of the machine are there, and other parts of the service. */
 const NEVER: ReadonlySet<string> = new Set(['loopback', 'linkLocal', 'unspecified', 'multicast', 'broadcast']);
@@ -41,21 +41,44 @@ function unwrapped(address: Address): Address {
   return new ipaddr.IPv4(six.toByteArray().slice(12));
 }
 
-/** The receiver has a forbidden address. Its message names no address, because it is shown. */
-export class AddressRefused extends Error {}
+/** A signature does not hide the content, so plain HTTP is only for listed networks. */
+export function mayConnect(address: string, { protocol }: URL, rules: AddressRules): boolean {
+  const reach = reachOf(address, rules);
+  return reach === 'private' || (reach === 'public' && protocol === 'https:');
+}
+
+export const refusal = (): NotConnected =>
+  new NotConnected(
+    'the address of the receiver is not allowed: list private networks in "allow", and use https:// for others',
+  );
 
 /**
  * Resolves a name for a connection, and rejects it if any of its addresses is forbidden. So the connection uses exactly
  * the checked addresses, although DNS can return others a second later.
  */
 export const checkedLookup =
-  (isAllowed: (address: string) => boolean): LookupFunction =>
+  (lookup: LookupFunction, isAllowed: (address: string) => boolean): LookupFunction =>
   (hostname, options, callback) => {
-    lookup(hostname, { ...options, all: true }, (error, addresses) => {
-      const [first] = addresses ?? [];
+    lookup(hostname, { ...options, all: true }, (error, found) => {
+      const addresses = Array.isArray(found) ? found : [];
+      const [first] = addresses;
       if (error !== null || first === undefined) return callback(error, '');
-      if (!addresses.every(({ address }) => isAllowed(address))) return callback(new AddressRefused('refused'), '');
+      if (!addresses.every(({ address }) => isAllowed(address))) return callback(refusal(), '');
       if (options.all === true) callback(null, addresses);
       else callback(null, first.address, first.family);
     });
   };
+
+/** Where only the proxy has a way out, DNS may never answer. */
+const LOOKUP_BEHIND_PROXY_MS = 2_000;
+
+/** Rejects if a checked lookup finds a forbidden address. A name that it cannot resolve is left to the proxy. */
+export const checkIfKnown = (hostname: string, checked: LookupFunction): Promise<void> =>
+  new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, LOOKUP_BEHIND_PROXY_MS);
+    checked(hostname, {}, (error) => {
+      clearTimeout(timer);
+      if (error instanceof NotConnected) reject(error);
+      else resolve();
+    });
+  });

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { type Environment, readSettings } from '../process/config.ts';
 import { settingsSchema } from '../process/settings.ts';
+import { type Proxy, proxyIn } from './proxy.ts';
 
 const pushSchema = settingsSchema
   .pick({
@@ -17,8 +18,11 @@ const pushSchema = settingsSchema
     ITEMS_URL: z.url({ protocol: /^https?$/, error: 'must be the http:// or https:// URL of the instances' }),
   });
 
-export type PushConfig = Readonly<z.output<typeof pushSchema>>;
+export type PushConfig = Readonly<z.output<typeof pushSchema>> & { readonly proxy: Proxy | null };
 
 /** Throws `ConfigError` like `loadConfig`. */
-export const loadPushConfig = (env: Environment, readFile: (path: string) => string): PushConfig =>
-  readSettings(pushSchema, env, readFile);
+export function loadPushConfig(env: Environment, readFile: (path: string) => string): PushConfig {
+  // Not in the schema: other programs share these two, also in lower case, and HTTP_PROXY would count as misspelled.
+  const proxy = proxyIn(env['HTTPS_PROXY'] || env['https_proxy'], env['NO_PROXY'] || env['no_proxy']);
+  return { ...readSettings(pushSchema, env, readFile), proxy };
+}

@@ -1,5 +1,5 @@
 // Composition root of the push workers: one for each subscription with a receiver.
-import { ItemsClient } from '../../client/items-client.ts';
+import { lookup } from 'node:dns';
 import { pushMarkOf } from '../access/keyring.ts';
 import { buildOpsApp, urlOf } from '../http/app.ts';
 import type { Logger } from '../observability/logger.ts';
@@ -7,20 +7,22 @@ import { Readiness } from '../observability/readiness.ts';
 import { isLoopback } from '../process/config.ts';
 import type { Running } from '../process/entry.ts';
 import { openEntries } from '../process/open-file.ts';
-import type { Receiver } from './post-item.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics } from './push-metrics.ts';
-import { parseWithText, PushWorker } from './push-worker.ts';
-import { type Mistake, readReceivers } from './read-receivers.ts';
+import { PushWorker } from './push-worker.ts';
+import { type Mistake, readReceivers, type Receiver } from './read-receivers.ts';
 import { ReceiverReports } from './receiver-reports.ts';
+import { ServiceChannels } from './service-channel.ts';
 
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(config: PushConfig, version: string, logger: Logger): Promise<Running> {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version, node: process.version } });
   const { PUSH_KEY: key, ITEMS_URL: baseUrl, SUBSCRIPTIONS_FILE: path, SOURCES_FILE: sources } = config;
-  const client = new ItemsClient({ baseUrl, parse: parseWithText, ...(key !== undefined && { apiKey: key }) });
+  const channels = new ServiceChannels(baseUrl, key);
+  const { proxy } = config;
+  if (proxy !== null) logger.info({ host: proxy.url?.host }, 'receivers with https:// are reached through HTTPS_PROXY');
   const reports = new ReceiverReports(baseUrl, key);
-  const deps = { client, mark: pushMarkOf(key), metrics, logger, reports };
+  const deps = { channels, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
   const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();
   const replaced = (next: ReadonlyMap<string, Receiver | Mistake>): void => {
     for (const [name, { worker, receiver }] of workers) {
@@ -61,6 +63,7 @@ export async function startPush(config: PushConfig, version: string, logger: Log
       receivers.stop();
       await Promise.all([...workers.values()].map(async ({ worker }) => worker?.close(config.SHUTDOWN_GRACE_MS / 2)));
       reports.close();
+      channels.close();
       await app.close();
     },
   };

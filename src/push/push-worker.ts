@@ -1,44 +1,66 @@
 // Takes the items of one subscription like any other worker, and posts them to its receiver.
 import { setTimeout } from 'node:timers/promises';
 import type { Delivery } from '../../client/delivery.ts';
-import type { ItemsClient } from '../../client/items-client.ts';
-import { partsOf } from '../items/json/json-scan.ts';
+import { type Load, Worker } from '../../client/worker.ts';
+import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
-import { ItemPoster, type PostResult, type Receiver } from './post-item.ts';
+import { Connection } from './connection.ts';
+import { type Destination, itemRequest, keyIn } from './outgoing-request.ts';
+import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
+import type { Receiver } from './read-receivers.ts';
+import { agentFor, type Network } from './receiver-agent.ts';
 import { ReceiverHealth } from './receiver-health.ts';
 import type { ReceiverReports } from './receiver-reports.ts';
+import { type Result, resultOf } from './result.ts';
+import type { ServiceChannels } from './service-channel.ts';
 
 type Deps = {
-  readonly client: ItemsClient;
+  readonly channels: Pick<ServiceChannels, 'of'>;
+  readonly network: Network;
+  /** A header value by which the service recognises its own requests. */
   readonly mark: string | null;
   readonly metrics: PushMetrics;
   readonly logger: Logger;
   readonly reports: Pick<ReceiverReports, 'set'>;
 };
 
+type Pushed = Delivery<PulledItem>;
+
 /** A lost request is repeated this long after its time limit. */
 const LEASE_MARGIN_SECONDS = 15;
 const RETRY_MS = 1_000;
 const GONE = 'The receiver wants no more items (410). To continue, change its "push" in the file.';
+/** An item that got 429 more often than this may be the cause, and waits longer than the others. */
+const USUAL_LIMITS = 2;
+const LONGEST_WAIT_SECONDS = 3_600;
+const MAX_LIMITED_ITEMS = 10_000;
 
 export class PushWorker {
   readonly #name: string;
   readonly #receiver: Receiver;
   readonly #deps: Deps;
-  readonly #poster: ItemPoster;
-  readonly #health = new ReceiverHealth(() => performance.now());
+  readonly #destination: Destination;
+  readonly #connection: Connection;
+  readonly #health: ReceiverHealth;
+  /** How often each item got 429, by id. */
+  readonly #limited = new Map<string, number>();
   readonly #stop = new AbortController();
-  /** Ends requests that still run after the grace time. */
-  readonly #cut = new AbortController();
+  /** Whether the requests were ended that still ran after the grace time. */
+  #isCut = false;
+  #problem = '';
   readonly #running: Promise<void>;
 
   /** Starts at once. */
   constructor(name: string, receiver: Receiver, deps: Deps) {
+    const { url, secrets, headers, timeoutSeconds, concurrency } = receiver;
     this.#name = name;
     this.#receiver = receiver;
     this.#deps = deps;
-    this.#poster = new ItemPoster(receiver, deps.mark);
+    const mark = deps.mark === null ? {} : { [PUSH_HEADER]: deps.mark };
+    this.#destination = { url, keys: secrets.map(keyIn), headers: { ...headers, ...mark } };
+    this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
+    this.#health = new ReceiverHealth(concurrency, () => performance.now());
     deps.reports.set(name, '');
     this.#running = this.#run();
   }
@@ -46,20 +68,26 @@ export class PushWorker {
   /** Finishes the running requests within this time. */
   async close(graceMs: number): Promise<void> {
     this.#stop.abort();
-    const timer = globalThis.setTimeout(() => this.#cut.abort(), graceMs);
+    const cut = (): void => {
+      this.#isCut = true;
+      this.#connection.close();
+    };
+    const timer = globalThis.setTimeout(cut, graceMs);
     await this.#running;
     clearTimeout(timer);
-    this.#poster.close();
+    cut();
   }
 
   async #run(): Promise<void> {
-    const { client, logger } = this.#deps;
+    const { channels, logger } = this.#deps;
     const { concurrency, timeoutSeconds } = this.#receiver;
     const { signal } = this.#stop;
-    const options = { concurrency, signal, leaseSeconds: timeoutSeconds + LEASE_MARGIN_SECONDS };
+    const channel = channels.of(this.#name, {});
+    const pace = (load: Load) => this.#health.pace(load);
+    const options = { concurrency, signal, pace, leaseSeconds: timeoutSeconds + LEASE_MARGIN_SECONDS };
     while (!signal.aborted) {
       try {
-        await client.subscription(this.#name).work((delivery) => this.#push(delivery), options);
+        await new Worker(channel, (delivery: Pushed) => this.#push(delivery), options).run();
       } catch (error) {
         // The instances may not have read the file yet.
         logger.warn({ subscription: this.#name, reason: (error as Error).message }, 'no items can be taken');
@@ -68,58 +96,55 @@ export class PushWorker {
     }
   }
 
-  async #push(delivery: Delivery): Promise<void> {
-    await this.#health.turn(this.#stop.signal);
-    if (this.#stop.signal.aborted) return delivery.release();
-    const { id, json } = delivery.item as unknown as RawItem;
-    const wasDown = this.#health.isDown;
-    const result = await this.#poster.post(id, json, this.#cut.signal);
-    if (this.#cut.signal.aborted && result.kind === 'failed') return delivery.release();
-    this.#record(result);
+  async #push(delivery: Pushed): Promise<void> {
+    // A pull that began before the pause has brought it.
+    if (this.#health.pauseMs > 0) return delivery.release();
+    const answer = await this.#connection.send(itemRequest(delivery.item, this.#destination, Date.now()));
+    if (this.#isCut && answer.status === null) return delivery.release();
+    const result = resultOf(answer, this.#receiver.accept);
+    this.#health.record(result, delivery.redelivered);
+    this.#report(result);
+    if (result.kind === 'limited') return this.#slowDown(delivery);
+    this.#limited.delete(delivery.item.id);
     if (result.kind === 'delivered') return;
+    const after = result.retryAfterMs === null ? {} : { afterSeconds: result.retryAfterMs / 1_000 };
     // While the receiver is down, no item is to blame.
-    if (wasDown && this.#health.isDown) return delivery.release();
-    const retryAfterMs = result.kind === 'failed' ? result.retryAfterMs : null;
-    delivery.retry({
-      error: result.reason,
-      ...(retryAfterMs !== null && { afterSeconds: Math.ceil(retryAfterMs / 1_000) }),
-    });
+    if (this.#health.isDown) delivery.release({ afterSeconds: 0, ...after });
+    else delivery.retry({ error: result.reason, ...after });
   }
 
-  #record(result: PostResult): void {
+  /** Pauses the subscription in all processes. The attempt does not count. */
+  #slowDown(delivery: Pushed): void {
+    const { id } = delivery.item;
+    const times = (this.#limited.get(id) ?? 0) + 1;
+    if (this.#limited.size >= MAX_LIMITED_ITEMS) this.#limited.clear();
+    this.#limited.set(id, times);
+    const pauseSeconds = this.#health.pauseMs / 1_000;
+    const ownSeconds = times > USUAL_LIMITS ? pauseSeconds * 2 ** Math.min(12, times - USUAL_LIMITS) : 0;
+    const afterSeconds = Math.min(LONGEST_WAIT_SECONDS, Math.ceil(ownSeconds));
+    delivery.report = { kind: 'release', details: { afterSeconds }, pauseSeconds };
+  }
+
+  #report(result: Result): void {
     const { metrics, logger, reports } = this.#deps;
     const subscription = this.#name;
-    metrics.attempts.inc({ subscription, outcome: result.kind === 'delivered' ? 'delivered' : 'failed' });
-    // Others may have changed it since this request began.
-    const wasDown = this.#health.isDown;
-    this.#health.record(result.kind === 'delivered');
-    if (result.kind === 'gone') {
-      reports.set(subscription, GONE);
-      logger.error({ subscription }, GONE);
-      this.#stop.abort();
-    } else if (this.#health.isDown !== wasDown) {
-      const reason = result.kind === 'failed' ? result.reason : undefined;
-      reports.set(subscription, wasDown ? '' : `The receiver is down (${reason}). One item is tried every 30 s.`);
-      if (wasDown) logger.info({ subscription }, 'the receiver is back');
-      else logger.error({ subscription, reason }, 'the receiver is down; one item is tried every 30 s');
-    }
+    const outcome = result.kind === 'delivered' || result.kind === 'limited' ? result.kind : 'failed';
+    metrics.attempts.inc({ subscription, outcome });
+    // A worker for a changed file may have taken its place.
+    if (this.#stop.signal.aborted) return;
+    const problem = problemOf(result, this.#health);
+    if (problem === this.#problem) return;
+    if (problem === '') logger.info({ subscription }, 'the receiver is back');
+    else if (this.#problem === '' || result.kind === 'gone') logger.error({ subscription }, problem);
+    this.#problem = problem;
+    reports.set(subscription, problem);
+    if (result.kind === 'gone') this.#stop.abort();
   }
 }
 
-type RawItem = { readonly id: string; readonly json: string };
-
-/** Parses responses of the instances. Each item gets its JSON text, so that receivers get it as it was sent. */
-export function parseWithText(text: string): unknown {
-  const value = JSON.parse(text) as { readonly deliveries?: { item: object }[] };
-  const member = (start: number, name: string): number =>
-    partsOf(text, start).find((part) => part.name === name)?.start ?? 0;
-  if (value.deliveries === undefined) return value;
-  for (const [index, { start }] of partsOf(text, member(0, 'deliveries')).entries()) {
-    const item = partsOf(text, start).find(({ name }) => name === 'item');
-    const delivery = value.deliveries[index];
-    if (item !== undefined && delivery !== undefined) {
-      delivery.item = { ...delivery.item, json: text.slice(item.start, item.end) };
-    }
-  }
-  return value;
+function problemOf(result: Result, { isDown }: ReceiverHealth): string {
+  if (result.kind === 'gone') return GONE;
+  if (result.kind === 'delivered' || !isDown) return '';
+  const tried = result.kind === 'unreached' ? 'One item is' : 'Each new item is tried once. One of the others is';
+  return `The receiver is down (${result.reason}). ${tried} tried every second.`;
 }

@@ -1,11 +1,23 @@
 // Reads the receivers of all subscriptions, with their secrets.
 import { dirname, resolve } from 'node:path';
+import { unescape } from 'node:querystring';
 import { FileError, jsonIn, type ReadFile, secretsIn } from '../access/json-file.ts';
-import type { PushTarget } from '../subscriptions/push-target.ts';
+import { addressIn, type PushTarget } from '../subscriptions/push-target.ts';
 import { readSubscriptions } from '../subscriptions/subscription-file.ts';
-import type { Receiver } from './post-item.ts';
+import { type Certificates, readCertificates } from './certificates.ts';
 
 const MIN_SECRET_BYTES = 24;
+
+/** A `push` of the file, with what its files contain. */
+export type Receiver = PushTarget & {
+  readonly url: URL;
+  /** One or two, while the secret is changed. */
+  readonly secrets: readonly string[];
+  /** By names in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly certificates: Certificates;
+  readonly allowsLoopback: boolean;
+};
 
 type ReceiverFiles = {
   readonly subscriptions: string;
@@ -45,24 +57,60 @@ function receiverFrom(
   { subscriptions, allowsLoopback }: ReceiverFiles,
   readFile: ReadFile,
 ): Receiver {
-  const read = (file: string): string => {
+  /** A mistake names the file, and never its text. */
+  const read = <T>(file: string, parse: (text: string) => T): T => {
     try {
-      return readFile(resolve(dirname(subscriptions), file));
+      return parse(readFile(resolve(dirname(subscriptions), file)));
     } catch (error) {
-      throw new FileError(`${file}: ${(error as Error).message}`);
+      if (!(error instanceof FileError)) throw error;
+      throw new FileError(`${file}: ${error.message}`);
     }
   };
-  const secrets = secretsIn(read(push.secretFile));
-  if (!secrets.every(isLongEnough)) {
-    throw new FileError(
-      `${push.secretFile}: it must contain at least ${MIN_SECRET_BYTES} random bytes in base64, such as from "openssl rand -base64 32"`,
-    );
-  }
-  const authorization = push.authorizationFile === undefined ? null : read(push.authorizationFile).trim();
-  if (authorization !== null && !/^[\x21-\x7e][\x20-\x7e]*$/.test(authorization)) {
-    throw new FileError(`${push.authorizationFile}: it must contain the text of one header`);
-  }
-  return { ...push, secrets, authorization, allowsLoopback };
+  const { urlFile = '', secretFile, authorizationFile, headerFiles } = push;
+  const { url, login } = push.url === undefined ? read(urlFile, addressWithLoginIn) : { url: push.url, login: {} };
+  const secrets = read(secretFile, signingSecretsIn);
+  const files = { ...headerFiles, ...(authorizationFile !== undefined && { authorization: authorizationFile }) };
+  const headers = Object.entries(files).map(([name, file]) => [name.toLowerCase(), read(file, headerIn)] as const);
+  return {
+    ...push,
+    url,
+    secrets,
+    headers: { ...login, ...Object.fromEntries(headers) },
+    certificates: readCertificates(push, read),
+    allowsLoopback,
+  };
+}
+
+/** User and password become a header. */
+function addressWithLoginIn(text: string): { readonly url: URL; readonly login: Readonly<Record<string, string>> } {
+  const url = addressIn(onlyLineIn(text));
+  if (url === null) throw new FileError('it must contain one https:// address');
+  if (url.username === '' && url.password === '') return { url, login: {} };
+  const credentials = Buffer.from(unescape(`${url.username}:${url.password}`)).toString('base64');
+  url.username = '';
+  url.password = '';
+  return { url, login: { authorization: `Basic ${credentials}` } };
+}
+
+function headerIn(text: string): string {
+  const value = onlyLineIn(text);
+  if (!/^[\x20-\x7e]+$/.test(value)) throw new FileError('it must contain the text of one header, in ASCII');
+  return value;
+}
+
+/** Empty if there are several. A single line is the value even if it looks like a comment. */
+function onlyLineIn(text: string): string {
+  const lines = text.split('\n').flatMap((line) => line.trim() || []);
+  const [value = '', ...others] = lines.length > 1 ? lines.filter((line) => !line.startsWith('#')) : lines;
+  return others.length === 0 ? value : '';
+}
+
+function signingSecretsIn(text: string): string[] {
+  const secrets = secretsIn(text);
+  if (secrets.every(isLongEnough)) return secrets;
+  throw new FileError(
+    `each line must contain at least ${MIN_SECRET_BYTES} random bytes in base64, such as from "openssl rand -base64 32"`,
+  );
 }
 
 function isLongEnough(secret: string): boolean {

@@ -1,18 +1,30 @@
-// Recognises that a receiver is down, so that its items are not blamed.
-import { setTimeout } from 'node:timers/promises';
+// Learns from the results of requests whether a receiver is down or wants a pause, and what it can be sent now.
+import type { Wanted } from '../../client/leases.ts';
+import type { Load } from '../../client/worker.ts';
+import type { Result } from './result.ts';
 
-const FAILURES_WHEN_DOWN = 20;
-/** While it is down, one item is tried this often. */
-const PROBE_INTERVAL_MS = 30_000;
+export const FAILURES_WHEN_DOWN = 20;
+/** While it is down, one waiting item is tried this long after the last one. */
+const PROBE_PAUSE_MS = 1_000;
+/** After a 429 without Retry-After. It doubles until a request succeeds. */
+const FIRST_PAUSE_MS = 1_000;
+const LONGEST_PAUSE_MS = 60_000;
+/** How long a pull waits that could not bring a retry. The next one may be allowed to. */
+const SHORT_WAIT = { waitSeconds: 1 } as const;
 
 export class ReceiverHealth {
+  readonly #concurrency: number;
   readonly #nowMs: () => number;
+  /** Failures in a row for which no item is known to be at fault. */
   #failures = 0;
+  #wasReached = true;
   #nextProbeMs = 0;
-  #recovered = new AbortController();
+  #pausedUntilMs = 0;
+  #nextPauseMs = FIRST_PAUSE_MS;
 
   /** `nowMs` is monotonic. */
-  constructor(nowMs: () => number) {
+  constructor(concurrency: number, nowMs: () => number) {
+    this.#concurrency = concurrency;
     this.#nowMs = nowMs;
   }
 
@@ -20,26 +32,41 @@ export class ReceiverHealth {
     return this.#failures >= FAILURES_WHEN_DOWN;
   }
 
-  record(isDelivered: boolean): void {
-    const wasDown = this.isDown;
-    this.#failures = isDelivered ? 0 : this.#failures + 1;
-    if (isDelivered) this.#recovered.abort();
-    else if (!wasDown && this.isDown) {
-      this.#recovered = new AbortController();
-      this.#nextProbeMs = this.#nowMs() + PROBE_INTERVAL_MS;
-    }
+  /** How long the receiver still wants no requests. */
+  get pauseMs(): number {
+    return Math.max(0, this.#pausedUntilMs - this.#nowMs());
   }
 
-  /** Resolves when a request makes sense: at once, or while the receiver is down, as its next probe. */
-  async turn(signal: AbortSignal): Promise<void> {
-    while (this.isDown && !signal.aborted) {
-      const waitMs = this.#nextProbeMs - this.#nowMs();
-      if (waitMs <= 0) {
-        this.#nextProbeMs = this.#nowMs() + PROBE_INTERVAL_MS;
-        return;
-      }
-      const end = AbortSignal.any([signal, this.#recovered.signal]);
-      await setTimeout(waitMs, undefined, { signal: end }).catch(() => {});
+  record(result: Result, isRetry: boolean): void {
+    if (result.kind === 'limited') this.#pause(result.retryAfterMs);
+    if (result.kind === 'delivered') this.#nextPauseMs = FIRST_PAUSE_MS;
+    this.#wasReached = result.kind !== 'unreached';
+    // An item that has failed before says nothing about the receiver, unless it did not even get there.
+    if (result.kind === 'unreached' || (result.kind === 'failed' && !isRetry)) this.#failures++;
+    else if (result.kind !== 'failed') this.#failures = 0;
+    if (isRetry || !this.#wasReached) this.#nextProbeMs = this.#nowMs() + PROBE_PAUSE_MS;
+  }
+
+  /** What to pull now, or after how many ms to ask again. */
+  pace({ free, busy, heldRetries, askedRetries }: Load): Wanted | number {
+    if (this.pauseMs > 0) return this.pauseMs;
+    const untilProbeMs = this.#nextProbeMs - this.#nowMs();
+    if (this.isDown && !this.#wasReached) {
+      if (busy > 0) return PROBE_PAUSE_MS;
+      return untilProbeMs > 0 ? untilProbeMs : { max: 1 };
     }
+    // Each new item is tried even while the receiver is down: only that tells an outage from a long run of bad items.
+    // Retries get half of the requests, because they may hang again.
+    const probes = untilProbeMs > 0 ? 0 : 1;
+    const places = this.isDown ? probes : Math.ceil(this.#concurrency / 2);
+    const maxRetries = Math.max(0, Math.min(free, places - heldRetries - askedRetries));
+    return { max: free, maxRetries, ...(maxRetries + askedRetries === 0 && SHORT_WAIT) };
+  }
+
+  #pause(askedMs: number | null): void {
+    // Requests that were on their way belong to the same pause.
+    if (askedMs === null && this.pauseMs > 0) return;
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#nowMs() + (askedMs ?? this.#nextPauseMs));
+    if (askedMs === null) this.#nextPauseMs = Math.min(LONGEST_PAUSE_MS, 2 * this.#nextPauseMs);
   }
 }

@@ -3,13 +3,23 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { readBy } from '../access/json-file.ts';
 
-const SECRET_PARAMETER = /token|key|secret|pass|auth|sig/i;
+const SECRET_PARAMETER = /(token|key|secret|pass(word|wd|phrase)?|auth(orization)?|sig(nature)?)$/i;
+/** The push workers set these. */
+const OWN_HEADER =
+  /^(host|connection|content-length|transfer-encoding|upgrade|expect|te|trailer|keep-alive|webhook-(id|timestamp|signature)|item-integration-push)$/i;
+const HEADER_NAME = /^[\w.-]{1,100}$/;
+const MAX_HEADERS = 16;
 
-/** An address without secrets, because addresses get into logs. */
-function receiverUrl(text: string): URL | null {
+/** An http:// or https:// address. Returns null for any other text. */
+export function addressIn(text: string): URL | null {
   const url = URL.parse(text);
-  if (url === null || !['https:', 'http:'].includes(url.protocol) || url.username !== '' || url.password !== '')
-    return null;
+  return url !== null && ['https:', 'http:'].includes(url.protocol) ? url : null;
+}
+
+/** An address without secrets, because more people read the file than its secrets. */
+function addressWithoutSecret(text: string): URL | null {
+  const url = addressIn(text);
+  if (url === null || url.username !== '' || url.password !== '') return null;
   return [...url.searchParams.keys()].some((name) => SECRET_PARAMETER.test(name)) ? null : url;
 }
 
@@ -21,19 +31,52 @@ function rangeIn(text: string): readonly [address: string, bits: number] | null 
   return isIP(address) === 0 || prefix > most ? null : [address, prefix];
 }
 
-export const pushTarget = z.strictObject({
-  url: readBy(receiverUrl, 'an https:// address without user, password or token; put these into authorizationFile'),
-  /** Signs the requests (Standard Webhooks). */
-  secretFile: z.string().min(1),
-  /** The text of the header Authorization. */
-  authorizationFile: z.string().min(1).optional(),
-  timeoutSeconds: z.int().min(1).max(300).default(15),
-  /** Requests at the same time, over all processes. */
-  concurrency: z.int().min(1).max(100).default(10),
-  /** Requests per second, over all processes. */
-  perSecond: z.int().min(1).max(10_000).optional(),
-  /** Private networks that the receiver may be in. */
-  allow: z.array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16')).max(16).default([]),
-});
+const file = z.string().min(1);
+const headerName = z
+  .string()
+  .regex(HEADER_NAME, 'must be the name of a header')
+  .refine((name) => !OWN_HEADER.test(name), 'is a header that the service sets');
+
+export const pushTarget = z
+  .strictObject({
+    url: readBy(
+      addressWithoutSecret,
+      'an https:// address without user, password or token; put such an address into a file, and name it in urlFile',
+    ).optional(),
+    /** Contains the address, if that has a secret in it. */
+    urlFile: file.optional(),
+    /** Signs the requests (Standard Webhooks). */
+    secretFile: file,
+    /** The text of the header Authorization. */
+    authorizationFile: file.optional(),
+    /** The text of further headers, by their names. */
+    headerFiles: z
+      .record(headerName, file)
+      .refine((given) => Object.keys(given).length <= MAX_HEADERS, `must be at most ${MAX_HEADERS}`)
+      .default({}),
+    /** The CAs that are trusted instead of the public ones. */
+    caFile: file.optional(),
+    /** The client certificate and its key. */
+    certFile: file.optional(),
+    keyFile: file.optional(),
+    /** Statuses besides 2xx that mean done. */
+    accept: z.array(z.int().min(200).max(599)).max(32).default([]),
+    timeoutSeconds: z.int().min(1).max(300).default(15),
+    /** Requests at the same time, over all processes. */
+    concurrency: z.int().min(1).max(100).default(10),
+    /** Requests per second, over all processes. */
+    perSecond: z.int().min(1).max(10_000).optional(),
+    /** Private networks that the receiver may be in. */
+    allow: z.array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16')).max(16).default([]),
+  })
+  .refine(({ url, urlFile }) => (url === undefined) !== (urlFile === undefined), 'needs either url or urlFile')
+  .refine(
+    ({ certFile, keyFile }) => (certFile === undefined) === (keyFile === undefined),
+    'needs both certFile and keyFile; they can name the same file',
+  )
+  .refine(({ authorizationFile, headerFiles }) => {
+    const names = [...Object.keys(headerFiles), ...(authorizationFile === undefined ? [] : ['authorization'])];
+    return new Set(names.map((name) => name.toLowerCase())).size === names.length;
+  }, 'names a header twice, in headerFiles or authorizationFile');
 
 export type PushTarget = z.output<typeof pushTarget>;

@@ -34,7 +34,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   // Takes items like any other worker, with the client.
   push: {
     ours: ['access', 'http', 'items', 'observability', 'process', 'subscriptions'],
-    packages: ['client', 'ipaddr.js', 'standardwebhooks', 'zod'],
+    packages: ['client', 'ipaddr.js', 'zod'],
   },
   reshard: { ours: ['items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },

@@ -26,6 +26,8 @@ spec:
               "HOST" "0.0.0.0"
               "PORT" "3000"
               "LOG_LEVEL" (.Values.settings.LOG_LEVEL | default "info")
+              "HTTPS_PROXY" (.Values.settings.HTTPS_PROXY | default "")
+              "NO_PROXY" (.Values.settings.NO_PROXY | default "")
               "ITEMS_URL" (printf "http://%s:3000" (include "name" (list . "api")))
               "SOURCES_FILE" "/run/secrets/files/sources.json"
               "SUBSCRIPTIONS_FILE" "/run/secrets/files/subscriptions.json"

@@ -1,0 +1,224 @@
+// The items that one worker holds: takes them, and extends their leases until the service has confirmed what became of them.
+import { Delivery, type Given, type Report } from './delivery.ts';
+import { ProblemError, UnreachableError } from './errors.ts';
+import { isRetryable, pause, pauseMs, type RetryOptions, withRetry } from './retry.ts';
+
+const WAIT_SECONDS = 20;
+const MAX_PAUSE_MS = 30_000;
+/** How long the end of the work waits for the last confirmation. */
+const LAST_REPORT_MS = 5_000;
+/** The service takes no more in one request. */
+const MAX_RECEIPTS = 1_000;
+const MIN_LEASE_MS = 1_000;
+const MAX_EXTEND_INTERVAL_MS = 10_000;
+const OLDER_RELEASE_MS = 1_000;
+/** Timers fire at once beyond this. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/** The way to one subscription of the service. */
+export type Channel = {
+  readonly name: string;
+  readonly retry: RetryOptions;
+  /** Sends a request once. Throws like `exchange`. */
+  readonly send: (
+    action: 'pull' | 'settle',
+    body: object,
+    call: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number },
+  ) => Promise<unknown>;
+};
+
+export type LeaseOptions = {
+  readonly signal?: AbortSignal | undefined;
+  readonly leaseSeconds?: number | undefined;
+  readonly timeLimitSeconds?: number | undefined;
+  readonly onInterruption?: ((error: Error, pauseMs: number) => void) | undefined;
+};
+
+/** Members of a pull request. */
+export type Wanted = { readonly max: number; readonly maxRetries?: number; readonly waitSeconds?: number };
+
+type Pulled<I> = { readonly deliveries: readonly Given<I>[]; readonly leaseSeconds?: number };
+type Reported = { readonly receipt: string; readonly report: Report };
+
+export class Leases<I> {
+  readonly #channel: Channel;
+  readonly #options: LeaseOptions;
+  /** Empty for the lease of the subscriptions file. */
+  readonly #lease: { readonly leaseSeconds?: number };
+  /** Items without a result, by receipt. */
+  readonly #open = new Map<string, Delivery<I>>();
+  /** Results that the service has not confirmed, and those of them that no request carries yet. */
+  readonly #unconfirmed = new Set<Reported>();
+  #unsent: Reported[] = [];
+  #extending: { readonly timer: ReturnType<typeof setInterval>; readonly everyMs: number } | null = null;
+  #hasPulled = false;
+
+  constructor(channel: Channel, options: LeaseOptions) {
+    const { leaseSeconds, timeLimitSeconds } = options;
+    if (timeLimitSeconds !== undefined && !(timeLimitSeconds > 0))
+      throw new RangeError('timeLimitSeconds must be a number above 0');
+    this.#channel = channel;
+    this.#options = options;
+    this.#lease = leaseSeconds === undefined ? {} : { leaseSeconds: Math.ceil(leaseSeconds) };
+  }
+
+  get hasUnsent(): boolean {
+    return this.#unsent.length > 0;
+  }
+
+  /** Reports the finished items, and takes the next ones. Rejects only for good, or with the reason of the signal. */
+  async take({ max, maxRetries, waitSeconds = WAIT_SECONDS }: Wanted): Promise<Delivery<I>[]> {
+    // Other results than `done` need a request of their own.
+    const fitsIn = this.#unsent.length <= MAX_RECEIPTS && this.#unsent.every(({ report }) => report.kind === 'done');
+    if (!fitsIn) await this.report();
+    const carried = fitsIn ? this.#unsent.splice(0) : [];
+    const plain = { max, waitSeconds, ...this.#lease, done: carried.map(({ receipt }) => receipt) };
+    const newer = maxRetries === undefined ? plain : { ...plain, maxRetries };
+    const pull = (): Promise<Pulled<I>> =>
+      this.#pull(newer).catch((error: unknown) => {
+        if (newer === plain || !isFromOlderInstance(error)) throw error;
+        return this.#pull(plain);
+      });
+    const { deliveries, leaseSeconds } = await this.#persist(pull);
+    this.#hasPulled = true;
+    for (const one of carried) this.#unconfirmed.delete(one);
+    const [first] = deliveries;
+    if (first !== undefined) this.#extendEvery(leaseMsOf(first, leaseSeconds ?? this.#lease.leaseSeconds) / 3);
+    const taken = deliveries.map((given) => new Delivery(this.#channel.name, given));
+    for (const delivery of taken) this.#open.set(delivery.receipt, delivery);
+    return taken;
+  }
+
+  /** Starts the time limit of an item; the result stops it. When it is over, the item has failed and `onOver` is called. */
+  limitTime(delivery: Delivery<I>, onOver: () => void): () => void {
+    const { timeLimitSeconds } = this.#options;
+    if (timeLimitSeconds === undefined) return () => {};
+    const end = (): void => {
+      const error = `the handler did not finish within ${timeLimitSeconds} s`;
+      delivery.retry({ error });
+      this.finish(delivery);
+      delivery.lose(error);
+      onOver();
+    };
+    const timer = setTimeout(end, Math.min(MAX_TIMER_MS, timeLimitSeconds * 1_000));
+    return () => clearTimeout(timer);
+  }
+
+  /** Keeps the result of an item for the next request. Only the first result counts. */
+  finish(delivery: Delivery<I>, report = delivery.report): void {
+    if (!this.#open.delete(delivery.receipt)) return;
+    const reported = { receipt: delivery.receipt, report };
+    this.#unconfirmed.add(reported);
+    this.#unsent.push(reported);
+  }
+
+  /** Reports the finished items. Rejects like `take`. */
+  async report(): Promise<void> {
+    for (const some of inRequests(this.#unsent.splice(0))) await this.#persist(() => this.#settle(some));
+  }
+
+  /** Gives back the open items, and makes a last effort to report all others. Never rejects. */
+  async close(): Promise<void> {
+    clearInterval(this.#extending?.timer);
+    for (const delivery of this.#open.values()) this.finish(delivery, { kind: 'release' });
+    const retry = { ...this.#channel.retry, deadlineMs: LAST_REPORT_MS };
+    const reports = inRequests([...this.#unconfirmed]).map((some) =>
+      withRetry(retry, undefined, (timeoutMs) => this.#settle(some, timeoutMs)),
+    );
+    // If this fails, the items come again after their lease.
+    await Promise.allSettled(reports);
+  }
+
+  async #pull(request: object): Promise<Pulled<I>> {
+    const pulled = (await this.#channel.send('pull', request, { signal: this.#options.signal })) as Pulled<I> | null;
+    if (pulled?.deliveries === undefined) throw new UnreachableError('invalid response: it has no deliveries');
+    return pulled;
+  }
+
+  async #settle(reported: readonly Reported[], timeoutMs?: number): Promise<void> {
+    const { newer, older } = settlementOf(reported);
+    const send = (body: object) => this.#channel.send('settle', body, timeoutMs === undefined ? {} : { timeoutMs });
+    await send(newer).catch(async (error: unknown) => {
+      if (newer === older || !isFromOlderInstance(error)) throw error;
+      // There, a released item comes again at once.
+      await pause(OLDER_RELEASE_MS, undefined);
+      return await send(older);
+    });
+    for (const one of reported) this.#unconfirmed.delete(one);
+  }
+
+  /** Repeats a request until it succeeds or the service rejects it for good. */
+  async #persist<T>(request: () => Promise<T>): Promise<T> {
+    const { signal, onInterruption } = this.#options;
+    for (let failures = 1; ; failures++) {
+      try {
+        return await request();
+      } catch (error) {
+        signal?.throwIfAborted();
+        // It existed, so it is paused, or a proxy does not find the service for now.
+        const isAway = this.#hasPulled && error instanceof ProblemError && error.status === 404;
+        if (!isAway && !isRetryable(error)) throw error;
+        const waitMs = pauseMs(failures, error, { ...this.#channel.retry, capMs: MAX_PAUSE_MS });
+        onInterruption?.(error as Error, waitMs);
+        await pause(waitMs, signal);
+      }
+    }
+  }
+
+  /** The interval only shrinks: items with a shorter lease may still be open. */
+  #extendEvery(wantedMs: number): void {
+    const everyMs = Math.min(MAX_EXTEND_INTERVAL_MS, wantedMs);
+    if (this.#extending !== null && this.#extending.everyMs <= everyMs) return;
+    // The new timer starts from zero, so what the old one was about to do happens now.
+    if (this.#extending !== null) this.#extendAll();
+    clearInterval(this.#extending?.timer);
+    this.#extending = { timer: setInterval(() => this.#extendAll(), everyMs), everyMs };
+  }
+
+  #extendAll(): void {
+    const receipts = [...this.#open.keys(), ...Array.from(this.#unconfirmed, ({ receipt }) => receipt)];
+    // If a request fails, the next one is in time.
+    for (const some of inRequests(receipts)) this.#extend(some).catch(() => {});
+  }
+
+  async #extend(receipts: readonly string[]): Promise<void> {
+    const extend = receipts.map((receipt) => ({ receipt, ...this.#lease }));
+    const body = await this.#channel.send('settle', { extend }, {});
+    const { results } = body as { readonly results: readonly { receipt: string; outcome: string }[] };
+    for (const { receipt, outcome } of results) {
+      if (outcome === 'taken-over') this.#open.get(receipt)?.lose('another worker has the item');
+    }
+  }
+}
+
+/** Instances of earlier releases reject members that they do not know. They run beside others during an update. */
+const isFromOlderInstance = (error: unknown): boolean => error instanceof ProblemError && error.status === 422;
+
+function inRequests<T>(all: readonly T[]): T[][] {
+  const count = Math.ceil(all.length / MAX_RECEIPTS);
+  return Array.from({ length: count }, (_, n) => all.slice(n * MAX_RECEIPTS, (n + 1) * MAX_RECEIPTS));
+}
+
+/** Instances of earlier releases do not name the lease. Then it is estimated, although our clock can be wrong. */
+function leaseMsOf({ leasedUntil }: Given<unknown>, leaseSeconds: number | undefined): number {
+  if (leaseSeconds !== undefined) return leaseSeconds * 1_000;
+  return Math.max(MIN_LEASE_MS, Date.parse(leasedUntil) - Date.now());
+}
+
+/** The body of a settle request, and the same without what instances of earlier releases do not know. */
+function settlementOf(reported: readonly Reported[]): { readonly newer: object; readonly older: object } {
+  const of = (wanted: Report['kind']) => reported.filter(({ report }) => report.kind === wanted);
+  const plain = ({ receipt }: Reported) => receipt;
+  const detailed = ({ receipt, report }: Reported) => ({ receipt, ...report.details });
+  const released = of('release');
+  const older = {
+    done: of('done').map(plain),
+    release: released.map(plain),
+    retry: of('retry').map(detailed),
+    park: of('park').map(detailed),
+  };
+  if (released.every(({ report }) => report.details === undefined)) return { newer: older, older };
+  const release = released.map((one) => (one.report.details === undefined ? plain(one) : detailed(one)));
+  const pauseSeconds = Math.max(...released.map(({ report }) => report.pauseSeconds ?? 0));
+  return { newer: { ...older, release, ...(pauseSeconds > 0 && { pauseSeconds }) }, older };
+}

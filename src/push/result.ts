@@ -1,0 +1,43 @@
+// What the answer of a receiver means.
+import { readRetryAfterMs } from '../../client/retry-after.ts';
+import type { Answer } from './connection.ts';
+
+/** `reason` is from our own list, because a response could quote the item. */
+export type Result =
+  | { readonly kind: 'delivered' }
+  | {
+      /**
+       * - `rejected`: the receiver is up, and does not take this item.
+       * - `failed`: the item or the receiver is at fault.
+       * - `unreached`: the receiver did not get the request.
+       * - `limited`: it wants fewer requests (429).
+       * - `gone`: it wants no more items (410).
+       */
+      readonly kind: 'rejected' | 'failed' | 'unreached' | 'limited' | 'gone';
+      readonly reason: string;
+      readonly retryAfterMs: number | null;
+    };
+
+/** Statuses about the request itself. */
+const REJECTIONS: ReadonlySet<number> = new Set([400, 406, 409, 412, 413, 414, 415, 422, 431]);
+/** With 0, an item would be repeated without a pause. */
+const MIN_RETRY_AFTER_MS = 1_000;
+/** A receiver could otherwise stop its subscription for ever. */
+export const MAX_RETRY_AFTER_MS = 86_400_000;
+
+/** `accept` lists the statuses besides 2xx that mean done. */
+export function resultOf(answer: Answer, accept: readonly number[]): Result {
+  if (answer.status === null)
+    return { kind: answer.wasReached ? 'failed' : 'unreached', reason: answer.reason, retryAfterMs: null };
+  const { status, retryAfter } = answer;
+  if ((status >= 200 && status < 300) || accept.includes(status)) return { kind: 'delivered' };
+  const askedMs = readRetryAfterMs(retryAfter ?? null, Date.now());
+  const retryAfterMs = askedMs === null ? null : Math.min(MAX_RETRY_AFTER_MS, Math.max(MIN_RETRY_AFTER_MS, askedMs));
+  return { kind: kindOf(status), reason: `status ${status}`, retryAfterMs };
+}
+
+function kindOf(status: number): 'rejected' | 'failed' | 'limited' | 'gone' {
+  if (status === 429) return 'limited';
+  if (status === 410) return 'gone';
+  return REJECTIONS.has(status) ? 'rejected' : 'failed';
+}

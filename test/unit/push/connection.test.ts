@@ -1,0 +1,226 @@
+// One request to a receiver: connections, the address guard, certificates and proxies. Every name leads to loopback.
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createServer, type IncomingMessage } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { connect, createServer as createTcpServer, type LookupFunction, type Socket } from 'node:net';
+import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Connection } from '../../../src/push/connection.ts';
+import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
+import { loadPushConfig } from '../../../src/push/push-config.ts';
+import { agentFor, type Network } from '../../../src/push/receiver-agent.ts';
+import { listenOn, receiverOf, startReceiver } from '../../support/push.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const dir = temporaryFolder('push');
+const files: Record<string, string> = {};
+function certify(name: string, ca?: string) {
+  const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
+  const names = 'subjectAltName=IP:127.0.0.1,DNS:receiver.test,DNS:unknown.test';
+  const signed = ca === undefined ? '' : ` -CA ${ca}.crt -CAkey ${ca}.key -addext ${names}`;
+  spawnSync('openssl', `req -x509 -days 2 -subj /CN=${name} ${key} -out ${name}.crt${signed}`.split(' '), { cwd: dir });
+  for (const file of [`${name}.crt`, `${name}.key`]) files[file] = readFileSync(join(dir, file), 'utf8');
+  return { cert: files[`${name}.crt`] ?? '', key: files[`${name}.key`] ?? '' };
+}
+const ca = certify('ca').cert;
+const server = certify('server', 'ca');
+certify('client', 'ca');
+certify('stranger');
+
+const lookup: LookupFunction = (name, _options, callback) => {
+  if (name === 'unknown.test') callback(Object.assign(new Error(name), { code: 'ENOTFOUND' }), []);
+  else callback(null, [{ address: '127.0.0.1', family: 4 }]);
+};
+
+/** Returns a function that sends a request, and returns its status or why it has none. */
+function senderTo(push: object, proxy: Network['proxy'] = null) {
+  const receiver = receiverOf({ timeoutSeconds: 300, ...push }, files);
+  const connection = new Connection(agentFor(receiver, { lookup, proxy }), receiver.timeoutSeconds);
+  onTestFinished(() => connection.close());
+  return async (headers = {}): Promise<number | string> => {
+    const answer = await connection.send({ method: 'POST', url: receiver.url, headers, body: Buffer.from('{}') });
+    return answer.status ?? `${answer.wasReached ? 'reached' : 'unreached'}: ${answer.reason}`;
+  };
+}
+
+describe('a response', () => {
+  test('counts when its head arrives, and the rest holds up no other request', async () => {
+    using to = await startReceiver((response) => response.writeHead(200).write('accepted'));
+    const send = senderTo({ url: to.url, concurrency: 1 });
+    expect([await send(), await send()]).toEqual([200, 200]);
+  });
+
+  test('that never comes fails after the time limit', async () => {
+    using to = await startReceiver(() => {});
+    expect(await senderTo({ url: to.url, timeoutSeconds: 1 })()).toMatch(/: no (answer|connection) within 1 s$/);
+  });
+
+  test('that is not HTTP is named', async () => {
+    using to = await startReceiver((response) => response.socket?.end('220 mail server\r\n'));
+    expect(await senderTo({ url: to.url })()).toMatch(/^reached: the response is not valid HTTP/);
+  });
+});
+
+describe('a connection', () => {
+  test('that the receiver had closed costs no attempt, however many there are', async () => {
+    const used = new Set<Socket | null>();
+    let resets = 0;
+    using to = await startReceiver((response) => {
+      if (used.has(response.socket)) {
+        resets++;
+        response.socket?.resetAndDestroy();
+      } else {
+        used.add(response.socket);
+        response.writeHead(204).end();
+      }
+    });
+    const send = senderTo({ url: to.url });
+    expect(await Promise.all([send(), send(), send()])).toEqual([204, 204, 204]);
+    const statuses = [await send(), await send(), await send(), await send()];
+    expect(statuses).toEqual([204, 204, 204, 204]);
+    expect(resets).toBeGreaterThan(0);
+  });
+
+  test('that is new and breaks is a failure, and is not repeated', async () => {
+    using to = await startReceiver((response) => response.destroy());
+    expect(await senderTo({ url: to.url })()).toBe('reached: the connection to the receiver broke (ECONNRESET)');
+    expect(to.received).toHaveLength(1);
+  });
+
+  test('is not made for a header that HTTP does not allow', async () => {
+    using to = await startReceiver();
+    expect(await senderTo({ url: to.url })({ 'x-topic': 'a\nb' })).toMatch(/^reached: the request has a header/);
+  });
+});
+
+describe('the address guard', () => {
+  test.each(['127.0.0.1', 'receiver.test'])('holds for %s', async (host) => {
+    using to = await startReceiver();
+    const url = `http://${host}:${to.port}`;
+    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the address of the receiver is not allowed/);
+    expect(to.received).toEqual([]);
+    expect(await senderTo({ url })()).toBe(200);
+  });
+
+  test('says if a name is unknown', async () => {
+    expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(/^unreached: the name .* cannot be resolved/);
+  });
+});
+
+describe('certificates', () => {
+  const own = { caFile: 'ca.crt', certFile: 'client.crt', keyFile: 'client.key' };
+
+  test('of a private CA need caFile, and the right name', async () => {
+    using to = await startReceiver(undefined, server);
+    expect(await senderTo({ url: to.url })()).toMatch(/^unreached: .* not signed by a trusted CA.*caFile/);
+    expect(await senderTo({ url: to.url, caFile: 'stranger.crt' })()).toMatch(/not signed by a trusted CA/);
+    expect(await senderTo({ url: `https://other.test:${to.port}`, caFile: 'ca.crt' })()).toMatch(/for another name/);
+    expect(await senderTo({ url: to.url, caFile: 'ca.crt' })()).toBe(200);
+  });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)('of the client are sent, or named as missing: %s', async (maxVersion) => {
+    const tls = { ...server, ca, requestCert: true, rejectUnauthorized: true, maxVersion };
+    using to = await startReceiver(undefined, tls);
+    expect(await senderTo({ url: to.url, caFile: 'ca.crt' })()).toMatch(/client certificate/);
+    const stranger = { ...own, certFile: 'stranger.crt', keyFile: 'stranger.key' };
+    expect(await senderTo({ url: to.url, ...stranger })()).toMatch(/client certificate/);
+    expect(await senderTo({ url: to.url, ...own })()).toBe(200);
+  });
+
+  test('are not blamed if the port has no TLS', async () => {
+    using to = await startReceiver();
+    expect(await senderTo({ url: `https://127.0.0.1:${to.port}` })()).toMatch(/^unreached: .* does not speak TLS/);
+  });
+
+  test('must fit their key', () => {
+    const url = 'https://receiver.test';
+    expect(() => receiverOf({ url, ...own, keyFile: 'stranger.key' }, files)).toThrow(/^stranger.key: .* not the key/);
+    expect(() => receiverOf({ url, ...own, keyFile: 'ca.crt' }, files)).toThrow(/^ca.crt: .* a private key/);
+  });
+});
+
+/** Connects only to this port of loopback, whatever it is asked for. */
+async function startProxy(port: number, status = 200) {
+  const asked: string[] = [];
+  const proxy = createServer().on('connect', ({ url, headers }: IncomingMessage, socket: Socket) => {
+    asked.push(`${url} ${headers['proxy-authorization'] ?? ''}`.trim());
+    socket.on('error', () => {}).write(`HTTP/1.1 ${status} Tunnel\r\n\r\n`);
+    if (status !== 200) return void socket.end();
+    const onward = connect(port, '127.0.0.1').on('error', () => {});
+    socket.pipe(onward).pipe(socket);
+  });
+  const address = `127.0.0.1:${await listenOn(proxy)}`;
+  return { address, asked, [Symbol.dispose]: () => void proxy.close() };
+}
+
+describe('a proxy', () => {
+  test('gets the name and our login, and the receiver our certificate', async () => {
+    const names: unknown[] = [];
+    const tls = { ...server, ca, requestCert: true, rejectUnauthorized: true };
+    using to = await startReceiver((response) => {
+      names.push((response.socket as TLSSocket).servername);
+      response.end();
+    }, tls);
+    using proxy = await startProxy(to.port);
+    const own = { caFile: 'ca.crt', certFile: 'client.crt', keyFile: 'client.key' };
+    const send = senderTo({ url: `https://receiver.test:${to.port}`, ...own }, proxyIn(`me:p%40ss@${proxy.address}`));
+    expect(await send()).toBe(200);
+    expect(proxy.asked).toEqual([`receiver.test:${to.port} Basic ${btoa('me:p@ss')}`]);
+    expect(names).toEqual(['receiver.test']);
+  });
+
+  test('does not replace the checks of address and certificate, except for a name that only it knows', async () => {
+    using to = await startReceiver(undefined, server);
+    using proxy = await startProxy(to.port);
+    const send = (host: string, more: object) =>
+      senderTo({ url: `https://${host}:${to.port}`, caFile: 'ca.crt', ...more }, proxyIn(proxy.address))();
+    for (const host of ['127.0.0.1', 'receiver.test']) expect(await send(host, { allow: [] })).toMatch(/not allowed/);
+    expect(proxy.asked).toEqual([]);
+    expect(await send('other.test', {})).toMatch(/^unreached: .* for another name/);
+    expect(await send('127.0.0.1', {})).toBe(200);
+    expect(await send('unknown.test', { allow: [] })).toBe(200);
+  });
+
+  test('is named in its failures', async () => {
+    using to = await startReceiver(undefined, server);
+    const send = (address: string, timeoutSeconds = 300) =>
+      senderTo({ url: to.url, caFile: 'ca.crt', timeoutSeconds }, proxyIn(address))();
+    using wantsLogin = await startProxy(to.port, 407);
+    using refuses = await startProxy(to.port, 403);
+    const closes = createTcpServer((socket) => socket.destroy());
+    const isUntrusted = createTlsServer(server);
+    onTestFinished(() => void [closes, isUntrusted].map((one) => one.close()));
+    expect(await send(wantsLogin.address)).toMatch(/^unreached: the proxy wants another user or password/);
+    expect(await send(refuses.address)).toBe('unreached: the proxy does not connect to the receiver (status 403)');
+    expect(await send(`127.0.0.1:${await listenOn(closes)}`)).toMatch(/^unreached: no connection to the proxy/);
+    expect(await send(`https://127.0.0.1:${await listenOn(isUntrusted)}`)).toMatch(/the proxy \(UNABLE_TO_VERIFY/);
+    expect(await send(`socks5://${refuses.address}`)).toMatch(/^unreached: HTTPS_PROXY must be like/);
+    expect(to.received).toEqual([]);
+  });
+
+  test.each([
+    ['https://erp.corp.example', 'corp.example', false],
+    ['https://erp.corp.example', 'a.example, .CORP.example', false],
+    ['https://erp.corp.example:8443', '*.corp.example:8443', false],
+    ['https://erp.corp.example', 'corp.example:8443', true],
+    ['https://notcorp.example', 'corp.example', true],
+    ['https://10.2.3.4', '10.2.0.0/16', false],
+    ['https://10.3.3.4', '10.2.0.0/16,fd00::/8,3.4', true],
+    ['https://[fd00::1]', 'fd00::1', false],
+    ['https://a.example', '*', false],
+    ['http://10.2.3.4', '', false],
+  ])('for %s with NO_PROXY=%s: %s', (url, exceptions, isUsed) => {
+    expect(proxyFor(new URL(url), proxyIn('proxy.example:3128', exceptions)) !== null).toBe(isUsed);
+  });
+
+  test('is set in upper or lower case, beside the variables of other programs', () => {
+    const env = { ITEMS_URL: 'http://api:3000', HTTP_PROXY: 'other:1', no_proxy: 'corp.example' };
+    for (const name of ['HTTPS_PROXY', 'https_proxy']) {
+      const { proxy } = loadPushConfig({ ...env, [name]: 'http://proxy.example:3128' }, () => '');
+      expect([proxy?.url?.host, proxy?.except]).toEqual(['proxy.example:3128', ['corp.example']]);
+    }
+    expect(loadPushConfig({ ...env, HTTPS_PROXY: '' }, () => '').proxy).toBeNull();
+  });
+});

@@ -1,0 +1,84 @@
+// When a receiver is down or paused, and what it is sent then.
+import { describe, expect, test } from 'vitest';
+import { FAILURES_WHEN_DOWN, ReceiverHealth } from '../../../src/push/receiver-health.ts';
+import { resultOf } from '../../../src/push/result.ts';
+
+const IDLE = { free: 10, busy: 0, heldRetries: 0, askedRetries: 0 };
+const answered = (status: number, retryAfter?: string) => resultOf({ status, retryAfter }, []);
+const REFUSED = resultOf({ status: null, reason: 'refused', wasReached: false }, []);
+
+function healthAfter(result: ReturnType<typeof resultOf>, times: number, isRetry = false) {
+  const clock = { nowMs: 0 };
+  const health = new ReceiverHealth(10, () => clock.nowMs);
+  for (let n = 0; n < times; n++) health.record(result, isRetry);
+  return { health, clock };
+}
+
+describe('a receiver is down', () => {
+  test.each([302, 401, 404, 500, 503])('after 20 new items in a row with %i, and never for retries', (status) => {
+    expect(healthAfter(answered(status), 19).health.isDown).toBe(false);
+    expect(healthAfter(answered(status), 20).health.isDown).toBe(true);
+    expect(healthAfter(answered(status), 1_000, true).health.isDown).toBe(false);
+  });
+
+  test.each([200, 400, 422, 429])('until it answers %i', (status) => {
+    const { health } = healthAfter(answered(500), FAILURES_WHEN_DOWN);
+    health.record(answered(500), true);
+    expect(health.isDown).toBe(true);
+    for (let n = 0; n < 100; n++) health.record(answered(status), false);
+    expect(health.isDown).toBe(false);
+  });
+
+  test('and gets all new items, and one retry a second', () => {
+    const { health, clock } = healthAfter(answered(503), FAILURES_WHEN_DOWN);
+    expect(health.pace(IDLE)).toEqual({ max: 10, maxRetries: 1 });
+    expect(health.pace({ ...IDLE, free: 9, heldRetries: 1 })).toMatchObject({ max: 9, maxRetries: 0 });
+    health.record(answered(503), true);
+    expect(health.pace(IDLE)).toEqual({ max: 10, maxRetries: 0, waitSeconds: 1 });
+    clock.nowMs += 1_000;
+    expect(health.pace(IDLE)).toEqual({ max: 10, maxRetries: 1 });
+  });
+
+  test('and gets one item a second if no request reaches it', () => {
+    const { health, clock } = healthAfter(REFUSED, FAILURES_WHEN_DOWN, true);
+    expect(health.pace(IDLE)).toBe(1_000);
+    clock.nowMs += 1_000;
+    expect(health.pace(IDLE)).toEqual({ max: 1 });
+    expect(health.pace({ ...IDLE, free: 9, busy: 1 })).toBe(1_000);
+  });
+});
+
+test('retries get half of the requests', () => {
+  const { health } = healthAfter(answered(200), 1);
+  expect(health.pace(IDLE)).toEqual({ max: 10, maxRetries: 5 });
+  expect(health.pace({ free: 4, busy: 6, heldRetries: 3, askedRetries: 1 })).toEqual({ max: 4, maxRetries: 1 });
+  expect(health.pace({ free: 5, busy: 5, heldRetries: 5, askedRetries: 0 })).toMatchObject({ maxRetries: 0 });
+});
+
+describe('after 429, nothing is sent', () => {
+  test.each([
+    ['8', 8_000],
+    ['1.5', 1_500],
+    ['0', 1_000],
+    ['Wed, 21 Oct 2015 07:28:00 GMT', 1_000],
+    ['999999999999', 86_400_000],
+    ['soon', 1_000],
+  ])('for Retry-After: %s', (retryAfter, ms) => {
+    const { health, clock } = healthAfter(answered(429, retryAfter), 10);
+    expect(health.pace(IDLE)).toBe(ms);
+    clock.nowMs += ms;
+    expect(health.pace(IDLE)).toMatchObject({ max: 10 });
+  });
+
+  test('for ever longer times without Retry-After, until an item is delivered', () => {
+    const { health, clock } = healthAfter(answered(200), 1);
+    const pauseAfter = (status: number): number => {
+      health.record(answered(status), false);
+      const { pauseMs } = health;
+      clock.nowMs += pauseMs;
+      return pauseMs / 1_000;
+    };
+    const statuses = [429, 429, 429, 429, 429, 429, 429, 429, 200, 429];
+    expect(statuses.map(pauseAfter)).toEqual([1, 2, 4, 8, 16, 32, 60, 60, 0, 1]);
+  });
+});

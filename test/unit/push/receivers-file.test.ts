@@ -1,0 +1,106 @@
+// What `push` and the files that it names can contain, and which addresses a receiver can have.
+import { describe, expect, test } from 'vitest';
+import { mayConnect, reachOf } from '../../../src/push/address-check.ts';
+import type { Receiver } from '../../../src/push/read-receivers.ts';
+import { receiverOf, receiversIn, secretOf } from '../../support/push.ts';
+
+describe('an address', () => {
+  const allow: Receiver['allow'] = [
+    ['10.2.0.0', 16],
+    ['127.0.0.0', 8],
+    ['169.254.0.0', 16],
+    ['fd00::', 8],
+  ];
+  test.each([
+    ['public', '93.184.215.14 2606:2800:21f:cb07:6820:80da:af6b:8b2c 64:ff9b::5db8:d70e'],
+    ['private', '10.2.3.4 ::ffff:10.2.3.4'],
+    ['refused', '10.3.0.1 192.168.1.1 100.64.0.1 127.0.0.1 ::1 0.0.0.0 :: 224.0.0.1 fe80::1'],
+    // Metadata of clouds, also if the range is allowed.
+    ['refused', '169.254.169.254 ::ffff:169.254.169.254 64:ff9b::a9fe:a9fe fd00:ec2::254 168.63.129.16'],
+  ])('is %s: %s', (expected, addresses) => {
+    for (const address of addresses.split(' ')) {
+      expect(reachOf(address, { allow, allowsLoopback: false }), address).toBe(expected);
+    }
+  });
+
+  test('on this machine needs an entry and a service that only this machine can reach', () => {
+    expect(reachOf('127.0.0.1', { allow, allowsLoopback: true })).toBe('private');
+    expect(reachOf('127.0.0.1', { allow: [], allowsLoopback: true })).toBe('refused');
+  });
+
+  test.each([
+    ['https', '93.184.215.14', true],
+    ['http', '93.184.215.14', false],
+    ['http', '10.2.3.4', true],
+    ['https', '10.3.0.1', false],
+  ])('gets contents without encryption only in a listed network: %s to %s', (scheme, address, isAllowed) => {
+    expect(mayConnect(address, new URL(`${scheme}://a.example`), { allow, allowsLoopback: false })).toBe(isAllowed);
+  });
+});
+
+const url = 'https://a.example/hooks';
+
+describe('a mistake', () => {
+  const push = { url, secretFile: 'a.secret' };
+
+  test.each([
+    ...[
+      'https://user:pw@a.example',
+      'https://a.example?token=x',
+      'https://a.example?sig=x',
+      'ftp://a.example',
+      'a',
+    ].map((text) => [{ url: text }, /^subscriptions\.a\.push\.url: must be an https.*urlFile/] as const),
+    [{ allow: ['10.2.0.0/33'] }, /push\.allow\.0: must be an address/] as const,
+    [{ url: undefined }, /needs either url or urlFile/] as const,
+    [{ urlFile: 'a.url' }, /needs either url or urlFile/] as const,
+    [{ certFile: 'a.crt' }, /needs both certFile and keyFile/] as const,
+    [{ headerFiles: { 'Webhook-Id': 'a' } }, /is a header that the service sets/] as const,
+    [{ headerFiles: { 'x key': 'a' } }, /must be the name of a header/] as const,
+    [{ headerFiles: { Authorization: 'a' }, authorizationFile: 'b' }, /names a header twice/] as const,
+    [{ accept: [99] }, /push\.accept\.0/] as const,
+  ])('in the file is an error: %j', (entry, message) => {
+    expect(() => receiversIn({ a: { push: { ...push, ...entry } } })).toThrow(message);
+  });
+
+  test.each([
+    [{ secretFile: 'none' }, /^none: it cannot be read: ENOENT/],
+    [{ secretFile: 'word' }, /^word: .* at least 24 random bytes/],
+    [{ secretFile: 'shop.secret' }, /^the source shop has the same secret/],
+    [{ secretFile: 'good.secret' }, /^the subscription good has the same/],
+    [{ url: undefined, urlFile: 'word' }, /^word: it must contain one https/],
+    [{ headerFiles: { 'x-api-key': 'lines' } }, /^lines: it must contain the text of one header/],
+    [{ caFile: 'word' }, /^word: it must contain certificates/],
+  ])('in a file that it names stops only its subscription, and is not quoted: %j', (entry, mistake) => {
+    const sources = { shop: { verify: { scheme: 'github', secretFile: 'shop.secret' } } };
+    const files = {
+      'sources.json': JSON.stringify({ sources }),
+      'shop.secret': secretOf(2),
+      'good.secret': secretOf(3),
+      word: 'hunter2',
+      lines: 'hunter2\nhunter3',
+    };
+    const good = { push: { ...push, secretFile: 'good.secret' } };
+    const found = receiversIn({ good, a: { push: { ...push, ...entry } }, b: {} }, files);
+    expect(found.get('good')).toMatchObject({ secrets: [secretOf(3)], concurrency: 10 });
+    expect(found.get('a')).toEqual({ mistake: expect.stringMatching(mistake) as string });
+    expect(JSON.stringify(found.get('a'))).not.toContain('hunter');
+  });
+});
+
+test('a parameter that only resembles a secret can be in the address', () => {
+  expect(receiverOf({ url: `${url}?author=me&design=2&keyword=x` }).url.search).toBe('?author=me&design=2&keyword=x');
+});
+
+test('addresses and headers come from files, with comments and the line ends of Windows', () => {
+  const files = {
+    'a.url': '# Teams\r\nhttps://me:p%40ss@a.example/invoke?sp=%2Frun&sig=x\r\n',
+    'a.key': '#starts-like-a-comment\n',
+  };
+  const receiver = receiverOf({ urlFile: 'a.url', headerFiles: { 'X-Api-Key': 'a.key' } }, files);
+  expect(receiver.url.href).toBe('https://a.example/invoke?sp=%2Frun&sig=x');
+  expect(receiver.headers).toEqual({
+    authorization: `Basic ${btoa('me:p@ss')}`,
+    'x-api-key': '#starts-like-a-comment',
+  });
+});
