@@ -1,6 +1,6 @@
 // Detects the delimiter and header of a CSV file from its first rows.
 import { UsageError } from './command.ts';
-import { CsvRows, type CsvSyntax, isEmptyCell } from './csv-rows.ts';
+import { type CsvRow, CsvRows, type CsvSyntax, isEmptyCell } from './csv-rows.ts';
 import type { TextSource } from './import-source.ts';
 
 export type CsvForm = CsvSyntax & {
@@ -10,9 +10,11 @@ export type CsvForm = CsvSyntax & {
   readonly header: readonly string[];
   /** What the first column has if it has no name: one for each row, or headings of groups. Numbers of rows do not count. */
   readonly rowNames?: 'each' | 'groups' | undefined;
+  /** All rows of a sheet. Those of a CSV file are read from its text. */
+  readonly rows?: readonly CsvRow[];
 };
 
-const SAMPLE_ROWS = 100;
+export const SAMPLE_ROWS = 100;
 export const DELIMITERS = [
   [',', 'commas'],
   [';', 'semicolons'],
@@ -68,17 +70,45 @@ export function csvForm(
         'If these are the names, use --format csv.',
     );
   }
-  const below = rows.slice(headerRow);
-  const hasRowNames = header[0] === '' && !hasRowNumbers(below);
-  if (hasRowNames && below.some(([cell = '']) => /^\d+$/.test(cell))) {
+  const rowNames = rowNamesOf(header, rows.slice(headerRow));
+  return { format: 'csv', delimiter, hasSpaces, escape, isDump, headerRow: above + headerRow, header, rowNames };
+}
+
+/** The form of the first rows of a sheet. `knownHeaderRow`: from 1. Throws a `UsageError` for an unusable header. */
+export function sheetForm(sample: readonly (readonly string[])[], knownHeaderRow?: number): CsvForm {
+  const width = Math.max(...sample.map(({ length }) => length));
+  const rows = sample.map((cells) => Array.from({ length: width }, (_, at) => cells[at] ?? ''));
+  const above = rowsAbove(rows, () => false);
+  const found = headerRowOf(rows.slice(above), width, 'certain');
+  const headerRow = knownHeaderRow ?? above + found;
+  if (knownHeaderRow === undefined && found === 0) {
+    throw new UsageError('The sheet has no header: a row with a name for most of its columns.');
+  }
+  const header = namesOf(rows[headerRow - 1] ?? []);
+  const rowNames = rowNamesOf(header, rows.slice(headerRow));
+  return { format: 'csv', delimiter: ',', hasSpaces: false, escape: '"', headerRow, header, rowNames };
+}
+
+/** Whether the header of a sheet is a row like the next one. Years, months or days can also be the names of columns. */
+export function isFirstRecord(header: readonly string[], next: readonly string[]): boolean {
+  const data = header.flatMap((name, at) => (isData(name) && !isYearAbove([next], name, at) ? [{ name, at }] : []));
+  const isCount = data.length > 2 && data.every(({ name }, n) => Number(name) === Number(data[0]?.name) + n);
+  return !isCount && data.some(({ name, at }) => shapeOf(name) === shapeOf(next[at]));
+}
+
+/** The same for all numbers, all dates and all mail addresses. */
+const shapeOf = (cell = ''): string =>
+  isData(cell) ? cell.replaceAll(/^-?[\d.]+$|\d+/g, '0').replace(/.+@.+/, '@') : '';
+
+function rowNamesOf(header: readonly string[], below: readonly (readonly string[])[]): CsvForm['rowNames'] {
+  if (header[0] !== '' || hasRowNumbers(below)) return undefined;
+  if (below.some(([cell = '']) => /^\d+$/.test(cell))) {
     throw new UsageError(
-      'The first column of the CSV file has no name. Add one to the header, or write the file without this column ' +
+      'The first column of the table has no name. Add one to the header, or write the file without this column ' +
         '(index=False in pandas, row.names=FALSE in R).',
     );
   }
-  const hasGroups = below.some(([cell, ...others]) => cell === '' && others.some(Boolean));
-  const rowNames = !hasRowNames ? undefined : hasGroups ? 'groups' : 'each';
-  return { format: 'csv', delimiter, hasSpaces, escape, isDump, headerRow: above + headerRow, header, rowNames };
+  return below.some(([cell, ...others]) => cell === '' && others.some(Boolean)) ? 'groups' : 'each';
 }
 
 /** The first rows, without one that the end of the sample has cut. */
@@ -202,7 +232,7 @@ function isClearer(a: Common, b: Common): boolean {
 const isShort = (cell: string): boolean => cell.length <= 64;
 
 /** A number, something with a date or time, a UUID, a mail or web address, or a missing value of a database. */
-const isData = (cell: string): boolean =>
+export const isData = (cell: string): boolean =>
   (cell !== '' && !Number.isNaN(Number(cell))) ||
   /^[-+]?\d[\d.,]*$|^\d+[-/.]\d{1,2}[-/.]\d+\b|^\d{1,2}:\d\d\b|^[\da-f]{8}-[\da-f]{4}-|\S@\S|^https?:|^(\\N|NULL)$/i.test(
     cell,

@@ -14,6 +14,8 @@ export type CsvRow = {
   readonly cells: readonly string[];
   /** Why the row cannot be read. */
   readonly fault?: string | undefined;
+  /** The kind of the fault, if it is not `malformed-csv`. */
+  readonly code?: 'unreadable-cell' | undefined;
 };
 
 /** A quoted cell with more lines has probably lost its closing quote. */

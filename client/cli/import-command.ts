@@ -4,15 +4,14 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { ProblemError } from '../errors.ts';
 import { AppendedFile } from './appended-file.ts';
-import { type Command, type Context, EXIT, listOf, onlyArgument, textOf, UsageError } from './command.ts';
+import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { FailedLines } from './failed-lines.ts';
-import { describeForm, findForm, type Form, type Format, FORMATS } from './import-form.ts';
 import { importLines } from './import-lines.ts';
 import { lockImport } from './import-lock.ts';
+import { type Opened, openImport } from './import-open.ts';
 import { previewImport } from './import-preview.ts';
 import { countsText, type FilePosition, ImportProgress } from './import-progress.ts';
 import { NothingSaved, runImport } from './import-run.ts';
-import { type Bytes, openText } from './import-source.ts';
 import {
   type FileMark,
   type ImportState,
@@ -44,7 +43,10 @@ export const importItems: Command = {
                       csv    each row is a content, an object with the names of the header
                       text   each line is a content
                       items  {"content": …} each, or what "items export" writes
-  --sheet NAME        of an Excel workbook; by default the first one with cells
+  --sheet NAME        of an Excel workbook; by default the first one with cells that is not hidden
+  --as-shown          save the amounts and dates of a workbook as its sheet shows them ($1,234.50), and not as plain
+                      values (1234.5)
+  --keep-equal-rows   save each of several equal rows, such as two equal payments; by default they are one item
   --encoding NAME     of the text, such as windows-1252; UTF-8 and UTF-16 are detected
   --raw-lines         the same as --format text
   --state FILE        how far the import has come (FILE.items-import.json)
@@ -58,6 +60,8 @@ export const importItems: Command = {
     items: { type: 'string' },
     format: { type: 'string' },
     sheet: { type: 'string' },
+    'as-shown': { type: 'boolean', default: false },
+    'keep-equal-rows': { type: 'boolean', default: false },
     encoding: { type: 'string' },
     'raw-lines': { type: 'boolean', default: false },
     state: { type: 'string' },
@@ -70,14 +74,6 @@ export const importItems: Command = {
     const path = onlyArgument(context, 'FILE');
     return path === '-' ? await importStdin(context) : await importFile(context, resolve(path));
   },
-};
-
-/** What an import reads and how. */
-type Opened = {
-  readonly chunks: Bytes;
-  readonly form: Form;
-  readonly name: string;
-  readonly dedupKey: readonly string[];
 };
 
 async function importFile(context: Context, path: string): Promise<number> {
@@ -138,38 +134,9 @@ async function* stdin(position: FilePosition): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function preview({ output }: Context, { chunks, form, dedupKey }: Opened): Promise<number> {
-  return (await previewImport(importLines(chunks, form, { dedupKey }), output)) === 0 ? EXIT.ok : EXIT.failed;
-}
-
-/** Detects the format, and prints it. `path` is null for standard input. */
-async function openImport({ values, output }: Context, bytes: Bytes, path: string | null): Promise<Opened> {
-  const format = values['raw-lines'] === true ? 'text' : textOf(values, 'format');
-  if (format !== undefined && !FORMATS.includes(format as Format)) {
-    throw new UsageError(`--format must be one of ${FORMATS.join(', ')}, not "${format}".`);
-  }
-  const dedupKey = listOf(values, 'dedup-key');
-  const items = textOf(values, 'items');
-  for (const [name, pointer] of [...dedupKey.map((given) => ['dedup-key', given]), ['items', items || '/']]) {
-    if (pointer?.startsWith('/') === true) continue;
-    throw new UsageError(`--${name} must be a JSON pointer such as /id, not "${pointer}".`);
-  }
-  const options = { encoding: textOf(values, 'encoding'), sheet: textOf(values, 'sheet'), isLive: path === null };
-  const source = await openText(bytes, options);
-  const [, extension = ''] = /\.(csv|tsv|json|jsonl|ndjson)(\.\w+)?$/i.exec(path ?? '') ?? [];
-  const named = extension === '' ? undefined : /^[ct]sv$/i.test(extension) ? 'csv' : 'json';
-  const form = findForm(source, {
-    format: (format ?? (source.isTable ? 'csv' : undefined)) as Format | undefined,
-    named,
-    items,
-  });
-  if (form.format === 'text' && dedupKey.length > 0) throw new UsageError('Lines of text have no --dedup-key.');
-  const identifiedBy = dedupKey.length === 0 ? '' : `identified by ${dedupKey.join(' and ')}`;
-  const events = textOf(values, 'source');
-  const missed = events === undefined ? '' : `events of the source ${events}`;
-  const name = [source.encodedAs, describeForm(form), identifiedBy, missed].filter((part) => part !== '').join(', ');
-  if (values['quiet'] !== true) output.say(`Reading ${path === null ? 'standard input' : 'the file'} as ${name}.`);
-  return { chunks: source.chunks, form, name, dedupKey };
+async function preview({ output }: Context, { chunks, form, dedupKey, equalRows }: Opened): Promise<number> {
+  const failed = await previewImport(importLines(chunks, form, { dedupKey, equalRows }), equalRows, output);
+  return failed === 0 ? EXIT.ok : EXIT.failed;
 }
 
 async function stateFor(
@@ -217,7 +184,7 @@ async function missingItem({ client, signal }: Context, { lastId }: ImportState)
 async function run(
   { client, output, values, signal }: Context,
   state: ImportState,
-  { chunks, form, dedupKey }: Opened,
+  { chunks, form, dedupKey, equalRows }: Opened,
   position: FilePosition,
   failedPath: string,
   savedIds: AppendedFile | null,
@@ -234,7 +201,7 @@ async function run(
     await runImport({
       client,
       source: textOf(values, 'source'),
-      lines: importLines(chunks, form, { skippedLines: state.lines, dedupKey }),
+      lines: importLines(chunks, form, { skippedLines: state.lines, dedupKey, equalRows }),
       state,
       failed,
       savedIds,
@@ -254,6 +221,7 @@ async function run(
     const seconds = Math.round(performance.now() - startedAtMs) / 1_000;
     const failedFile = counts.failed === 0 ? null : failedPath;
     const { format } = form;
+    if (finished && !isQuiet) for (const note of equalRows?.notes() ?? []) output.say(note);
     if (output.isJson) {
       await output.json({ finished, format, lines, bytes: position.bytes, ...counts, seconds, failedFile });
     } else if (!isQuiet) {

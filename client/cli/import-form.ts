@@ -1,10 +1,11 @@
 // Detects the format of an import from its first lines.
 import { POSTED_MEMBERS } from '../contract.ts';
 import { UsageError } from './command.ts';
-import { csvForm, type CsvForm, DELIMITERS } from './csv-form.ts';
+import { csvForm, type CsvForm, DELIMITERS, isFirstRecord } from './csv-form.ts';
 import type { TextSource } from './import-source.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse, refuseAnswer, refuseOther, refuseWrapper } from './not-items.ts';
+import type { SheetTable } from './workbook/workbook.ts';
 
 export const FORMATS = ['items', 'json', 'csv', 'text'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -28,6 +29,7 @@ export function describeForm(form: Form): string {
   if (form.format === 'text') return 'text, each line is an item';
   if (form.format === 'csv') {
     const name = DELIMITERS.find(([delimiter]) => delimiter === form.delimiter)?.[1];
+    const syntax = form.rows === undefined ? `CSV separated by ${name}, ` : '';
     const above = form.headerRow === 1 ? '' : `, without the ${form.headerRow - 1} above the header`;
     const named = form.header.filter(Boolean).join(', ');
     const names =
@@ -36,7 +38,7 @@ export function describeForm(form: Form): string {
         : form.header[0] === ''
           ? `${named}, without the first column`
           : named;
-    return `CSV separated by ${name}, each row is an item with ${names}${above}`;
+    return `${syntax}each row is an item with ${names}${above}`;
   }
   const where = {
     lines: 'each line',
@@ -53,15 +55,23 @@ export type Hints = {
   readonly format?: Format | undefined;
   /** What the name of the file says. */
   readonly named?: 'csv' | 'json' | undefined;
+  /** Standard input may be empty, such as after a filter. */
+  readonly isFile?: boolean;
   /** The JSON pointer of the list to import; empty for the whole document. */
   readonly items?: string | undefined;
 };
 
 /** The format of a text, from its first lines. Throws a `UsageError` for what can only be saved by mistake. */
-export function findForm(source: TextSource, { format, named, items }: Hints = {}): Form {
+export function findForm(source: TextSource, { format, named, items, isFile = false }: Hints = {}): Form {
   const lines = sampleLines(source);
+  if (source.table !== undefined && (format ?? 'csv') === 'csv' && !items) return tableForm(source.table, format);
   if (items !== undefined && items !== '') return { format: 'json', layout: 'list', pointer: items };
   if (lines.length === 0 && named === 'csv') throw new UsageError('The CSV file is empty.');
+  if (lines.length === 0 && source.isWhole && isFile && format === undefined) {
+    throw new UsageError(
+      'The file is empty; its download may have failed. To accept an empty file, name its --format.',
+    );
+  }
   if (format === 'text' || lines.length === 0) return { format: 'text' };
   if (format === 'csv') return csvForm(source, 'certain');
   if (format === undefined) refuseOther(source.sample);
@@ -84,6 +94,15 @@ export function findForm(source: TextSource, { format, named, items }: Hints = {
   if (isJson) return { format: 'json', layout: source.sample.trimStart().startsWith('[') ? 'array' : 'values' };
   if (named !== 'json') return csvForm(source, 'possible');
   throw new UsageError('The file has the name of a JSON file, but contains text. If that is right, use --format text.');
+}
+
+function tableForm({ form }: SheetTable, format: Format | undefined): CsvForm {
+  const next = form.rows[form.headerRow]?.cells ?? [];
+  if (format === 'csv' || !isFirstRecord(form.header, next)) return form;
+  throw new UsageError(
+    `Row ${form.headerRow} of the sheet has data where the names of the columns should be. Add a row with the names. ` +
+      'If these are the names, use --format csv.',
+  );
 }
 
 /** Also broken JSON, such as with NaN or comments. Its lines must not be saved as texts. */

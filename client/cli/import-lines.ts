@@ -7,6 +7,7 @@ import { MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
 import type { CsvForm } from './csv-form.ts';
 import { type CsvRow, CsvRows, isEmptyCell } from './csv-rows.ts';
+import type { EqualRows } from './equal-rows.ts';
 import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
 import { partAt, partsOf, tokensOf } from './json-parts.ts';
@@ -26,16 +27,27 @@ export type LineTag = {
 /** A record of the file. `content` is the JSON of a row, or the reason why there is none. `isLast`: no line feed follows. */
 type Read = Line & { readonly content?: string | LocalFailure; readonly isLast?: true };
 
-/** All lines after the first `skippedLines`. `dedupKey`: JSON pointers into the content. */
+export type LineOptions = {
+  readonly skippedLines?: number;
+  /** JSON pointers into the content. */
+  readonly dedupKey?: readonly string[];
+  /** Only for rows that their whole content identifies. */
+  readonly equalRows?: EqualRows | null;
+};
+
+/** All lines after the first `skippedLines`. */
 export async function* importLines(
   chunks: Bytes,
   form: Form,
-  { skippedLines = 0, dedupKey = [] }: { readonly skippedLines?: number; readonly dedupKey?: readonly string[] } = {},
+  { skippedLines = 0, dedupKey = [], equalRows = null }: LineOptions = {},
 ): AsyncGenerator<OutLine<LineTag>, void, undefined> {
   let line = 0;
   for await (const read of recordsOf(chunks, form)) {
-    if (++line <= skippedLines) continue;
-    const body = bodyOf(read, form, dedupKey);
+    // Later rows can equal those that an earlier run has saved.
+    if (++line <= skippedLines && equalRows === null) continue;
+    let body = bodyOf(read, form, dedupKey);
+    if (typeof body === 'string' && equalRows !== null) body = equalRows.requestFor(body, line);
+    if (line <= skippedLines) continue;
     const failure = body === null || typeof body === 'string' || body instanceof Uint8Array ? null : body;
     const bytes = typeof body === 'string' ? Buffer.from(body) : body instanceof Uint8Array ? body : null;
     yield { bytes, heldBytes: read.bytes.length, tag: { line, bytes: read.bytes, failure } };
@@ -98,8 +110,12 @@ async function* rowsOf(chunks: Bytes, form: CsvForm): AsyncGenerator<Read> {
       (isBelow ? 'the row seems to be a sum or remark below the table' : undefined) ??
       (isLast && row.cells.length < width ? 'the file ends within this row; it may be incomplete' : undefined);
     const [name, ...cells] = row.cells;
-    return rowOf({ cells: [name || groups.join(':'), ...cells], fault }, form);
+    return rowOf({ cells: [name || groups.join(':'), ...cells], fault, code: row.code }, form);
   };
+  if (form.rows !== undefined) {
+    for (const row of form.rows) yield readRow(row);
+    return;
+  }
   for await (const line of recordsOf(chunks, { format: 'text' })) {
     isLast = line.isLast === true;
     if (isUtf8(line.bytes) && !line.isTooLong) {
@@ -143,13 +159,16 @@ function isAboutGroup([name = '', ...cells]: readonly string[], groups: string[]
   return true;
 }
 
-function rowOf({ cells, fault }: CsvRow, { header, delimiter, hasSpaces }: CsvForm): Read {
-  if (fault !== undefined || cells.slice(header.length).some(Boolean)) {
+function rowOf({ cells, fault, code }: CsvRow, { header, delimiter, hasSpaces, rows }: CsvForm): Read {
+  // A sheet has no separators that could be wrong, so its cells without a name are kept.
+  if (fault !== undefined || (rows === undefined && cells.slice(header.length).some(Boolean))) {
     const named = header.filter((name) => name !== '').length;
     const detail = fault ?? `the row has ${cells.length} columns, the header ${named}`;
-    return { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content: { code: 'malformed-csv', detail } };
+    const content = { code: code ?? 'malformed-csv', detail };
+    return { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content };
   }
-  const members = header.flatMap((name, at): [string, string][] => {
+  const names = cells.length > header.length ? cells.map((_, at) => header[at] ?? '') : header;
+  const members = names.flatMap((name, at): [string, string][] => {
     // Spreadsheets leave out empty cells at the end of a row.
     const whole = cells[at] ?? '';
     const cell = hasSpaces && delimiter === '|' ? whole.trimEnd() : whole;
@@ -158,7 +177,8 @@ function rowOf({ cells, fault }: CsvRow, { header, delimiter, hasSpaces }: CsvFo
     return cell === '' || (at === 0 && /^\d+$/.test(cell)) ? [] : [[`column ${at + 1}`, cell]];
   });
   const content = JSON.stringify(Object.fromEntries(members));
-  return { bytes: Buffer.from(content), isTooLong: false, content };
+  const bytes = Buffer.from(content);
+  return { bytes, isTooLong: bytes.length > MAX_MESSAGE_BYTES, content };
 }
 
 /** The request line of a record; null for a blank one. */

@@ -2,15 +2,17 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { UsageError } from './command.ts';
-import { encodingOf, refuseUnreadable, sampleOf } from './text-encoding.ts';
+import type { CsvRow } from './csv-rows.ts';
+import { decoderFor, encodingOf, refuseControls, refuseUnreadable, sampleOf } from './text-encoding.ts';
+import type { SheetTable, WorkbookOptions } from './workbook/workbook.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
 export type TextSource = {
   /** Such as `gzip, UTF-16LE`; empty for plain UTF-8. */
   readonly encodedAs: string;
-  /** Whether the text is the CSV of a workbook. */
-  readonly isTable: boolean;
+  /** Of a workbook. The text is then its CSV. */
+  readonly table?: SheetTable;
   /** The beginning of the text. */
   readonly sample: string;
   /** Whether the sample is the whole text. */
@@ -25,11 +27,9 @@ const WORKBOOK = '504b0304';
 /** A pipe that is silent for this time after a complete line gets no larger sample. */
 const PAUSE_MS = 300;
 
-export type SourceOptions = {
+export type SourceOptions = WorkbookOptions & {
   /** Such as `windows-1252`. By default the text is UTF-8, or UTF-16 if it looks like it. */
   readonly encoding?: string | undefined;
-  /** Of a workbook. */
-  readonly sheet?: string | undefined;
   /** The bytes come from a pipe that may pause. */
   readonly isLive?: boolean;
 };
@@ -37,18 +37,18 @@ export type SourceOptions = {
 /** Opens the text. Throws a `UsageError` for what is not text. */
 export async function openText(
   bytes: Bytes,
-  { encoding, sheet, isLive = false }: SourceOptions = {},
+  { encoding, sheet, asShown, isLive = false }: SourceOptions = {},
 ): Promise<TextSource> {
   const packed = await peek(bytes, 4, isLive);
   refuseUnreadable(packed.head);
   if (packed.head.toString('hex').startsWith(WORKBOOK)) {
-    const { csvOfWorkbook } = await import('./workbook.ts');
-    const file: Uint8Array[] = [];
-    for await (const chunk of packed.all) file.push(chunk);
-    const { name, csv } = await csvOfWorkbook(Buffer.concat(file), sheet);
-    return { encodedAs: name, isTable: true, sample: csv.toString(), isWhole: true, chunks: once(csv) };
+    const { readWorkbook } = await import('./workbook/workbook.ts');
+    const table = await readWorkbook(packed.all, { sheet, asShown });
+    const { rows } = table.form;
+    return { encodedAs: table.name, table, sample: csvOf(rows.slice(0, 100)), isWhole: true, chunks: csvChunks(rows) };
   }
   if (sheet !== undefined) throw new UsageError('--sheet is for Excel workbooks (.xlsx).');
+  if (asShown === true) throw new UsageError('--as-shown is for Excel workbooks (.xlsx).');
   const packing = packingOf(packed.head);
   const { head, isWhole, all } = await peek(unpack(packed.all, packing), SAMPLE_BYTES, isLive);
   const { name, markBytes } = encodingOf(head, encoding);
@@ -58,7 +58,6 @@ export async function openText(
   // Lines can end with a carriage return only, as on old Macs. Line feeds are then within cells.
   const hasReturns = isMostly('\r', sample.match(/\r+\n?|\n/g) ?? []);
   return {
-    isTable: false,
     encodedAs: [packing, name === 'utf-8' ? '' : name.toUpperCase()].filter((part) => part !== '').join(', '),
     sample: hasReturns ? sample.replaceAll('\r', '\n') : sample,
     isWhole,
@@ -69,9 +68,15 @@ export async function openText(
 const isMostly = (wanted: string, found: readonly string[]): boolean =>
   found.filter((one) => one === wanted).length * 2 > found.length;
 
-/** In small chunks, so that the progress of the import shows. */
-async function* once(bytes: Buffer): AsyncGenerator<Uint8Array, void, undefined> {
-  for (let at = 0; at < bytes.length; at += SAMPLE_BYTES) yield bytes.subarray(at, at + SAMPLE_BYTES);
+const csvOf = (rows: readonly CsvRow[]): string =>
+  rows.map(({ cells }) => `${cells.map((cell) => `"${cell.replaceAll('"', '""')}"`).join()}\n`).join('');
+
+/** For `--format text`, which saves the lines of a sheet. */
+async function* csvChunks(rows: readonly CsvRow[]): AsyncGenerator<Uint8Array, void, undefined> {
+  const width = rows.reduce((widest, { cells }) => Math.max(widest, cells.length), 0);
+  for (const { cells } of rows) {
+    yield Buffer.from(csvOf([{ cells: Array.from({ length: width }, (_, at) => cells[at] ?? '') }]));
+  }
 }
 
 /** All bytes after the first `count`. */
@@ -85,12 +90,13 @@ async function* skip(chunks: Bytes, count: number): AsyncGenerator<Uint8Array, v
 
 /** Converts any encoding to UTF-8. Throws a `UsageError` for invalid bytes. */
 async function* decode(chunks: Bytes, name: string): AsyncGenerator<Uint8Array, void, undefined> {
-  const decoder = new TextDecoder(name, { fatal: true, ignoreBOM: true });
+  const decoder = decoderFor(name, true);
   const encoder = new TextEncoder();
   let position = 0;
-  const toUtf8 = (chunk?: Uint8Array): Uint8Array => {
+  let line = 1;
+  const textOf = (chunk?: Uint8Array): string => {
     try {
-      return encoder.encode(decoder.decode(chunk, { stream: chunk !== undefined }));
+      return decoder(chunk);
     } catch {
       throw new UsageError(
         `The text is not ${name.toUpperCase()} after byte ${position}. Name its encoding, such as --encoding windows-1252.`,
@@ -98,10 +104,13 @@ async function* decode(chunks: Bytes, name: string): AsyncGenerator<Uint8Array, 
     }
   };
   for await (const chunk of chunks) {
-    yield toUtf8(chunk);
+    const text = textOf(chunk);
+    refuseControls(text, name, line);
+    yield encoder.encode(text);
+    line += text.split('\n').length - 1;
     position += chunk.length;
   }
-  yield toUtf8();
+  yield encoder.encode(textOf());
 }
 
 async function* withLineFeeds(chunks: Bytes): AsyncGenerator<Uint8Array, void, undefined> {

@@ -101,5 +101,7 @@ export function isSameFile(a: FileMark | null, b: FileMark | null): boolean {
 export function obstacle(state: ImportState, now: Pick<ImportState, 'url' | 'form' | 'file'>): string | null {
   if (!isSameFile(state.file, now.file)) return 'the file has changed since';
   if (state.url !== now.url) return `it used the service at ${state.url}`;
-  return state.form === now.form ? null : `it read the file as ${state.form}`;
+  // Releases up to 0.3.0 described a sheet as CSV.
+  const form = state.form.replace(/( of an Excel workbook.*?, )CSV separated by commas, /, '$1');
+  return form === now.form ? null : `it read the file as ${state.form}`;
 }

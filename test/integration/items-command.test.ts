@@ -282,3 +282,15 @@ describe('import does not report success for a file that changed meanwhile', () 
     expect(await items(service.url, 'import', path)).toMatchObject({ code: 2, stderr: matching(/--restart/) });
   });
 });
+
+test('equal rows of a file are named, and --keep-equal-rows adds those that are missing', async () => {
+  const path = await fileOf('payments.csv', ['text,amount', 'coffee,3.50', 'coffee,3.50', 'lunch,9.00']);
+  expect(await items(service.url, 'import', path)).toMatchObject({
+    code: 0,
+    stderr: matching(/Line 3 equals line 2\.\n.*--keep-equal-rows[^]*saved 2 {2}duplicates 1/),
+  });
+  const keep = ['import', path, '--keep-equal-rows'];
+  expect(await items(service.url, ...keep)).toMatchObject({ stderr: matching(/saved 1 {2}duplicates 2/) });
+  expect(await items(service.url, ...keep)).toMatchObject({ stderr: matching(/saved 0 {2}duplicates 3/) });
+  expect(await items(service.url, ...keep, '--dedup-key', '/text')).toMatchObject({ code: 2 });
+});

@@ -10,6 +10,9 @@ export type Options = {
   readonly dedupKey?: readonly string[];
   readonly named?: 'csv' | 'json';
   readonly items?: string;
+  readonly isFile?: boolean;
+  readonly sheet?: string;
+  readonly asShown?: boolean;
   readonly chunkBytes?: number;
 };
 
@@ -22,8 +25,8 @@ export async function read(
   bytes: Uint8Array | string,
   options: Options = {},
 ): Promise<{ form: string; sent: string[] }> {
-  const { encoding, dedupKey = [], chunkBytes = 1_000, ...hints } = options;
-  const source = await openText(inChunks(Buffer.from(bytes), chunkBytes), { encoding });
+  const { dedupKey = [], chunkBytes = 1_000, ...hints } = options;
+  const source = await openText(inChunks(Buffer.from(bytes), chunkBytes), options);
   const form = findForm(source, hints);
   const sent: string[] = [];
   for await (const { bytes: body, tag } of importLines(source.chunks, form, { dedupKey })) {
@@ -31,6 +34,21 @@ export async function read(
     else if (tag.failure !== null) sent.push(`line ${tag.line}: ${tag.failure.code}`);
   }
   return { form: [source.encodedAs, describeForm(form)].filter(Boolean).join(', '), sent };
+}
+
+/** The rows of a table, with the reason for a failed one, and the notes about a workbook. */
+export async function readRows(
+  bytes: Uint8Array,
+  options: Options = {},
+): Promise<{ rows: (Record<string, string> | string)[]; notes: string }> {
+  const source = await openText(inChunks(bytes, 1_000), options);
+  const rows: (Record<string, string> | string)[] = [];
+  for await (const { bytes: body, tag } of importLines(source.chunks, findForm(source, options))) {
+    if (body !== null)
+      rows.push((JSON.parse(Buffer.from(body).toString()) as { content: Record<string, string> }).content);
+    else if (tag.failure !== null) rows.push(`line ${tag.line}: ${tag.failure.detail}`);
+  }
+  return { rows, notes: source.table?.notes.join('\n') ?? '' };
 }
 
 export const contents = (...values: unknown[]): string[] => values.map((content) => JSON.stringify({ content }));

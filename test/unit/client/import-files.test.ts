@@ -10,6 +10,7 @@ import { contents, expectRead, type Options, read, utf16 } from '../../support/i
 const LINES = '{"a":1}\n{"a":2}\n';
 const A_B = contents({ a: 1 }, { a: 2 });
 const BROKEN = [A_B[0]!, 'line 2: malformed-json', A_B[1]!];
+const WINDOWS = { encoding: 'windows-1252' };
 const ORDERS = '{"errors":[{"x":1}],"data":{"a/b":[{"id":[1,"]"]},{"id":2}],"c":[3]},"next":null}';
 
 test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
@@ -27,6 +28,9 @@ test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
   ['a whole response', '{"a":[{"id":1}]}', /^JSON/, contents({ a: [{ id: 1 }] }), { items: '' }],
   ['the list in a response', ORDERS, /\/data\/a~1b/, contents({ id: [1, ']'] }, { id: 2 }), { items: '/data/a~1b' }],
   ['lists on each line', '{"b":[{"a":1}]}\n{"b":[]}\n{"b":[{"a":2}]}\n', /^JSON, each element/, A_B, { items: '/b' }],
+  ['a file of DOS', Buffer.from('J\x81rgen\n', 'latin1'), /^CP850, text/, contents('Jürgen'), { encoding: 'cp850' }],
+  ['a euro of Windows', Buffer.from('5 \x80\n', 'latin1'), /^WINDOWS-1252, text/, contents('5 €'), WINDOWS],
+  ['an empty file with its format', '', /^text/, [], { isFile: true, format: 'json' }],
   ['lines of text', ' order 1\r\n\r\n{order 2}\n[info] 3', /^text/, contents(' order 1', '{order 2}', '[info] 3')],
   ['ids', '1001\n1002\n', /^text/, contents('1001', '1002')],
   ['prose', 'Hello, world\nYes, sir\n', /^text/, contents('Hello, world', 'Yes, sir')],
@@ -87,7 +91,7 @@ describe('items', () => {
 });
 
 test.each<[string, Uint8Array | string, RegExp, Options?]>([
-  ['another ZIP archive', Buffer.from('504b030414000600', 'hex'), /no Excel workbook.*CSV/],
+  ['a workbook that was cut', Buffer.from('504b030414000600', 'hex'), /damaged or incomplete/],
   ['a web page', '<!doctype html>\n<html>\n<body>Sign in</body></html>', /web page/, { named: 'csv' }],
   ['XML', '<?xml version="1.0"?>\n<orders>\n<order id="1"/>\n</orders>', /XML.*--format text/],
   ['XML without a first line', '<orders>\n<order id="1"/>\n</orders>', /XML/],
@@ -124,6 +128,13 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ['xz', Buffer.from('fd377a585a00', 'hex'), /xz -dc/],
   ['a picture', Buffer.from('89504e470d0a1a0a0000000d', 'hex'), /not text/],
   ['Windows-1252 without its name', Buffer.from('a\nZoë\n', 'latin1'), /Line 2 is not UTF-8.*--encoding windows-1252/],
+  ['a file of DOS as Windows-1252', Buffer.from('a\nJ\x81rgen\n', 'latin1'), /line 2 .* U\+0081.*cp850/, WINDOWS],
+  ['the same far down', Buffer.from(`${'a\n'.repeat(40_000)}J\x81rgen\n`, 'latin1'), /line 40001 .* U\+0081/, WINDOWS],
+  ['UTF-8 as Windows-1252', 'a\nZoë\n', /is UTF-8 and not windows-1252/, WINDOWS],
+  ['UTF-16 as Windows-1252', utf16('a\n'), /is UTF-16LE and not windows-1252/, WINDOWS],
+  ['an empty file', '', /file is empty.*--format/, { isFile: true }],
+  ['a file with only a byte order mark and a line', '\u{feff}\r\n', /file is empty/, { isFile: true }],
+  ['an empty file that is compressed', gzipSync(''), /file is empty/, { isFile: true }],
   ['an encoding that does not exist', 'a', /does not know "utf-9"/, { encoding: 'utf-9' }],
   ['a gzip file that was cut', gzipSync('abcdefgh').subarray(0, 20), /gzip data is damaged/],
   ['a zstd file that was cut', zstdCompressSync('abcdefgh').subarray(0, 12), /zstd data is damaged/],

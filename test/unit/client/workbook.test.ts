@@ -1,57 +1,148 @@
-// Excel workbooks in `items import`.
-import { strToU8, zipSync } from 'fflate';
-import { expect, test } from 'vitest';
-import { openText } from '../../../client/cli/import-source.ts';
-import { contents, expectRead } from '../../support/import-reading.ts';
+// The sheets and tables of a workbook in `items import`.
+import { describe, expect, test } from 'vitest';
+import { newState, obstacle } from '../../../client/cli/import-state.ts';
+import { type Options, read, readRows } from '../../support/import-reading.ts';
+import { archive, type TestBook, type TestSheet, workbook } from '../../support/workbook.ts';
 
-const SHEET = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
-const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
-
-/** A workbook with these sheets. Each row is the XML of its cells. */
-function workbook(sheets: Readonly<Record<string, readonly string[]>>): Uint8Array {
-  const names = Object.keys(sheets);
-  const files: Record<string, string> = {
-    '[Content_Types].xml': '<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types"/>',
-    'xl/workbook.xml': `<workbook xmlns="${SHEET}" xmlns:r="${RELATIONS}"><sheets>${names
-      .map((name, n) => `<sheet name="${name}" sheetId="${n + 1}" r:id="r${n + 1}"/>`)
-      .join('')}</sheets></workbook>`,
-    'xl/_rels/workbook.xml.rels': `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">${names
-      .map(
-        (_, n) => `<Relationship Id="r${n + 1}" Type="${RELATIONS}/worksheet" Target="worksheets/sheet${n + 1}.xml"/>`,
-      )
-      .join('')}</Relationships>`,
-    // The second style is a date.
-    'xl/styles.xml': `<styleSheet xmlns="${SHEET}"><cellXfs><xf numFmtId="0"/><xf numFmtId="14" applyNumberFormat="1"/></cellXfs></styleSheet>`,
-  };
-  for (const [n, rows] of Object.values(sheets).entries()) {
-    const data = rows.map((cells, row) => `<row r="${row + 1}">${cells}</row>`).join('');
-    files[`xl/worksheets/sheet${n + 1}.xml`] = `<worksheet xmlns="${SHEET}"><sheetData>${data}</sheetData></worksheet>`;
-  }
-  return zipSync(Object.fromEntries(Object.entries(files).map(([path, xml]) => [path, strToU8(xml)])));
-}
-
-const text = (place: string, value: string): string => `<c r="${place}" t="inlineStr"><is><t>${value}</t></is></c>`;
-const ORDERS = [
-  text('A1', 'id') + text('B1', 'day') + text('C1', 'total') + text('D1', 'paid') + text('E1', 'note'),
-  '<c r="A2"><v>1001</v></c><c r="B2" s="1"><v>46086</v></c><c r="C2"><v>19.989999999999998</v></c>' +
-    `<c r="D2" t="b"><v>1</v></c>${text('E2', 'a; &quot;b&quot;\nc')}`,
-  '<c r="A3"><v>1002</v></c>',
+const ORDERS: TestSheet = { name: 'Orders', rows: [['order', 'total'], ['A-17', 9.5], ['A-18']] };
+const ROWS = [
+  { order: 'A-17', total: '9.5' },
+  { order: 'A-18', total: '' },
 ];
+const NOTES: TestSheet = { name: 'Notes', rows: [['Exported by the shop'], ['on Friday']] };
+const CHART: TestSheet = { name: 'Chart', rows: [], isChart: true };
+const LISTS: TestSheet = {
+  name: 'Lists',
+  rows: [
+    ['a', 'b'],
+    [1, 2],
+  ],
+  isHidden: true,
+};
 
-test('a workbook is read like the CSV that Excel would save', async () => {
-  await expectRead(
-    workbook({ Empty: [], Orders: ORDERS, Notes: [text('A1', 'x')] }),
-    /^the sheet "Orders" of an Excel workbook without "Notes", CSV .* id, day, total, paid, note$/,
-    contents(
-      { id: '1001', day: '2026-03-05', total: '19.99', paid: 'TRUE', note: 'a; "b"\nc' },
-      { id: '1002', day: '', total: '', paid: '', note: '' },
-    ),
+const rowsOf = async (sheet: TestSheet, options?: Options) => (await readRows(workbook([sheet]), options)).rows;
+
+test('the first sheet with cells that is not hidden is read, and the others are named', async () => {
+  const file = workbook([CHART, { name: 'Empty', rows: [] }, LISTS, ORDERS, NOTES]);
+  expect(await readRows(file)).toEqual({ rows: ROWS, notes: '' });
+  expect((await read(file)).form).toBe(
+    'the sheet "Orders" of an Excel workbook without "Lists", "Notes", each row is an item with order, total',
   );
+  expect((await readRows(file, { sheet: 'Lists' })).rows).toEqual([{ a: '1', b: '2' }]);
 });
 
-test('a missing sheet is an error that names the others', async () => {
-  const bytes = (async function* () {
-    yield workbook({ Orders: ORDERS });
-  })();
-  await expect(openText(bytes, { sheet: 'Order' })).rejects.toThrow('There is no sheet "Order", only "Orders".');
+test.each<[string, NonNullable<TestBook['edit']>]>([
+  ['prefixes on all elements', (xml) => xml.replaceAll(/<(\/?)(?=\w)/g, '<$1x:')],
+  ['rows and cells without a place', (xml) => xml.replaceAll(/ r="[A-Z]*\d+"/g, '')],
+  ['absolute links in another case', (xml) => xml.replace('Target="sheets', 'Target="/XL/Sheets')],
+  [
+    'indented XML with a byte order mark',
+    (xml) => `\u{feff}<?xml version="1.0"?>\n${xml.replaceAll('><', '>\r\n  <')}`,
+  ],
+  ['styles that do not exist', (xml) => xml.replaceAll(' s="0"', ' s="7"')],
+  ['a wrong size', (xml) => xml.replace('<sheetData>', '<dimension ref="A1"/><sheetData>')],
+  [
+    'a colour in the last cell',
+    (xml) => xml.replace('</sheetData>', '<row r="1048576"><c r="XFD1048576" s="0"/></row>$&'),
+  ],
+])('a workbook with %s opens', async (_name, edit) => {
+  expect((await readRows(workbook([ORDERS], { edit }))).rows).toEqual(ROWS);
+});
+
+const cutSheet = (xml: string): string => xml.replace(/<row r="3".*/, '');
+
+test.each<[string, Uint8Array, RegExp, Options?]>([
+  ['a missing sheet', workbook([ORDERS]), /There is no sheet "Order", only "Orders"/, { sheet: 'Order' }],
+  ['a chart', workbook([CHART, ORDERS]), /The sheet "Chart" has no cells/, { sheet: 'Chart' }],
+  ['notes before the table', workbook([NOTES, ORDERS]), /"Notes", looks like notes.*--sheet: "Orders"/],
+  ['only hidden sheets', workbook([CHART, LISTS]), /Only hidden sheets have cells: "Lists"/],
+  ['no cells', workbook([{ rows: [] }]), /The workbook is empty/],
+  ['a sheet that was cut', workbook([ORDERS], { edit: cutSheet }), /damaged or incomplete/],
+  [
+    'a table without a header',
+    workbook([
+      {
+        rows: [
+          ['A-17', 9.5],
+          ['A-18', 3],
+        ],
+      },
+    ]),
+    /Row 1 of the sheet has data.*--format csv/,
+  ],
+  [
+    'an error in the header',
+    workbook([
+      {
+        rows: [
+          ['a', { type: 'e', value: '#REF!' }],
+          [1, 2],
+        ],
+      },
+    ]),
+    /header.*B1.*#REF!/,
+  ],
+  ['a file of LibreOffice', archive({ 'content.xml': '' }), /OpenDocument.*Save it as \.xlsx/],
+  ['another archive', archive({ 'a.csv': 'a' }), /no Excel workbook.*CSV/],
+])('rejects %s, and says what to do', async (_name, file, message, options) => {
+  await expect(read(file, options)).rejects.toThrow(message);
+});
+
+test('years and months can be the names of columns', async () => {
+  const rows = [
+    ['shop', 2026, { value: 46_357, format: 'mmm-yy' }],
+    ['a', 7, 8],
+  ];
+  expect(await rowsOf({ rows })).toEqual([{ shop: 'a', 2026: '7', '2026-12-01': '8' }]);
+});
+
+test('a table can begin far down, and a failed row has its number in the sheet', async () => {
+  const rows = [...Array.from({ length: 150 }, () => []), ...ORDERS.rows, ['A-19', { type: 'e', value: '#N/A' }]];
+  expect(await rowsOf({ rows })).toEqual([...ROWS, expect.stringMatching(/^line 154: the cell B154/)]);
+});
+
+test('hidden rows and columns are imported, with a note', async () => {
+  const hidden = '<cols><col min="2" max="2" hidden="1"/></cols>';
+  const edit = (xml: string) => xml.replace('<row r="2"', '$& hidden="1"').replace('<sheetData>', `${hidden}$&`);
+  expect(await readRows(workbook([ORDERS], { edit }))).toEqual({
+    rows: ROWS,
+    notes: 'What is hidden or filtered out is imported, too: 1 row, the column "total".',
+  });
+});
+
+describe('merged cells', () => {
+  test('belong to each row beside them, whatever the covered cells still have', async () => {
+    const rows = [
+      ['order', 'line'],
+      ['A-17', 'desk'],
+      ['stale', 'post'],
+      ['A-18', 'lamp'],
+      [null, 'post'],
+    ];
+    const seen = await readRows(workbook([{ rows, merged: ['A2:A3', 'A4:A1048576'] }]));
+    expect(seen.rows).toEqual([
+      { order: 'A-17', line: 'desk' },
+      { order: 'A-17', line: 'post' },
+      { order: 'A-18', line: 'lamp' },
+      { order: 'A-18', line: 'post' },
+    ]);
+    expect(seen.notes).toMatch(/merged cell, such as A2:A3[^]*misread 2 of these rows/);
+  });
+
+  test('that only make the cells of a report larger add nothing', async () => {
+    const rows = [['order', null, 'total'], [], ['A-17', null, 9.5], [], ['A-18']];
+    expect(await rowsOf({ rows, merged: ['A1:B2', 'C1:C2', 'A3:B4', 'C3:C4', 'A5:B5'] })).toEqual(ROWS);
+  });
+
+  test.each([[['A1:C1', 'A3:A4', 'B3:C3']], [['A1:C1', 'B3:C3']]])('make a header of two rows: %j', async (merged) => {
+    const rows = [['Orders'], [], ['order', 'amount'], [null, 'net', 'gross'], ['A-17', 10, 12]];
+    expect(await rowsOf({ rows, merged })).toEqual([{ order: 'A-17', 'amount net': '10', 'amount gross': '12' }]);
+  });
+});
+
+test('an import that release 0.3.0 has begun continues', async () => {
+  const now = { url: 'http://a', file: null, form: (await read(workbook([ORDERS]))).form };
+  const form =
+    'the sheet "Orders" of an Excel workbook, CSV separated by commas, each row is an item with order, total';
+  expect(obstacle(newState({ ...now, form, idempotencyKey: 'k' }), now)).toBeNull();
 });

@@ -1,0 +1,156 @@
+// Reads the cells of one sheet.
+import { type Book, RichText, unescaped } from './book.ts';
+import { type Cell, isoCell, numberCell, textCell, textOf } from './cell-value.ts';
+import { NumberFormat } from './number-format.ts';
+import { type Attributes, damaged, isOn, tooLarge } from './parts.ts';
+import { nameOf, type Place, type Range, type Rows, type Sheet } from './sheet.ts';
+
+/** All cells are in memory, because a sheet says only at its end which are merged. */
+const MAX_CELLS = 20_000_000;
+/** Excel has 1,048,576 rows, LibreOffice can have 16 times as many. */
+const MAX_ROWS = 16_777_216;
+const MAX_COLUMNS = 16_384;
+const GENERAL = new NumberFormat('General');
+const NO_RESULT = 'has a formula without a result. Open the workbook in a spreadsheet, recalculate it and save it';
+
+function placeOf(name: string): Place {
+  const [, letters = '', digits = ''] = /^\$?([A-Z]+)\$?(\d+)$/i.exec(name) ?? [];
+  let column = 0;
+  for (const letter of letters.toUpperCase()) column = column * 26 + letter.charCodeAt(0) - 64;
+  return { row: Number(digits) - 1, column: column - 1 };
+}
+
+const isOnSheet = ({ row, column }: Place): boolean =>
+  Number.isInteger(row) && row >= 0 && row < MAX_ROWS && column >= 0 && column < MAX_COLUMNS;
+
+function rangeOf(name: string): Range {
+  const [first = '', last = first] = name.split(':');
+  const range = { first: placeOf(first), last: placeOf(last) };
+  if (!isOnSheet(range.first) || !isOnSheet(range.last)) throw damaged(`there are no cells "${name}"`);
+  return range;
+}
+
+/** A cell as the file has it. `formula` is the range that its formula fills. */
+type Stored = { place: Place; type: string; style: number; value: string | undefined; formula?: Range };
+
+/** With `enoughRows`, it may stop after so many rows that have cells. Throws a `UsageError`. */
+export function readSheet(book: Book, path: string, enoughRows = Infinity): Sheet {
+  const reader = new SheetReader(book);
+  book.parts.read(path, {
+    open: (tag, attributes) => reader.open(tag, attributes),
+    close: (tag) => reader.close(tag),
+    text: (text) => reader.add(text),
+    hasEnough: () => reader.usedRows >= enoughRows,
+  });
+  return reader.end();
+}
+
+class SheetReader {
+  readonly #book: Book;
+  readonly #rows: Rows = [];
+  readonly #merged: Range[] = [];
+  readonly #hiddenRows: number[] = [];
+  readonly #hiddenColumns: [number, number][] = [];
+  readonly #inlineText = new RichText();
+  /** Formulas whose result is 0 or empty, as long as no other result was found. */
+  #placeholders: Range[] | null;
+  /** Rows and cells without a name follow the one before. */
+  #place: Place = { row: -1, column: -1 };
+  #cell: Stored | null = null;
+  #isInValue = false;
+  #cellCount = 0;
+  usedRows = 0;
+
+  constructor(book: Book) {
+    this.#book = book;
+    this.#placeholders = book.needsCalculation ? [] : null;
+  }
+
+  open(tag: string, attributes: () => Attributes): void {
+    const cell = this.#cell;
+    if (cell === null) return this.#openOutsideCell(tag, attributes);
+    this.#inlineText.open(tag);
+    this.#isInValue = tag === 'v';
+    if (tag === 'v') cell.value = '';
+    if (tag !== 'f') return;
+    const { t: type, ref } = attributes();
+    cell.formula = type === 'array' && ref !== undefined ? rangeOf(ref) : { first: cell.place, last: cell.place };
+  }
+
+  #openOutsideCell(tag: string, attributes: () => Attributes): void {
+    if (tag === 'c') {
+      const { r: name, t: type = 'n', s: style = '0' } = attributes();
+      this.#place = name === undefined ? { ...this.#place, column: this.#place.column + 1 } : placeOf(name);
+      if (!isOnSheet(this.#place)) throw damaged(`there is no cell "${name ?? nameOf(this.#place)}"`);
+      this.#cell = { place: this.#place, type, style: Number(style), value: undefined };
+    } else if (tag === 'row') {
+      const { r: number, hidden } = attributes();
+      this.#place = { row: number === undefined ? this.#place.row + 1 : Number(number) - 1, column: -1 };
+      if (isOn(hidden)) this.#hiddenRows.push(this.#place.row);
+    } else if (tag === 'col') {
+      const { min, max, hidden } = attributes();
+      if (isOn(hidden)) this.#hiddenColumns.push([Number(min) - 1, Number(max) - 1]);
+    } else if (tag === 'mergeCell') {
+      this.#merged.push(rangeOf(attributes()['ref'] ?? ''));
+    }
+  }
+
+  add(text: string): void {
+    if (this.#cell === null) return;
+    if (this.#isInValue) this.#cell.value += text;
+    else this.#inlineText.add(text);
+  }
+
+  close(tag: string): void {
+    const stored = this.#cell;
+    if (stored === null) return;
+    this.#inlineText.close(tag);
+    this.#isInValue = false;
+    if (tag === 'is') stored.value = this.#inlineText.take();
+    if (tag !== 'c') return;
+    this.#cell = null;
+    const cell = this.#cellOf(stored);
+    if (cell !== '') this.#put(stored.place, cell);
+    if (stored.formula === undefined) return;
+    if (['', '0'].includes(stored.value ?? '')) this.#placeholders?.push(stored.formula);
+    else this.#placeholders = null;
+  }
+
+  end(): Sheet {
+    for (const { first, last } of this.#placeholders ?? []) {
+      for (let row = first.row; row <= Math.min(last.row, this.#rows.length - 1); row++) {
+        const place = { row, column: first.column };
+        this.#put(place, { text: textOf(this.#rows[row]?.[place.column]) || '=', fault: NO_RESULT });
+      }
+    }
+    return { rows: this.#rows, merged: this.#merged, hiddenRows: this.#hiddenRows, hiddenColumns: this.#hiddenColumns };
+  }
+
+  #put({ row, column }: Place, cell: Cell): void {
+    if (++this.#cellCount > MAX_CELLS) throw tooLarge('20 million cells in one sheet');
+    if (this.#rows[row] === undefined) this.usedRows++;
+    (this.#rows[row] ??= [])[column] = cell;
+  }
+
+  #cellOf({ type, style, value, formula }: Stored): Cell {
+    const format = this.#book.formats[style] ?? GENERAL;
+    const isText = type === 'str' || type === 'inlineStr';
+    if (isText && value !== undefined) return textCell(type === 'str' ? unescaped(value) : value, format);
+    const stored = value?.trim() ?? '';
+    if (stored === '') return formula === undefined ? '' : { text: '=', fault: NO_RESULT };
+    switch (type) {
+      case 's': {
+        const text = this.#book.texts[Number(stored)];
+        return text === undefined ? { text: '?', fault: 'has a text that the file has lost' } : textCell(text, format);
+      }
+      case 'b':
+        return isOn(stored.toLowerCase()) ? 'TRUE' : 'FALSE';
+      case 'e':
+        return { text: stored, fault: `has the error ${stored}. Correct or clear it` };
+      case 'd':
+        return isoCell(stored, format, this.#book);
+      default:
+        return numberCell(stored, format, this.#book);
+    }
+  }
+}

@@ -1,0 +1,76 @@
+// Chooses a sheet of an Excel workbook, and reads its table.
+import { UsageError } from '../command.ts';
+import { type Book, openBook, type SheetEntry } from './book.ts';
+import { tooLarge } from './parts.ts';
+import { readSheet } from './read-sheet.ts';
+import { type Table, tableOf } from './sheet-table.ts';
+
+export type WorkbookOptions = {
+  /** By default the first one with cells that is not hidden. */
+  readonly sheet?: string | undefined;
+  /** Amounts and dates as the texts that the sheet shows. */
+  readonly asShown?: boolean | undefined;
+};
+
+/** `name`: the sheet, and others that are not read. */
+export type SheetTable = Table & { readonly name: string };
+
+const MAX_FILE_BYTES = 1_000_000_000;
+/** A first sheet with one column and fewer rows may be a cover or notes. */
+const NOTES_ROWS = 20;
+
+/** A sheet with the size of its first rows. */
+type Glimpse = SheetEntry & { readonly rowCount: number; readonly width: number };
+
+/** Throws a `UsageError` for other files. */
+export async function readWorkbook(bytes: AsyncIterable<Uint8Array>, options: WorkbookOptions): Promise<SheetTable> {
+  const book = openBook(await wholeFile(bytes));
+  const sheets = book.sheets.map((sheet) => glimpse(book, sheet));
+  const found = options.sheet === undefined ? defaultSheet(sheets) : namedSheet(sheets, options.sheet);
+  if (found?.path === undefined || found.path === null || found.rowCount === 0) {
+    throw new UsageError(found === undefined ? 'The workbook is empty.' : `The sheet "${found.name}" has no cells.`);
+  }
+  const others = sheets.filter((sheet) => sheet !== found && sheet.rowCount > 0);
+  return {
+    ...tableOf(readSheet(book, found.path), options.asShown === true),
+    name: `the sheet "${found.name}" of an Excel workbook${others.length === 0 ? '' : ` without ${namesOf(others)}`}`,
+  };
+}
+
+async function wholeFile(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of bytes) {
+    sizeBytes += chunk.length;
+    if (sizeBytes > MAX_FILE_BYTES) throw tooLarge('1 GB');
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+function glimpse(book: Book, sheet: SheetEntry): Glimpse {
+  const rows = sheet.path === null ? [] : readSheet(book, sheet.path, NOTES_ROWS).rows.filter(Boolean);
+  const width = rows.reduce((widest, cells = []) => Math.max(widest, cells.filter(Boolean).length), 0);
+  return { ...sheet, rowCount: rows.length, width };
+}
+
+const namesOf = (sheets: readonly SheetEntry[]): string => sheets.map(({ name }) => `"${name}"`).join(', ');
+
+function namedSheet(sheets: readonly Glimpse[], wanted: string): Glimpse {
+  const found = sheets.find(({ name }) => name === wanted);
+  if (found === undefined) throw new UsageError(`There is no sheet "${wanted}", only ${namesOf(sheets)}.`);
+  return found;
+}
+
+function defaultSheet(sheets: readonly Glimpse[]): Glimpse | undefined {
+  const used = sheets.filter(({ rowCount }) => rowCount > 0);
+  const [first, ...later] = used.filter(({ isHidden }) => !isHidden);
+  if (first === undefined && used.length > 0) {
+    throw new UsageError(`Only hidden sheets have cells: ${namesOf(used)}. Choose one with --sheet.`);
+  }
+  const tables = later.filter(({ rowCount, width }) => rowCount > 1 && width > 1);
+  if (first?.width !== 1 || first.rowCount >= NOTES_ROWS || tables.length === 0) return first;
+  throw new UsageError(
+    `The first sheet, "${first.name}", looks like notes. Choose it or another one with --sheet: ${namesOf(tables)}.`,
+  );
+}
