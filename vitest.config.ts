@@ -1,5 +1,5 @@
 // A project for each folder of test/; CONTRIBUTING.md says which test belongs where. `npm test` runs all but the slow ones.
-import { defineConfig } from 'vitest/config';
+import { configDefaults, defineConfig } from 'vitest/config';
 
 /**
  * These limits end tests that hang. Slow ones must stay far below: with 20 busy processes for each core, the slowest test
@@ -14,6 +14,15 @@ const ALONE = ['compose-operations', 'compose-shards', 'compose-update', 'save-c
 
 export default defineConfig({
   test: {
+    reporters: [...configDefaults.reporters, './test/support/skipped-reporter.ts'],
+    // `npm run coverage`. It sees only what runs in the process of a test: not a service that a test starts, and no Lua.
+    coverage: {
+      include: ['src/**/*.ts', 'client/**/*.ts'],
+      exclude: ['client/dist/**'],
+      reportsDirectory: '.vitest/coverage',
+      reporter: ['text', 'html', 'json'],
+      reportOnFailure: true,
+    },
     projects: [
       // Without isolation the modules are loaded once and not once a file: 4 s of CPU instead of 10. Vitest would leave one
       // core unused.

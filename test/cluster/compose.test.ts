@@ -1,14 +1,15 @@
 // The compose file, started once for all read-only tests: service, monitoring and isolation.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { composeStack, type Container, type Inspected, valuesOf } from '../support/compose.ts';
 import { EventStream } from '../support/event-stream.ts';
 import { statusOfPost } from '../support/http-load.ts';
 
 const stack = await composeStack({ env: { SAVE_DEADLINE_MS: '19000' } });
 let containers: Inspected[];
-beforeAll(async () => {
+// Not `beforeAll`, which also runs if all tests are skipped.
+beforeEach(async () => {
   containers = await stack.inspect();
 });
 

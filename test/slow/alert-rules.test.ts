@@ -16,7 +16,6 @@ const inContainer = `docker run --rm --interactive --tmpfs /tmp --volume ${cwd}:
 const docker = dockerAnswers();
 const [program = '', ...options] = (docker ? inContainer : 'sh').split(' ');
 const canRun = docker || spawnSync('promtool', ['--version']).status === 0;
-if (!canRun) console.warn('alert rules are not tested: there is no Docker engine and no promtool');
 
 const faults = readFileSync(join(import.meta.dirname, 'alert-faults.txt'), 'utf8');
 
@@ -67,14 +66,18 @@ const sections = faults
   .slice(1)
   .map((section) => section.split(/\n\n([^]*)/));
 
-test.skipIf(!canRun).each(sections)('%s', { timeout: 600_000 }, (heading = '', section = '') => {
-  const [interval = '', ...files] = heading.split(' ');
-  const rule_files = files.map((file) => `rules/${file}.yml`);
-  const suite = { rule_files, evaluation_interval: interval, tests: testsIn(section, interval) };
-  const input = stringify(suite, { aliasDuplicateObjects: false });
-  const { status, stdout, stderr } = spawnSync(program, [...options, '-c', SCRIPT], { cwd, input, encoding: 'utf8' });
-  expect(status, stdout + stderr).toBe(0);
-});
+test.skipIf(!canRun).each(sections)(
+  '%s (needs Docker or promtool)',
+  { timeout: 600_000 },
+  (heading = '', section = '') => {
+    const [interval = '', ...files] = heading.split(' ');
+    const rule_files = files.map((file) => `rules/${file}.yml`);
+    const suite = { rule_files, evaluation_interval: interval, tests: testsIn(section, interval) };
+    const input = stringify(suite, { aliasDuplicateObjects: false });
+    const { status, stdout, stderr } = spawnSync(program, [...options, '-c', SCRIPT], { cwd, input, encoding: 'utf8' });
+    expect(status, stdout + stderr).toBe(0);
+  },
+);
 
 test('every alert has a fault', () => {
   const rules = globSync('ops/prometheus/rules/*.yml')

@@ -1,11 +1,11 @@
 // Compose goes from one Redis master to three under load, with the commands of docs/cluster.md.
 import { expect, test } from 'vitest';
-import { composeStack } from '../support/compose.ts';
+import { composeStack, dockerAnswers } from '../support/compose.ts';
 import { atEnd } from '../support/ending.ts';
 import { expectStoredOnce, statusOfPost, expectUnnoticed } from '../support/http-load.ts';
 
 const stack = await composeStack();
-atEnd(() => stack.shell('SHARDS=3 docker compose down --volumes'));
+if (dockerAnswers()) atEnd(() => stack.shell('SHARDS=3 docker compose down --volumes'));
 const apply = 'sh ops/compose/restart-instances.sh && docker compose up --wait';
 
 test('SHARDS=3 without SHARDS_BEFORE is rejected, and the service keeps running', async () => {

@@ -113,8 +113,10 @@ describe.each<Example>([
     }
   });
 
-  test.runIf(atSeconds !== undefined)('is rejected if it is 5 minutes old, or from the future', () => {
-    const ages = [299, -299, 302, -302].filter((age) => isGenuine(verify, secret, sent, (atSeconds ?? 0) + age));
+  // Only some schemes sign a time.
+  if (atSeconds === undefined) return;
+  test('is rejected if it is 5 minutes old, or from the future', () => {
+    const ages = [299, -299, 302, -302].filter((age) => isGenuine(verify, secret, sent, atSeconds + age));
     expect(ages).toEqual([299, -299]);
   });
 });
