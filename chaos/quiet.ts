@@ -2,11 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { askRedis } from '../stack/ask-redis.ts';
 import type { RedisNode } from '../stack/redis-node.ts';
-import { waitFor } from '../stack/wait.ts';
+import { LONGEST_MS, waitFor } from '../stack/wait.ts';
 import { type ChaosStack, masterOf, shardsOf } from './servers.ts';
 
-/** Longer than SAVE_DEADLINE_MS, because instances finish the saves of disconnected clients. */
-const DRAIN_MS = 20_000;
 const READS = 5;
 
 /**
@@ -14,12 +12,12 @@ const READS = 5;
  * instances write some counts after their saves, and seconds later after a fault.
  */
 export async function readQuietly<T>(stack: ChaosStack, read: () => Promise<T>): Promise<T> {
-  await Promise.all(stack.instances.map((instance) => instance.ready(DRAIN_MS)));
+  await Promise.all(stack.instances.map((instance) => instance.ready(LONGEST_MS)));
   const isIdle = async (): Promise<boolean> =>
     (await Promise.all(stack.instances.map(({ url }) => pendingSaves(url)))).every((pending) => pending === 0);
-  await waitFor(isIdle, { timeoutMs: DRAIN_MS, what: 'the instances did not finish their saves' });
+  await waitFor(isIdle, { what: 'the instances did not finish their saves' });
   const shards = shardsOf(stack.redis);
-  const masters = await Promise.all(shards.map((_, shard) => masterOf(stack.redis, shard, DRAIN_MS)));
+  const masters = await Promise.all(shards.map((_, shard) => masterOf(stack.redis, shard, LONGEST_MS)));
   // Push workers write the state of their receivers all the time, and a busy machine needs long for a read.
   for (const worker of stack.push) worker.pause();
   try {
@@ -41,7 +39,7 @@ async function untilReplicated(master: RedisNode, replicas: number): Promise<voi
     const { acknowledged } = await replication(master);
     return acknowledged.length === replicas && acknowledged.every((replica) => replica >= offset);
   };
-  await waitFor(haveAll, { timeoutMs: DRAIN_MS, what: `the replicas of ${master.name} did not catch up` });
+  await waitFor(haveAll, { what: `the replicas of ${master.name} did not catch up` });
 }
 
 async function pendingSaves(url: string): Promise<number> {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startClusterStack, type StackOptions, startStack } from '../stack/stack.ts';
+import { LONGEST_MS } from '../stack/wait.ts';
 import { type Control, OF_INSTANCES } from './controls.ts';
 import { ORDERED, PUSHED, subscriptionsOf } from './delivery-journal.ts';
 import { isInNamespace } from './namespace.ts';
@@ -16,6 +17,8 @@ export type SystemOptions = {
   readonly dir: string;
   readonly control?: Control | undefined;
   readonly shards: number;
+  /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
+  readonly downAfterMs?: number;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
@@ -52,7 +55,7 @@ export class System implements AsyncDisposable {
   }
 
   /** Starts the system in a new directory. Stops everything if that fails. */
-  static async start({ dir, control, shards, say, signal }: SystemOptions): Promise<System> {
+  static async start({ dir, control, shards, say, signal, ...given }: SystemOptions): Promise<System> {
     await using cleanup = new AsyncDisposableStack();
     mkdirSync(clockDirOf(dir), { recursive: true });
     const receiver = cleanup.use(await Receiver.start());
@@ -64,7 +67,7 @@ export class System implements AsyncDisposable {
       instances: 3,
       push: true,
       keepers: control === 'no-marks' ? 0 : 2,
-      downAfterMs: downAfterMs(control, shards),
+      downAfterMs: given.downAfterMs ?? downAfterMs(control, shards),
       // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
       redisArgs: ['--enable-debug-command', 'local'],
       env: { ...preloads(dir), SHUTDOWN_GRACE_MS: '5000', SUBSCRIPTIONS_FILE, ...controlled(control) },
@@ -79,7 +82,7 @@ export class System implements AsyncDisposable {
       shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
     const stack = cleanup.use(await starting);
     // It accepts requests earlier, but without a promotable replica.
-    await stack.redis.settled(60_000, signal);
+    await stack.redis.settled(LONGEST_MS, signal);
     return new System(stack, receiver, dir, cleanup.move());
   }
 

@@ -19,12 +19,8 @@ import { missingSigns, type Scenario } from './scenario.ts';
 import { epochsOf, shardsOf } from './servers.ts';
 import type { System } from './system.ts';
 
-/** After healing, every instance must have saved something within this time, and every shard. */
-const LIVENESS_MS = 60_000;
-/** After the load, the set must recover within this time. */
-const SETTLE_MS = 60_000;
-/** After the load, the consumers must have everything within this time. */
-const DELIVER_MS = 60_000;
+/** For each step of the recovery: every instance and shard saves again, consumers have everything, the set has settled. */
+const RECOVERY_MS = 60_000;
 const WARM_UP_SAVES = 100;
 const CLIENTS = 32;
 
@@ -50,11 +46,13 @@ export type TrialOptions = {
   readonly deliveries: DeliveryJournal;
   readonly seed: number;
   readonly rate: number;
+  /** Replaces `RECOVERY_MS`, where a slow machine must not fail the trial. */
+  readonly recoveryMs?: number;
   readonly say: (line: string) => void;
 };
 
 export async function runTrial(scenario: Scenario, options: TrialOptions): Promise<TrialResult> {
-  const { system, journal, deliveries, seed, rate, say } = options;
+  const { system, journal, deliveries, seed, rate, say, recoveryMs = RECOVERY_MS } = options;
   const { stack } = system;
   const why: string[] = [];
   let verdict: Verdict = 'green';
@@ -78,7 +76,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   };
   const chaos = new Chaos({ stack, network, dice, witness, receiver, clockDir, saved, say });
   try {
-    await chaos.savedMore(WARM_UP_SAVES);
+    await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
     await scenario.run(chaos);
   } catch (error) {
     worse('void', (error as Error).message);
@@ -87,8 +85,8 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     await chaos.recover();
     const healedAtMs = performance.now();
     await Promise.all([
-      everybodySaves(stack.instances, witness),
-      ...chaos.shards.map((shard) => chaos.savedMore(1, LIVENESS_MS, shard)),
+      everybodySaves(stack.instances, witness, recoveryMs),
+      ...chaos.shards.map((shard) => chaos.savedMore(1, recoveryMs, shard)),
     ]);
     say(`every instance saves again ${((performance.now() - healedAtMs) / 1_000).toFixed(1)} s after healing`);
     // Items saved during the recovery must survive, too.
@@ -98,14 +96,14 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   }
   stopSaying();
   await Promise.all([load.stop(), orders.stop()]);
-  await Promise.all([consumers.finish(savedIds(journal), DELIVER_MS), finishPushes(stack.url, deliveries, DELIVER_MS)]);
+  await Promise.all([consumers.finish(savedIds(journal), recoveryMs), finishPushes(stack.url, deliveries, recoveryMs)]);
   const { median, longest } = delaysOf(deliveries, journal);
   say(
     `delivered ${median.toFixed(0)} ms after the response to the save, at the latest ${(longest / 1_000).toFixed(1)} s`,
   );
   say(`checking ${journal.length} requests`);
   // A wrong view of the master loses no data, but the next fault could.
-  await stack.redis.settled(SETTLE_MS).catch((error: Error) => worse('dead', error.message));
+  await stack.redis.settled(recoveryMs).catch((error: Error) => worse('dead', error.message));
   const findings = await readBack(system, journal, deliveries).catch((error: Error) => {
     worse('red', error.message);
     return null;
@@ -122,10 +120,14 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   return { scenario, seed, verdict, why, faults: chaos.faults, load: stats, evidence, findings };
 }
 
-async function everybodySaves(instances: System['stack']['instances'], witness: Witness): Promise<void> {
+async function everybodySaves(
+  instances: System['stack']['instances'],
+  witness: Witness,
+  timeoutMs: number,
+): Promise<void> {
   const before = new Map(instances.map((instance) => [instance, witness.savedBy(instance)]));
   const haveSaved = (): boolean => instances.every((one) => witness.savedBy(one) > (before.get(one) ?? 0));
-  await waitFor(haveSaved, { timeoutMs: LIVENESS_MS, what: 'not every instance saved something after healing' });
+  await waitFor(haveSaved, { timeoutMs, what: 'not every instance saved something after healing' });
 }
 
 async function readBack({ stack }: System, journal: Journal, deliveries: DeliveryJournal): Promise<Findings> {
