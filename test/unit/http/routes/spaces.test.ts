@@ -63,6 +63,27 @@ describe('an item of a space', () => {
     }
   });
 
+  test.each([
+    ['another space', other],
+    ['no space', common],
+  ])('is not on the pages of clients in %s, and not in their searches', async (_name, stranger) => {
+    const form = { 'content-type': 'application/x-www-form-urlencoded' };
+    const shownTo = async (client: Headers): Promise<boolean[]> => {
+      const pages = await Promise.all([
+        service.get(`/item/${id}`, client),
+        ...[id, 'secret'].map((text) => service.post(`text=${text}`, { ...client, ...form }, '/item')),
+      ]);
+      const searches = await Promise.all(
+        [id, 'secret'].map((text) => service.post(JSON.stringify({ text }), client, '/v1/items/search')),
+      );
+      return [...pages.map(({ body }) => body.includes('secret')), ...searches.map(({ body }) => body.includes(id))];
+    };
+    expect([new Set(await shownTo(acme)), new Set(await shownTo(stranger))]).toEqual([
+      new Set([true]),
+      new Set([false]),
+    ]);
+  });
+
   test('is there for its own clients, who do not see the name of the space', async () => {
     problemOf(await service.save('secret', acme), 409, 'duplicate-item');
     expect((await service.get(`/v1/items/${id}`, acme)).json()).toMatchObject({ id, source: 'shop' });

@@ -1,0 +1,28 @@
+// The totals of the status page come from the metrics.
+import { expect, test } from 'vitest';
+import { createMetrics } from '../../../src/observability/metrics.ts';
+import { saveTotals, sourceTotals } from '../../../src/process/status-totals.ts';
+import { METRIC_LABELS } from '../../support/test-app.ts';
+
+const newMetrics = () => createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
+
+test('every outcome of a save is in one of the totals, for all modes', async () => {
+  const metrics = newMetrics();
+  const outcomes = ['saved', 'replayed', 'duplicate', 'busy', 'key_reused', 'invalid', 'failed'] as const;
+  for (const [i, outcome] of outcomes.entries()) metrics.itemSaves.inc({ outcome, mode: 'single' }, 2 ** i);
+  metrics.itemSaves.inc({ outcome: 'saved', mode: 'stream' }, 1_000);
+  expect(await saveTotals(metrics)).toEqual({ saved: 1_001, replayed: 2, duplicate: 4, invalid: 48, failed: 72 });
+});
+
+test('each source has its own totals, and its times in milliseconds', async () => {
+  const metrics = newMetrics();
+  for (const source of ['shop', 'chat']) metrics.sourceDeliveries.inc({ source, outcome: 'saved' }, 2);
+  metrics.sourceDeliveries.inc({ source: 'shop', outcome: 'invalid' });
+  metrics.sourceLastDelivery.set({ source: 'shop' }, 5);
+  metrics.sourceLastDelivery.set({ source: 'chat' }, 7);
+  metrics.sourceExpected.set({ source: 'chat' }, 60);
+  expect(await sourceTotals(metrics)).toEqual([
+    { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 },
+    { name: 'chat', saved: 2, duplicate: 0, invalid: 0, failed: 0, lastAt: 7_000, expectEveryMs: 60_000 },
+  ]);
+});

@@ -1,0 +1,125 @@
+// The tails and reads of a feed are valid for their connection only, because the next one may lead to another master.
+import { setImmediate } from 'node:timers/promises';
+import type { Redis } from 'ioredis';
+import { beforeEach, expect, test } from 'vitest';
+import type { Shards } from '../../../../src/redis/data/shards.ts';
+import { FeedTails } from '../../../../src/redis/read/feed-tails.ts';
+import { waitFor } from '../../../../stack/wait.ts';
+import { onlyShard } from '../../../support/open-store.ts';
+
+const newSocket = () => ({ writableCorked: 0, cork() {}, uncork() {} });
+
+/** Has one item in one partition. `hold` delays the replies of scripts. */
+class StubRedis {
+  stream = newSocket();
+  hold: Promise<void> | null = null;
+  confirmations = 0;
+  reads = 0;
+
+  reconnect(): void {
+    this.stream = newSocket();
+  }
+
+  pipeline() {
+    return { hget() {}, exec: async () => [[null, '1']] };
+  }
+
+  eval() {
+    this.reads++;
+    return this.#answer([1, ['5-0', ['c', 'text', 'm', 's anonymous ']]]);
+  }
+
+  evalsha() {
+    this.confirmations++;
+    return this.#answer([['1', '5-0']]);
+  }
+
+  async hget(): Promise<null> {
+    return null;
+  }
+
+  async #answer<T>(reply: T): Promise<T> {
+    await this.hold;
+    return reply;
+  }
+}
+
+const TAIL = { ms: 5, seq: 0, partition: 0 };
+let redis: StubRedis;
+let shards: Shards;
+let tails: FeedTails;
+
+const poll = (): Promise<void> => tails.poll(shards.shardOf(0));
+const isAsked = (what: 'confirmations' | 'reads', times: number) =>
+  waitFor(() => redis[what] === times, { everyMs: 1, what: `${what}: not asked` });
+
+/** Returns the function that lets the replies go. */
+function holdReplies(): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  redis.hold = promise;
+  return resolve;
+}
+
+beforeEach(() => {
+  redis = new StubRedis();
+  shards = onlyShard(redis as unknown as Redis, { prefix: '', partitions: 1, buckets: 1 });
+  tails = new FeedTails(shards);
+});
+
+test('a tail is valid for one connection, and is confirmed again on the next one', async () => {
+  expect(tails.all).toEqual([null]);
+  await poll();
+  await poll();
+  expect([tails.all, redis.confirmations]).toEqual([[TAIL], 1]);
+  redis.reconnect();
+  expect([tails.all, tails.areCheckedSince(0)]).toEqual([[null], false]);
+  await poll();
+  expect([tails.all, redis.confirmations]).toEqual([[TAIL], 2]);
+});
+
+test('replies from a closed connection confirm nothing', async () => {
+  const release = holdReplies();
+  const polling = poll();
+  await isAsked('confirmations', 1);
+  redis.reconnect();
+  release();
+  await polling;
+  expect([tails.all, tails.areCheckedSince(0)]).toEqual([[null], false]);
+  await poll();
+  expect(tails.areCheckedSince(0)).toBe(true);
+});
+
+test('a tail that the replicas have not confirmed is not known', async () => {
+  Object.assign(shards.shardOf(0).feeds, { ackRule: () => ({ commands: [], judge: () => 'short_wait' }) });
+  await poll();
+  expect([redis.confirmations, tails.all]).toEqual([1, [null]]);
+});
+
+test('a read without a reply from its connection has no result', async () => {
+  expect(await tails.read(0, null)).toBeNull();
+  await poll();
+  expect((await tails.read(0, null))?.entries).toHaveLength(1);
+  const release = holdReplies();
+  const reading = tails.read(0, null);
+  await isAsked('reads', 2);
+  redis.reconnect();
+  release();
+  expect(await reading).toBeNull();
+});
+
+test('at most eight reads run at once, because Redis closes connections with too many waiting replies', async () => {
+  await poll();
+  const release = holdReplies();
+  const readings = Array.from({ length: 20 }, (_, seq) => tails.read(0, { ms: 1, seq }));
+  await setImmediate();
+  expect(redis.reads).toBe(8);
+  release();
+  expect(await Promise.all(readings)).toHaveLength(20);
+  expect(redis.reads).toBe(20);
+});
+
+test('readers at the same place share one read', async () => {
+  await poll();
+  await Promise.all([tails.read(0, null), tails.read(0, null)]);
+  expect(redis.reads).toBe(1);
+});

@@ -1,0 +1,193 @@
+// The data of the status page: rates, instances, and no work without viewers.
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { type BoardDeps, StatusBoard } from '../../../src/status/board.ts';
+import { PAST_SECONDS, readReport, type SetReport, type Snapshot } from '../../../src/status/report.ts';
+import { boardDeps } from '../../support/board-deps.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+
+type Figures = Partial<Awaited<ReturnType<BoardDeps['measure']>>>;
+
+const NO_SAVES = { saved: 0, duplicate: 0, replayed: 0, invalid: 0, failed: 0 };
+const SHOP = { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 };
+const SET: SetReport = {
+  name: 'all',
+  master: 'a:1',
+  isFailingOver: false,
+  voters: { kind: 'Sentinels', answering: 3, all: 3 },
+  nodes: [],
+  failover: null,
+};
+const failoverAt = (at: number) => ({ from: 'a:1', to: 'b:1', at, withoutMasterMs: 2_000 });
+/** A second of the history, with so many waiting saves. */
+const step = (waiting: number): number[] => [0, 0, 0, 0, 0, waiting];
+
+const listeners = new Set<(text: string) => void>();
+let published: string[];
+const channel: BoardDeps['channel'] = {
+  publish(text) {
+    published.push(text);
+    for (const listener of listeners) listener(text);
+  },
+  listen(listener) {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  },
+};
+
+beforeEach(() => {
+  useFakeTime();
+  published = [];
+});
+
+function open(name: string, figures: () => Figures = () => ({}), more: Partial<BoardDeps> = {}): StatusBoard {
+  const deps = boardDeps(name);
+  const measure = async () => ({ ...(await deps.measure()), ...figures() });
+  const board = new StatusBoard({ ...deps, measure, channel, intervalMs: 1_000, ...more });
+  onTestFinished(() => board.stop());
+  return board;
+}
+
+/** Adds a viewer. Returns a function that lets so many seconds pass, and returns the last snapshot. */
+function view(board: StatusBoard): (seconds: number) => Promise<Snapshot> {
+  const watch = board.watch();
+  return async (seconds) => {
+    await vi.advanceTimersByTimeAsync((seconds - 1) * 1_000);
+    const next = watch?.next();
+    await vi.advanceTimersByTimeAsync(1_000);
+    return (await next) as Snapshot;
+  };
+}
+
+const reportOf = (name: string, more: object = {}): string =>
+  JSON.stringify({
+    id: name,
+    name,
+    version: '1',
+    startedAt: 1,
+    state: 'ready',
+    rates: NO_SAVES,
+    waiting: 0,
+    sources: [],
+    problems: [],
+    failover: null,
+    past: [],
+    ...more,
+  });
+const namesIn = ({ instances }: Snapshot): string[] => instances.map(({ name }) => name);
+
+test('shows every instance by name, with its rates, and their sums', async () => {
+  let saved = 500;
+  open('b', () => ({ waiting: 2, totals: { ...NO_SAVES, saved: (saved += 5) }, sources: [SHOP] }));
+  const after = view(open('a', () => ({ waiting: 3, sources: [SHOP] }), { sets: () => [SET] }));
+  const snapshot = await after(3);
+  expect(snapshot.instances.map(({ name, rates }) => [name, rates.saved])).toEqual([
+    ['a', 0],
+    ['b', 5],
+  ]);
+  expect(snapshot).toMatchObject({ reporterId: 'a', sets: [SET], sources: [{ name: 'shop', saved: 4, invalid: 2 }] });
+  // What was saved before the first reading is no rate.
+  expect([snapshot.past[0], snapshot.past.at(-1)]).toEqual([step(5), [5, 0, 0, 0, 0, 5]]);
+});
+
+test('the last failover is the latest that any instance saw', async () => {
+  open('a', undefined, { sets: () => [{ ...SET, failover: failoverAt(200) }] });
+  const after = view(open('b', undefined, { sets: () => [{ ...SET, failover: failoverAt(100) }] }));
+  expect((await after(2)).failover).toEqual(failoverAt(200));
+});
+
+test('a new viewer gets the last two minutes of all instances', async () => {
+  open('a', () => ({ waiting: 2 }));
+  const board = open('b', () => ({ waiting: 3 }));
+  await vi.advanceTimersByTimeAsync(2 * PAST_SECONDS * 1_000);
+  expect((await view(board)(1)).past).toEqual(Array.from({ length: PAST_SECONDS }, () => step(5)));
+});
+
+test('asks Redis for its memory every five seconds while there are viewers, and shows none if that fails', async () => {
+  const storage = vi.fn<BoardDeps['storage']>(boardDeps('a').storage);
+  const board = open('a', undefined, { storage });
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(storage).not.toHaveBeenCalled();
+  const after = view(board);
+  expect((await after(10)).storage).toMatchObject({ items: 7 });
+  expect(storage).toHaveBeenCalledTimes(2);
+  storage.mockRejectedValue(new Error('Redis is down'));
+  expect((await after(5)).storage).toBeNull();
+});
+
+test('shows its own instance while Redis is down', async () => {
+  const after = view(open('a', undefined, { channel: { publish() {}, listen: () => () => {} } }));
+  expect(namesIn(await after(1))).toEqual(['a']);
+});
+
+test('without viewers it receives no reports, but still sends its own', async () => {
+  const board = open('a');
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect([published.length, listeners.size]).toEqual([2, 0]);
+  const [first, second] = [board.watch(), board.watch()];
+  expect([listeners.size, board.viewers]).toEqual([1, 2]);
+  first?.close();
+  expect([listeners.size, board.viewers]).toEqual([1, 1]);
+  second?.close();
+  expect([listeners.size, board.viewers]).toEqual([0, 0]);
+});
+
+test('a silent instance is not in the sums, but what it did stays in the history', async () => {
+  const after = view(open('a'));
+  channel.publish(reportOf('other', { past: [step(7)], sources: [SHOP] }));
+  expect((await after(3)).sources).toEqual([SHOP]);
+  const { sources, past } = await after(1);
+  expect([sources, past]).toEqual([[], [step(7), step(0), step(0), step(0), step(0)]]);
+});
+
+test('a silent instance is shown for another minute, unless it was draining', async () => {
+  const after = view(open('a'));
+  channel.publish(reportOf('other'));
+  channel.publish(reportOf('leaving', { state: 'draining' }));
+  expect(namesIn(await after(3))).toEqual(['a', 'leaving', 'other']);
+  expect(namesIn(await after(1))).toEqual(['a', 'other']);
+  expect((await after(56)).instances).toMatchObject([{ silentMs: 0 }, { name: 'other', silentMs: 60_000 }]);
+  expect(namesIn(await after(1))).toEqual(['a']);
+});
+
+test('keeps at most 500 instances, and makes room when they have been silent for long', async () => {
+  const after = view(open('a'));
+  await after(1);
+  for (let i = 0; i < 600; i++) channel.publish(reportOf(`other ${i}`));
+  const { instances } = await after(1);
+  expect([instances.length, instances[0]]).toMatchObject([500, { name: 'a', silentMs: 0 }]);
+  await after(PAST_SECONDS);
+  channel.publish(reportOf('new'));
+  expect(namesIn(await after(1))).toEqual(['a', 'new']);
+});
+
+test('shortens its problems, so that the others accept its report', async () => {
+  open('a', () => ({ problems: Array.from({ length: 20 }, () => 'x'.repeat(1_000)) }));
+  await vi.advanceTimersByTimeAsync(0);
+  expect(readReport(published[0] ?? '')?.problems).toHaveLength(6);
+});
+
+test('while draining it accepts no viewers, but still reports to the others', async () => {
+  const board = open('a', () => ({ state: 'draining' }));
+  await vi.advanceTimersByTimeAsync(0);
+  const watch = board.watch();
+  const waiting = watch?.next();
+  board.drain();
+  expect([await waiting, await watch?.next(), board.watch()]).toEqual([null, null, null]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(published.map((text) => readReport(text)?.state)).toEqual(['draining', 'draining']);
+  board.stop();
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect([published.length, listeners.size]).toEqual([2, 0]);
+});
+
+test.each([
+  ['no JSON', '{'],
+  ['something else', '{"id":"b"}'],
+  ['a rate below zero', reportOf('b', { rates: { ...NO_SAVES, saved: -1 } })],
+  ['a name that is too long', reportOf('b', { name: 'x'.repeat(257) })],
+  ['a text that is too long', `${reportOf('b')}${' '.repeat(50_000)}`],
+])('%s on the channel is ignored', async (_name, text) => {
+  const after = view(open('a'));
+  channel.publish(text);
+  expect(namesIn(await after(1))).toEqual(['a']);
+});
