@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { askRedis } from './ask-redis.ts';
 import { caOf } from './certificates.ts';
+import { engineProgram } from './engine.ts';
 import type { Launcher } from './launcher.ts';
 import { Part } from './part.ts';
 import { loginAs, type Role, secretsOf } from './secrets.ts';
@@ -10,6 +11,8 @@ import { loginAs, type Role, secretsOf } from './secrets.ts';
 export const OPS = fileURLToPath(new URL('../ops/redis/', import.meta.url));
 export const MASTER_NAME = 'items';
 const LOOPBACK = '127.0.0.1';
+
+const script = (name: string) => ['sh', join(OPS, name)] as const;
 
 type NodeOptions = {
   readonly launcher: Launcher;
@@ -37,7 +40,7 @@ export class RedisNode extends Part {
   /** The directory with its data and configuration. */
   readonly dir: string;
 
-  private constructor(script: string, role: Role, options: NodeOptions) {
+  private constructor(program: readonly [string, ...string[]], role: Role, options: NodeOptions) {
     const { launcher, name, port, env, tls, host = LOOPBACK } = options;
     const tlsCa = tls === undefined ? undefined : caOf(tls);
     const login = loginAs(options.secrets, 'operator');
@@ -50,7 +53,7 @@ export class RedisNode extends Part {
       launcher,
       command: {
         name,
-        argv: ['sh', join(OPS, script), ...source, ...(options.args ?? [])],
+        argv: [...program, ...source, ...(options.args ?? [])],
         env: { ...common, ...(tls === undefined ? {} : { TLS: tls }), ...env },
         dir,
         reads: [secrets, ...(tls === undefined ? [] : [tls])],
@@ -72,7 +75,7 @@ export class RedisNode extends Part {
   static data(options: NodeOptions): RedisNode {
     const { port, host = LOOPBACK } = options;
     const env = { REDIS_PORT: `${port}`, REDIS_BIND: host, REDIS_DIR: join(options.dir, options.name) };
-    return new RedisNode('start-redis.sh', 'replication', { ...options, env: { ...env, ...options.env } });
+    return new RedisNode(script('start-redis.sh'), 'replication', { ...options, env: { ...env, ...options.env } });
   }
 
   /** A node of a Redis Cluster, which `busPort` connects with the others. */
@@ -80,13 +83,22 @@ export class RedisNode extends Part {
     const { port, busPort, host = LOOPBACK } = options;
     const dir = join(options.dir, options.name);
     const env = { REDIS_PORT: `${port}`, REDIS_BUS_PORT: `${busPort}`, REDIS_BIND: host, REDIS_DIR: dir };
-    return new RedisNode('start-cluster-node.sh', 'replication', { ...options, env: { ...env, ...options.env } });
+    return new RedisNode(script('start-cluster-node.sh'), 'replication', {
+      ...options,
+      env: { ...env, ...options.env },
+    });
+  }
+
+  /** A node without our scripts and settings, as a provider runs it. Its arguments must create the user `operator`. */
+  static plain(options: NodeOptions): RedisNode {
+    const program = [engineProgram() ?? 'redis-server', '--port', `${options.port}`, '--bind', LOOPBACK] as const;
+    return new RedisNode(program, 'replication', options);
   }
 
   static sentinel(options: NodeOptions): RedisNode {
     const dir = join(options.dir, options.name);
     const { port, host = LOOPBACK } = options;
     const env = { SENTINEL_PORT: `${port}`, SENTINEL_BIND: host, SENTINEL_DIR: dir };
-    return new RedisNode('start-sentinel.sh', 'sentinel', { ...options, env: { ...env, ...options.env } });
+    return new RedisNode(script('start-sentinel.sh'), 'sentinel', { ...options, env: { ...env, ...options.env } });
   }
 }

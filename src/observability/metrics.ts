@@ -26,6 +26,8 @@ export type MetricLabels = CommonLabels & {
   readonly pendingSaves: () => number;
   /** The shards of a Redis Cluster, and whether each has a master. */
   readonly shards?: () => readonly { readonly name: string; readonly master: string | null }[];
+  /** Whether Redis is named by a URL, so that it has no keepers and no backups of ours. */
+  readonly usesRedisUrl?: boolean;
   /** Current and possible problems of the Redis setup. */
   readonly setup?: { readonly kinds: readonly string[]; readonly problems: () => readonly { readonly kind: string }[] };
 };
@@ -44,6 +46,8 @@ export function createMetrics(labels: MetricLabels) {
       for (const kind of kinds) gauge.set({ kind }, found.filter((one) => one.kind === kind).length);
     },
   );
+  const usesUrl = set.gauge('redis_url_in_use', '1 with REDIS_URL. Then no alert expects keepers or backups of ours.');
+  usesUrl.set(labels.usesRedisUrl === true ? 1 : 0);
   const { shards = () => [] } = labels;
   set.gauge('redis_shard_has_master', 'Whether a shard of a Redis Cluster has a master.', { shard: [] }, (gauge) => {
     gauge.reset();
@@ -156,5 +160,5 @@ export const observeStore = (metrics: Metrics, logger: Logger) => ({
   lockAttempted: (outcome: string, seconds: number) => metrics.contentLockAcquire.observe({ outcome }, seconds),
   lockLost: () => metrics.contentLockLost.inc(),
   expiryFailed: (error: Error) => logger.error({ reason: error.message }, 'expired contents cannot be removed'),
-  dataNoticed: (level: 'info' | 'warn', text: string) => logger[level](text),
+  dataNoticed: (level: 'info' | 'warn' | 'error', text: string) => logger[level](text),
 });

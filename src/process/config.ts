@@ -28,7 +28,7 @@ export function loadConfig(env: Environment, readFile: (path: string) => string)
   if (stores.length > 1 && settings.REDIS_URL !== undefined)
     throw new ConfigError(`${stores.join(' and ')} are both set: set one of them`);
   if (stores.length === 0) throw new ConfigError(`${STORES.join(', ')} are unset: set one of them`);
-  const ACKS = settings.ACKS ?? (settings.REDIS_URL === undefined ? 'all' : 0);
+  const ACKS = settings.ACKS ?? 'all';
   const config = Object.freeze({ ...settings, ACKS });
   const contradiction = findContradiction(config);
   if (contradiction !== null) throw new ConfigError(contradiction);
@@ -76,9 +76,6 @@ function findContradiction(config: Config): string | null {
   const url = config.REDIS_URL === undefined ? null : new URL(config.REDIS_URL);
   if ((url?.password && config.REDIS_PASSWORD) || (url?.username && config.REDIS_USERNAME)) {
     return 'REDIS_URL has a user or password and REDIS_USERNAME or REDIS_PASSWORD is set too: set one of them';
-  }
-  if (config.REDIS_URL !== undefined && config.ACKS === 'all') {
-    return 'ACKS=all needs REDIS_SENTINELS: without Sentinels the replicas are unknown';
   }
   if (config.REDIS_CLUSTER !== undefined && config.ACKS !== 'all') {
     return 'ACKS needs REDIS_URL or REDIS_SENTINELS: in a cluster, every replica that could be promoted confirms a save';

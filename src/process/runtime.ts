@@ -72,6 +72,7 @@ export async function start(
     lockOutcomes: LOCK_OUTCOMES,
     buildInfo: { version, node: process.version },
     pendingSaves: () => queue.pending,
+    usesRedisUrl: config.REDIS_URL !== undefined,
     setup: { kinds: SETUP_PROBLEMS, problems: () => setupProblems() },
     shards: () => (config.REDIS_CLUSTER === undefined ? [] : store.reports.sets()),
   });
@@ -237,6 +238,7 @@ export function storeSettings(config: Config): StoreSettings {
     space: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },
     acks: config.ACKS,
     ackTimeoutMs: config.ACK_TIMEOUT_MS,
+    replicaGraceMs: config.REPLICA_GRACE_MS,
     isOnDisk: config.DURABILITY === 'disk',
     deadlineMs: config.SAVE_DEADLINE_MS,
     contentRetentionMs: config.CONTENT_RETENTION,

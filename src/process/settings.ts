@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
+import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
 
 const integer = (min: number, max: number) =>
   z
@@ -80,7 +81,9 @@ export const settingsSchema = z.object({
     .describe('Lowest level of log lines.'),
   REDIS_URL: redisUrl
     .optional()
-    .describe('URL of a single Redis node. Every instance needs this, REDIS_SENTINELS or REDIS_CLUSTER.'),
+    .describe(
+      'URL of a managed Redis or a single node, see docs/managed-redis.md. Every instance needs this, REDIS_SENTINELS or REDIS_CLUSTER.',
+    ),
   REDIS_SENTINELS: list(address).optional().describe('Sentinels as host:port,… One is enough to find the others.'),
   REDIS_CLUSTER: list(address)
     .optional()
@@ -106,10 +109,11 @@ export const settingsSchema = z.object({
   ACKS: z
     .union([z.literal('all'), integer(0, 16)], { error: 'must be "all" or a number from 0 to 16' })
     .optional()
-    .describe(
-      'Replicas that must confirm a save: a number, or `all` that could be promoted. Unset: `all`, or 0 with REDIS_URL.',
-    ),
+    .describe('Replicas that must confirm a save: a number, or `all` that could be promoted. Unset: `all`.'),
   ACK_TIMEOUT_MS: integerOr(1_000, 50, 60_000).describe('After this time without confirmation, a save is tried again.'),
+  REPLICA_GRACE_MS: integerOr(REPLICA_GRACE_MS, 0, 3_600_000).describe(
+    'With REDIS_URL: how long saves wait for a replica that has dropped out.',
+  ),
   DURABILITY: z
     .enum(['memory', 'disk'])
     .default('memory')

@@ -6,6 +6,7 @@ import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
+import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
 import { FeedTails } from './read/feed-tails.ts';
@@ -38,7 +39,7 @@ export type StoreObservers = TopologyObserver &
     /** Expired contents cannot be removed, and a retry will not help. */
     expiryFailed(error: Error): void;
     /** See `StoredData`. */
-    dataNoticed(level: 'info' | 'warn', text: string): void;
+    dataNoticed(level: 'info' | 'warn' | 'error', text: string): void;
   };
 
 export type RedisStore = OpenStore & {
@@ -58,13 +59,21 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const { kind } = settings.access.target;
   const topology = (kind === 'migrating' ? openMigration : openMasters)({ ...settings, space }, observers);
   const { shards, setup } = topology;
+  const loss = shards.isCluster
+    ? null
+    : new DataLoss(space, {
+        noticed: (text) => observers.dataNoticed('error', text),
+        reported: (report) => setup.noteDataLoss(report),
+      });
   const data = new StoredData({
+    loss,
     shards,
     space,
     whenEmpty: settings.space,
     kind,
     notice: (level, text) => observers.dataNoticed(level, text),
   });
+  const saves = new RedisSaveStore({ shards, data, observer: observers, ...hooks });
   const feed = new RedisItemFeed(new FeedTails(shards), deadlineMs);
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, deadlineMs);
@@ -77,7 +86,14 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error));
   return {
     setup,
-    saves: new RedisSaveStore({ shards, data, observer: observers, ...hooks }),
+    saves: {
+      shardOf: (identity) => saves.shardOf(identity),
+      async commit(commands) {
+        const verdicts = await saves.commit(commands);
+        loss?.acknowledged(verdicts);
+        return verdicts;
+      },
+    },
     partitions: () => space.partitions,
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
     items,

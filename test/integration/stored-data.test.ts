@@ -21,9 +21,11 @@ await waitFor(() => ask('PING'), { what: 'Redis did not start' });
 beforeEach(async () => void (await ask('FLUSHALL')));
 
 const write = (key: string, fields: object): Promise<unknown> => ask('HSET', key, ...Object.entries(fields).flat());
+/** Without the random id of the data, and the record of a loss. */
 const metaAt = async (key: string): Promise<unknown> => {
   const reply = (await ask('HGETALL', key)) as string[];
-  return Object.fromEntries(reply.flatMap((name, i) => (i % 2 === 0 ? [[name, reply[i + 1]]] : [])));
+  const isLayout = (name: string, i: number): boolean => i % 2 === 0 && !/^(id$|lost:)/.test(name);
+  return Object.fromEntries(reply.flatMap((name, i) => (isLayout(name, i) ? [[name, reply[i + 1]]] : [])));
 };
 const metas = (partitions: number): Promise<unknown[]> =>
   Promise.all(Array.from({ length: partitions }, (_, partition) => metaAt(`meta:{${partition}}`)));
@@ -114,11 +116,12 @@ test('data of the first release is opened while Redis is full', async () => {
   }
 });
 
-test('after FLUSHALL, instances continue with their layout', async () => {
+test('after FLUSHALL, instances report the loss and continue with their layout', async () => {
   await using store = open(OTHER);
   await checked(store);
   await ask('FLUSHALL');
   expect(await store.checkDataVersion()).toBe(null);
+  expect(store.seen).toContainEqual(expect.stringMatching(/^data error: data has vanished/));
   expect(await metas(4)).toEqual([
     ...Array.from({ length: 3 }, () => ({ version: '5', partitions: '3', buckets: '7' })),
     {},

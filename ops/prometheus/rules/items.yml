@@ -217,10 +217,11 @@ groups:
           description: This is the former name of ChangedFileNotRead (docs/runbook.md#changedfilenotread).
           runbook_url: docs/runbook.md#apikeysnotread
       # For problems that have no alert of their own. Without an exporter of Redis, for all, because the other alerts need it.
+      # Never for `durability`: that is what a provider can lose, which may be beyond any setting.
       - alert: SetupProblem
         expr: |
-          max by (kind) (last_over_time(setup_problems{job="items", kind=~"acks|clock|cluster|login|master_name|mode|names|replica|version"}[20s])) > 0
-          or max by (kind) (last_over_time(setup_problems{job="items", kind!~"eviction|memory|persistence"}[20s])) > 0
+          max by (kind) (last_over_time(setup_problems{job="items", kind=~"acks|clock|cluster|login|master_name|mode|names|refused|replica|version"}[20s])) > 0
+          or max by (kind) (last_over_time(setup_problems{job="items", kind!~"data_lost|durability|eviction|memory|persistence"}[20s])) > 0
             unless on () up{job="redis"}
         for: 1m
         labels: { severity: ticket }
@@ -228,6 +229,13 @@ groups:
           summary: Redis is not set up as the service needs it.
           description: The log of the instances and the status page name the setting and the fix.
           runbook_url: docs/runbook.md#setupproblem
+      - alert: DataLost
+        expr: max(last_over_time(setup_problems{job="items", kind="data_lost"}[20s])) > 0
+        labels: { severity: page }
+        annotations:
+          summary: Acknowledged items have vanished from Redis. Their duplicates are saved again.
+          description: Keep every snapshot and former node that you have. Then bring the items back (docs/runbook.md#datalost).
+          runbook_url: docs/runbook.md#datalost
 
       # --- what needs somebody one day ---
 
@@ -249,7 +257,9 @@ groups:
           runbook_url: docs/runbook.md#certificateexpires
       # Silent until there has been a backup.
       - alert: BackupOld
-        expr: time() - max(backup_timestamp_seconds{job="items"}) > 2 * 86400
+        expr: |
+          time() - max(backup_timestamp_seconds{job="items"}) > 2 * 86400
+          unless on () redis_url_in_use{job="items"} == 1
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -275,7 +285,10 @@ groups:
   - name: keeper
     rules:
       - alert: KeeperDown
-        expr: (sum(rate(keeper_polls_total{job="keeper"}[1m])) or vector(0)) == 0
+        # The last hour, so that it stays silent with REDIS_URL while no instance runs.
+        expr: |
+          (sum(rate(keeper_polls_total{job="keeper"}[1m])) or vector(0)) == 0
+          unless on () min(last_over_time(redis_url_in_use{job="items"}[1h])) == 1
         for: 1m
         labels: { severity: page }
         annotations:

@@ -7,7 +7,7 @@ import type { FreshView } from '../masters/watched-shard.ts';
 import { CONFIRM_MS } from '../masters/times.ts';
 
 /** Commands that are sent with the script, and a check of their replies. */
-type AckAttempt = {
+export type AckAttempt = {
   readonly commands: readonly Command[];
   /** Null if the writes are confirmed, else the reason. */
   judge(replies: readonly unknown[]): UnconfirmedReason | null;

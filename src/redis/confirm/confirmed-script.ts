@@ -2,9 +2,8 @@
 import { hash } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { type AckRule, awaitConfirmation } from './acknowledgement.ts';
-import { reconnect } from '../connection/connect.ts';
-import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
-import { holdWrites, sendHeld } from '../connection/connect.ts';
+import { holdWrites, reconnect, sendHeld } from '../connection/connect.ts';
+import { isRefusal, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 
 export type AckObserver = {
   acknowledged(durationSeconds: number, shard?: string): void;
@@ -17,6 +16,8 @@ export type ConfirmingConnection = {
   readonly ackRule: AckRule;
   /** The name of its shard in a Redis Cluster. */
   readonly shard?: string | undefined;
+  /** Gets the errors of Redis that a retry will not cure. */
+  readonly onRefusal?: (error: Error) => void;
 };
 
 export type ScriptCall = { readonly keys: readonly string[]; readonly args: readonly (string | Buffer)[] };
@@ -31,6 +32,12 @@ export type ScriptResult =
 
 function unknown(reason: UnconfirmedReason, mayHaveRun: boolean): ScriptResult {
   return { kind: 'unknown', reason, mayHaveRun };
+}
+
+/** Also reports a refusal, because clients see only a timeout. */
+function reasonAt({ onRefusal }: ConfirmingConnection, error: Error): UnconfirmedReason {
+  if (isRefusal(error)) onRefusal?.(error);
+  return reasonOf(error);
 }
 
 export class ConfirmedScript {
@@ -52,7 +59,7 @@ export class ConfirmedScript {
       // After a failover or SCRIPT FLUSH, the script is missing and did not run.
       result = await at.redis.script('LOAD', this.#source).then(
         () => this.#send(at, call),
-        (error: Error) => unknown(reasonOf(error), false),
+        (error: Error) => unknown(reasonAt(at, error), false),
       );
     }
     if (result.kind === 'unknown') this.#observer.unconfirmed(result.reason, at.shard);
@@ -60,7 +67,8 @@ export class ConfirmedScript {
   }
 
   /** Uses EVALSHA directly, because ioredis would repeat a missing script after the WAIT. */
-  async #send({ redis, ackRule, shard }: ConfirmingConnection, { keys, args }: ScriptCall): Promise<ScriptResult> {
+  async #send(at: ConfirmingConnection, { keys, args }: ScriptCall): Promise<ScriptResult> {
+    const { redis, ackRule, shard } = at;
     const attempt = ackRule(redis);
     if (typeof attempt === 'string') return unknown(attempt, false);
     const startedMs = performance.now();
@@ -74,11 +82,11 @@ export class ConfirmedScript {
       script,
       proof.then((replies) => awaitConfirmation(attempt, replies, send)),
     ]);
-    const doubt = judged.status === 'fulfilled' ? judged.value : reasonOf(judged.reason as Error);
+    const doubt = judged.status === 'fulfilled' ? judged.value : reasonAt(at, judged.reason as Error);
     // Disconnect at once, or every retry would reach the same node.
     if (doubt === 'other_master' || doubt === 'not_master') reconnect(redis);
     if (ran.status === 'rejected') {
-      const reason = reasonOf(ran.reason as Error);
+      const reason = reasonAt(at, ran.reason as Error);
       return unknown(reason, reason !== 'noscript' && reason !== 'oom');
     }
     if (doubt !== null) return unknown(doubt, true);

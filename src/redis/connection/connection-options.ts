@@ -1,5 +1,5 @@
 // Options of all Redis clients. With the defaults of ioredis, they could lose data or wait for ever.
-import { createConnection } from 'node:net';
+import { createConnection, isIP } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions, type SentinelConnector } from 'ioredis';
@@ -123,6 +123,8 @@ function targetOptions({ target, tlsCa }: StoreAccess): NodeOptions {
   return {
     address: `${url.hostname.replace(/^\[|\]$/g, '')}:${url.port || 6379}`,
     Connector: NodeConnector,
+    // It would never connect to a provider that refuses INFO. `UrlWatch` checks the role.
+    enableReadyCheck: false,
     ...(url.username === '' ? {} : { username: decodeURIComponent(url.username) }),
     ...(url.password === '' ? {} : { password: decodeURIComponent(url.password) }),
     ...(db === '' ? {} : { db: Number(db) }),
@@ -149,9 +151,10 @@ class NodeConnector extends AbstractConnector {
 
   override async connect(): Promise<Stream> {
     this.connecting = true;
-    const address = await this.#knownAddress();
-    const tls = this.#tls;
-    this.stream = tls === undefined ? createConnection(addressOf(address)) : connect({ ...addressOf(address), ...tls });
+    const address = addressOf(await this.#knownAddress());
+    // Node sends no server name by itself, and some providers route by it. An IP address is not allowed there (RFC 6066).
+    const name = isIP(address.host) === 0 ? { servername: address.host } : {};
+    this.stream = this.#tls === undefined ? createConnection(address) : connect({ ...address, ...name, ...this.#tls });
     this.stream.once('error', (error: Error) => (this.firstError = error));
     // ioredis handles only the first error. If a TLS handshake is aborted and the certificate is rejected, the socket emits
     // two (Node 24.21.0, ioredis 6.0.0), and the second one would end the process.

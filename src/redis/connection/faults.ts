@@ -54,6 +54,8 @@ export function reasonOf(error: Error): UnconfirmedReason {
   const [code = ''] = error.message.split(' ', 1);
   const known = BY_REPLY_CODE[code];
   if (known !== undefined) return known;
+  // These repeat the names of keys, or arguments, which could match below.
+  if (/^(NOPERM|ERR unknown command)/.test(error.message)) return 'other';
   if (/WAIT cannot be used with replica/.test(error.message)) return 'not_master';
   // What a script gets instead of MOVED and CLUSTERDOWN.
   if (/non local key/.test(error.message)) return 'moved';
@@ -62,6 +64,13 @@ export function reasonOf(error: Error): UnconfirmedReason {
   if (/connection|stream isn't writeable|socket|ECONN|EPIPE|max retries/i.test(error.message)) return 'connection';
   return 'other';
 }
+
+/** Whether Redis answered with an error that no known fault explains, such as an unknown or forbidden command. */
+export const isRefusal = (error: Error): boolean => error.name === 'ReplyError' && reasonOf(error) === 'other';
+
+/** The message of Redis without the arguments that it repeats, which can be contents. */
+export const quoteOf = ({ message }: Error): string =>
+  message.replace(/,? with args beginning with.*/s, '').slice(0, 200);
 
 /** The error code for clients. Only a full memory is final; everything else is retried until the deadline. */
 export function failureOf(reason: UnconfirmedReason): FailureCode {

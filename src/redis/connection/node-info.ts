@@ -1,30 +1,38 @@
 // Reads INFO of a Redis node on its own connection, at the address that other nodes use. Not CONFIG, which managed Redis lacks.
+import type { Redis } from 'ioredis';
 import { leave } from './connect.ts';
 import { newClient, type StoreAccess } from './connection-options.ts';
 
 /** The fields of INFO (empty without permission), and how far the clock of the node is ahead of ours. */
 export type NodeInfo = { readonly fields: ReadonlyMap<string, string>; readonly clockAheadMs: number };
 
+/** For a client that connects on request, and only once. */
+export const ONE_ATTEMPT = { lazyConnect: true, enableReadyCheck: false, retryStrategy: () => null };
+
 /** Queries one node. Returns the reason if it does not respond. */
 export async function askInfo(access: StoreAccess): Promise<NodeInfo | Error> {
-  const client = newClient('setup', access, 0, {
-    lazyConnect: true,
-    enableReadyCheck: false,
-    retryStrategy: () => null,
+  const info = await askOnce(access, async (client) => {
+    const askedAt = Date.now();
+    const fields = parseInfo(String(await client.call('INFO')));
+    return { fields, clockAheadMs: aheadOf(askedAt, Date.now(), Number(fields.get('server_time_usec')) / 1_000) };
   });
+  const isRefused = info instanceof Error && /^NOPERM|^ERR .*\binfo\b/i.test(info.message);
+  return isRefused ? { fields: new Map(), clockAheadMs: 0 } : info;
+}
+
+/** Runs `ask` on a new connection. Returns its result, or the first error. */
+export async function askOnce<T>(access: StoreAccess, ask: (client: Redis) => Promise<T>): Promise<T | Error> {
+  const client = newClient('setup', access, 0, ONE_ATTEMPT);
   // connect() rejects with "Connection is closed" whatever the reason was.
   const errors: Error[] = [];
   client.on('error', (error: Error) => errors.push(error));
   try {
     await client.connect();
-    const askedAt = Date.now();
-    const fields = parseInfo(String(await client.call('INFO')));
+    const result = await ask(client);
     // Such as a missing database, which ioredis ignores: it would use database 0.
-    if (errors[0] !== undefined) return errors[0];
-    return { fields, clockAheadMs: aheadOf(askedAt, Date.now(), Number(fields.get('server_time_usec')) / 1_000) };
+    return errors[0] ?? result;
   } catch (error) {
-    const why = errors[0] ?? (error as Error);
-    return why.message.startsWith('NOPERM') ? { fields: new Map(), clockAheadMs: 0 } : why;
+    return errors[0] ?? (error as Error);
   } finally {
     void leave([client], 0);
   }

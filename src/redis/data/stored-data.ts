@@ -1,9 +1,9 @@
 // Reads the layout of the data, and writes it where it is missing.
-import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { allPartitions, type Shards } from './shards.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
 import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
+import type { DataLoss } from './data-loss.ts';
 import { decideLayout, describe, isMetaOf, type Meta, metaOf } from './data-version.ts';
 import {
   IMPORTING,
@@ -14,8 +14,7 @@ import {
   setLockKey,
   type StoredKeyspace,
 } from './keys.ts';
-
-const WRITE_LAYOUT = readFileSync(new URL('write-layout.lua', import.meta.url), 'utf8');
+import { addToMeta } from './meta-hash.ts';
 
 type StoredDataOptions = {
   readonly shards: Shards;
@@ -24,6 +23,8 @@ type StoredDataOptions = {
   readonly whenEmpty: Layout;
   /** Where the data is or will be. */
   readonly kind: StoreTarget['kind'];
+  /** Null in a Redis Cluster. */
+  readonly loss: DataLoss | null;
   /** Gets what an operator should know. `warn`: items may be missing. */
   readonly notice: (level: 'info' | 'warn', text: string) => void;
 };
@@ -46,6 +47,13 @@ export class StoredData {
    * from time to time, because the data can be replaced. Throws the errors of ioredis.
    */
   async check(): Promise<string | null> {
+    const { shards, loss } = this.#options;
+    const mismatch = await this.#checkLayout();
+    if (mismatch === null) await loss?.check(shards.shardOf(0).commands);
+    return mismatch;
+  }
+
+  async #checkLayout(): Promise<string | null> {
     const { space } = this.#options;
     const { layout } = space;
     const found = await this.#readAll();
@@ -78,6 +86,7 @@ export class StoredData {
     } catch (error) {
       return reasonOf(error as Error);
     }
+    await this.#options.loss?.check(redis);
     this.#checked.add(stream);
     return null;
   }
@@ -154,12 +163,9 @@ export class StoredData {
     return { partitions: Number(partitions), buckets: Number(buckets) };
   }
 
-  async #write(partition: number, layout: Layout): Promise<Meta> {
+  #write(partition: number, layout: Layout): Promise<Meta> {
     const { shards, space } = this.#options;
-    const fields = Object.entries(metaOf(layout)).flat();
-    const key = metaKey(space, partition);
-    const reply = (await shards.shardOf(partition).commands.eval(WRITE_LAYOUT, 1, key, ...fields)) as string[];
-    return Object.fromEntries(reply.flatMap((name, i) => (i % 2 === 0 ? [[name, reply[i + 1] as string]] : [])));
+    return addToMeta(shards.shardOf(partition).commands, metaKey(space, partition), metaOf(layout));
   }
 
   #noticeDifference(layout: Layout): void {
@@ -171,7 +177,8 @@ export class StoredData {
   /** A wrong prefix or database looks like a first start, and every duplicate would be saved again. */
   async #noticeOthers(): Promise<void> {
     const { shards, space, notice } = this.#options;
-    const infos = await Promise.all(shards.all.map(({ commands }) => commands.info('keyspace')));
+    // A provider can refuse INFO.
+    const infos = await Promise.all(shards.all.map(({ commands }) => commands.info('keyspace').catch(() => '')));
     const keys = infos
       .join()
       .matchAll(/^db\d+:keys=(\d+)/gm)

@@ -27,7 +27,7 @@ export class MasterWatch {
   /** The name of the shard of each partition. */
   readonly #places: (string | null)[] = [];
   #unowned: readonly number[] = [];
-  /** Null for a single node, which nobody replaces. */
+  /** Null with a URL, see `UrlWatch`. */
   readonly #voters: Voters | null;
   readonly #polls: PollLoop | null;
 

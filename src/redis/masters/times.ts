@@ -54,3 +54,6 @@ export const TILT_PERIOD_MS = 5_000;
 /** See `InSyncTracker` and `SetViewTracker`. */
 export const VIEW_OF_INSTANCES = { inSyncLagMs: REQUIRED_LAG_MS, silentForMs: SILENT_FOR_MS } as const;
 export const VIEW_OF_KEEPERS = { inSyncLagMs: PROMOTABLE_LAG_MS } as const;
+
+/** By default, saves through REDIS_URL wait so long for a replica that has dropped out. A provider could still promote it. */
+export const REPLICA_GRACE_MS = 30_000;

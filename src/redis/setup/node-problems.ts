@@ -1,6 +1,6 @@
 // Finds setup problems of a Redis node in its INFO. No I/O.
 import type { NodeInfo } from '../connection/node-info.ts';
-import { certain, queryProblem, type SetupProblem, uncertain } from './setup-problem.ts';
+import { certain, type SetupProblem, uncertain } from './setup-problem.ts';
 
 const MAX_CLOCK_DIFFERENCE_MS = 10_000;
 const NEARLY_FULL = 0.9;
@@ -54,26 +54,6 @@ export function nodeProblems(
     add('memory', 'warns', `is nearly full, and then rejects new items: raise maxmemory (${limitMiB} MiB)`);
   }
   return problems;
-}
-
-/** Further problems of a single node. `acks` is the number of replicas that must confirm a save. */
-export function urlProblems(info: NodeInfo | Error, acks: number, hasTls: boolean): SetupProblem[] {
-  if (info instanceof Error) {
-    return [queryProblem('REDIS_URL', info, 'REDIS_USERNAME and REDIS_PASSWORD, or both in REDIS_URL', hasTls)];
-  }
-  const { fields } = info;
-  if (fields.get('role') === 'slave') {
-    const master = `${fields.get('master_host')}:${fields.get('master_port')}`;
-    return [
-      certain('replica', 'prevents', `REDIS_URL names a replica, which accepts no writes: name its master ${master}`),
-    ];
-  }
-  const replicas = Number(fields.get('connected_slaves') ?? acks);
-  if (acks === 0 && replicas > 0) {
-    const text = 'REDIS_URL names a master with replicas, and a failover can lose acknowledged items: set ACKS';
-    return [certain('acks', 'warns', text)];
-  }
-  return tooFewReplicas(replicas, acks);
 }
 
 /** With fewer replicas than `ACKS`, no save is ever confirmed. */

@@ -3,9 +3,14 @@ import { PollLoop } from '../../poll-loop.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import type { Poll } from '../masters/watched-shard.ts';
 import { askInfo, type NodeInfo } from '../connection/node-info.ts';
-import { nodeProblems, urlProblems } from './node-problems.ts';
+import { isRefusal, quoteOf } from '../connection/faults.ts';
+import type { Keyspace } from '../data/keys.ts';
+import type { UrlView } from '../masters/url-watch.ts';
+import { nodeProblems } from './node-problems.ts';
 import { clusterProblems, setProblems } from './master-problems.ts';
-import { rejectedWrite, type SetupProblem } from './setup-problem.ts';
+import { certain, refusal, rejectedWrite, type SetupProblem } from './setup-problem.ts';
+import { trySave } from './try-save.ts';
+import { urlProblems } from './url-problems.ts';
 
 /** The interval while there are problems, because the start waits for it. */
 const INTERVAL_WITH_PROBLEMS_MS = 250;
@@ -17,9 +22,22 @@ const INFO_INTERVAL_WITH_PROBLEMS_MS = 1_000;
 const REPORT_AFTER_MS = 10_000;
 /** Forget uncertain problems after this time, because the sign of a missing keeper can disappear for 10 s. */
 const FORGET_AFTER_MS = 11_000;
+/** How long a refused script is reported. */
+const REFUSAL_FOR_MS = 120_000;
+
+/** What the watches have found. */
+type Watched = {
+  /** The last poll of each master with Sentinels or in a cluster. */
+  readonly polls: () => readonly Poll[];
+  /** The partitions of a cluster whose slot belongs to no node. */
+  readonly unowned: () => readonly number[];
+  readonly urlView: () => UrlView | null;
+};
 
 type SetupSettings = {
   readonly access: StoreAccess;
+  readonly space: Keyspace;
+  readonly replicaGraceMs: number;
   readonly acks: 'all' | number;
   readonly isOnDisk?: boolean;
 };
@@ -28,27 +46,26 @@ type ProblemHistory = { readonly problems: readonly SetupProblem[]; readonly sin
 
 export class SetupCheck {
   readonly #settings: SetupSettings;
-  readonly #polls: () => readonly Poll[];
-  readonly #unowned: () => readonly number[];
+  readonly #watched: Watched;
   readonly #history = new Map<SetupProblem['kind'], ProblemHistory>();
   /** The last reply of each node, or the reason if it never replied. */
   #infos: ReadonlyMap<string, NodeInfo | Error> = new Map();
   /** The last query of the nodes. `members` are the masters and nodes at that time: a change makes the next query due. */
   #lastQuery = { atMs: Number.NEGATIVE_INFINITY, members: '' };
   #rejectedWrite: SetupProblem | null = null;
+  /** The node behind REDIS_URL that allowed all that saves need, or what it refused. */
+  #trial: { readonly passedAt?: string; readonly problem?: SetupProblem } = {};
+  #refused: { readonly problem: SetupProblem; readonly atMs: number } | null = null;
+  #dataLoss: SetupProblem | null = null;
   #current: readonly SetupProblem[] | null = null;
   #hasPassed = false;
   #hasLayout = false;
   readonly #checks: PollLoop;
 
-  /**
-   * Checks until closed. `polls` returns the last poll of each master that is watched, `unowned` the partitions of a
-   * cluster whose slot belongs to no node.
-   */
-  constructor(settings: SetupSettings, polls: () => readonly Poll[], unowned: () => readonly number[]) {
+  /** Checks until closed. */
+  constructor(settings: SetupSettings, watched: Watched) {
     this.#settings = settings;
-    this.#polls = polls;
-    this.#unowned = unowned;
+    this.#watched = watched;
     this.#checks = new PollLoop(() => this.#check(), INTERVAL_MS);
   }
 
@@ -88,19 +105,37 @@ export class SetupCheck {
     this.#rejectedWrite = error && rejectedWrite(error);
   }
 
+  /** Call it when Redis refuses a script or its confirmation. It may be a rare one, so saves go on. */
+  noteRefusal(error: Error): void {
+    const text = `Redis refuses a command of the service, and requests that need it get 503: "${quoteOf(error)}"`;
+    this.#refused = { problem: certain('refused', 'warns', text), atMs: performance.now() };
+  }
+
+  /** See `DataLoss`. Saves go on, because senders do not retry for ever. */
+  noteDataLoss(report: string | null): void {
+    this.#dataLoss = report === null ? null : certain('data_lost', 'warns', report);
+  }
+
   close(): void {
     this.#checks.close();
   }
 
   async #check(): Promise<number> {
-    const polls = this.#polls();
+    const polls = this.#watched.polls();
     const nodes = this.#nodesIn(polls);
     // A poll without nodes is checked, too: it has the errors of Sentinels that do not know the set.
     if (nodes.length > 0 || polls.length > 0) {
       await this.#queryIfDue(nodes, polls);
-      this.#record(this.#problemsIn(polls), performance.now());
+      const problems = this.#problemsIn(polls);
+      if (!this.#awaitsUrlView(problems)) this.#record(problems, performance.now());
     }
     return this.obstacles?.length === 0 ? INTERVAL_MS : INTERVAL_WITH_PROBLEMS_MS;
+  }
+
+  /** The check must not pass before it is known whether the master behind REDIS_URL can confirm saves. */
+  #awaitsUrlView(problems: readonly SetupProblem[]): boolean {
+    if (this.#settings.access.target.kind !== 'standalone' || this.#watched.urlView() !== null) return false;
+    return problems.every(({ effect }) => effect === 'warns');
   }
 
   #nodesIn(polls: readonly Poll[]): readonly string[] {
@@ -114,7 +149,8 @@ export class SetupCheck {
   async #queryIfDue(nodes: readonly string[], polls: readonly Poll[]): Promise<void> {
     const atMs = performance.now();
     const intervalMs = this.obstacles?.length === 0 ? INFO_INTERVAL_MS : INFO_INTERVAL_WITH_PROBLEMS_MS;
-    const members = [...polls.map(({ confirmed }) => confirmed?.master), ...nodes.toSorted()].join();
+    const masters = [this.#watched.urlView()?.nodeId, ...polls.map(({ confirmed }) => confirmed?.master)];
+    const members = [...masters, ...nodes.toSorted()].join();
     if (atMs - this.#lastQuery.atMs < intervalMs && members === this.#lastQuery.members) return;
     const { access } = this.#settings;
     const replies = nodes.map(async (node) => {
@@ -122,27 +158,50 @@ export class SetupCheck {
       const before = this.#infos.get(node) ?? info;
       return [node, info instanceof Error && !(before instanceof Error) ? before : info] as const;
     });
-    this.#infos = new Map(await Promise.all(replies));
+    const infos = new Map(await Promise.all(replies));
+    if (access.target.kind === 'standalone') await this.#trySave();
+    this.#infos = infos;
     this.#lastQuery = { atMs, members };
   }
 
-  #problemsIn(polls: readonly Poll[]): SetupProblem[] {
-    const { access, isOnDisk } = this.#settings;
-    const ofNodes = [...this.#infos].flatMap(([node, info]) =>
-      info instanceof Error ? [] : nodeProblems(node, info, access.target.kind === 'cluster', isOnDisk),
-    );
-    return [...ofNodes, ...this.#topologyProblems(polls), ...(this.#rejectedWrite ? [this.#rejectedWrite] : [])];
+  /** Until a master passes: the trial counts as errors in the statistics of Redis. */
+  async #trySave(): Promise<void> {
+    const { access, space, isOnDisk = false } = this.#settings;
+    const nodeId = this.#watched.urlView()?.nodeId ?? '';
+    if (this.#trial.passedAt === nodeId) return;
+    const error = await trySave(access, space, isOnDisk);
+    if (error === null) {
+      this.#trial = { passedAt: nodeId };
+    } else if (isRefusal(error) && !/^(NOAUTH|WRONGPASS)|DB index/.test(error.message)) {
+      const cure = 'allow it, or use another Redis (docs/managed-redis.md)';
+      this.#trial = { problem: refusal('a trial of a save at REDIS_URL failed', quoteOf(error), cure) };
+    }
   }
 
-  #topologyProblems(polls: readonly Poll[]): SetupProblem[] {
-    const { access, acks } = this.#settings;
+  #problemsIn(polls: readonly Poll[]): SetupProblem[] {
+    const isRefusing = this.#refused !== null && performance.now() - this.#refused.atMs < REFUSAL_FOR_MS;
+    const noted = [this.#dataLoss, this.#trial.problem, isRefusing ? this.#refused?.problem : null];
+    const all = [...noted, ...this.#problemsOfServers(polls), this.#rejectedWrite];
+    return all.filter((problem) => problem !== null && problem !== undefined);
+  }
+
+  #problemsOfServers(polls: readonly Poll[]): SetupProblem[] {
+    const { access, acks, replicaGraceMs: graceMs, isOnDisk = false } = this.#settings;
     const { target, tlsCa } = access;
     const infos = this.#infos;
     const hasTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
-    if (target.kind === 'standalone')
-      return [...infos.values()].flatMap((info) => urlProblems(info, Number(acks), hasTls));
-    if (target.kind !== 'sentinel') return clusterProblems({ polls, unowned: this.#unowned(), infos, hasTls });
-    return polls.flatMap((poll) => setProblems(poll, infos, { masterName: target.masterName, acks, hasTls }));
+    if (target.kind === 'standalone') {
+      const view = this.#watched.urlView();
+      return [...infos.values()].flatMap((info) => urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk }));
+    }
+    const ofNodes = [...infos].flatMap(([node, info]) =>
+      info instanceof Error ? [] : nodeProblems(node, info, target.kind === 'cluster', isOnDisk),
+    );
+    const ofMasters =
+      target.kind === 'sentinel'
+        ? polls.flatMap((poll) => setProblems(poll, infos, { masterName: target.masterName, acks, hasTls }))
+        : clusterProblems({ polls, unowned: this.#watched.unowned(), infos, hasTls });
+    return [...ofNodes, ...ofMasters];
   }
 
   #record(problems: readonly SetupProblem[], nowMs: number): void {

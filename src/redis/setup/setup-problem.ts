@@ -21,6 +21,9 @@ export const SETUP_PROBLEMS = [
   'memory',
   'version',
   'clock',
+  'refused',
+  'durability',
+  'data_lost',
 ] as const;
 
 export type SetupProblem = StoreProblem & {
@@ -61,6 +64,10 @@ export function nodeQueryProblem(who: string, error: Error, hasTls: boolean, cur
     ? problem
     : { ...problem, text: `${problem.text}. ${cure}` };
 }
+
+/** Redis does not allow something that saves need. `quote` is its reply. */
+export const refusal = (need: string, quote: string, cure: string): SetupProblem =>
+  certain('refused', 'prevents', `${need}, and Redis answers "${quote}": ${cure}`);
 
 /** Describes why Redis rejected the first write. */
 export function rejectedWrite({ message }: Error): SetupProblem {

@@ -1,13 +1,15 @@
-// Opens a single Redis node, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
+// Opens the Redis behind a URL, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
 import type { SetReport, StatusChannel } from '../../status/report.ts';
 import type { Redis } from 'ioredis';
 import { connect, connectToListen, type ConnectionObserver, follow, leave } from '../connection/connect.ts';
 import { type ConnectionName, nodeIn, type StoreAccess } from '../connection/connection-options.ts';
-import { statusChannel, type StoredKeyspace } from '../data/keys.ts';
+import { countsKey, statusChannel, type StoredKeyspace } from '../data/keys.ts';
 import { type AckRule, countRule, everyReplicaRule } from '../confirm/acknowledgement.ts';
+import { urlRule } from '../confirm/url-rule.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { watchMasters } from '../masters/master-watch.ts';
-import { VIEW_OF_INSTANCES } from '../masters/times.ts';
+import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
+import { UrlWatch } from '../masters/url-watch.ts';
 import type { WatchedShard } from '../masters/watched-shard.ts';
 import { SetupCheck } from '../setup/setup-check.ts';
 
@@ -17,9 +19,11 @@ const COMMAND_SILENCE_MS = 500;
 export type TopologySettings = {
   readonly access: StoreAccess;
   readonly space: StoredKeyspace;
-  /** `all`: every replica that Sentinel could promote. A number: any replicas, this many. */
+  /** `all`: every replica that could be promoted. A number: any replicas, this many. */
   readonly acks: 'all' | number;
   readonly ackTimeoutMs: number;
+  /** With a URL: how long saves wait for a replica that has dropped out. */
+  readonly replicaGraceMs?: number;
   /** Whether a save must be on disk, too, see `acknowledgement.ts`. */
   readonly isOnDisk?: boolean;
 };
@@ -29,7 +33,7 @@ export type TopologyObserver = ConnectionObserver & { masterChanged(master: stri
 /** The masters with all that watches them. */
 export type Topology = {
   readonly shards: Shards;
-  readonly setup: Pick<SetupCheck, 'obstacles' | 'problems' | 'savesForbiddenBy' | 'hasLayout'>;
+  readonly setup: Pick<SetupCheck, 'obstacles' | 'problems' | 'savesForbiddenBy' | 'hasLayout' | 'noteDataLoss'>;
   readonly statusChannel: StatusChannel;
   /** The current state of each shard; none without Sentinels or a Redis Cluster. */
   setReports(): readonly SetReport[];
@@ -39,7 +43,8 @@ export type Topology = {
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMasters(settings: TopologySettings, observer: TopologyObserver): Topology {
-  const { access, space, ackTimeoutMs } = settings;
+  const { access, space, ackTimeoutMs, replicaGraceMs = REPLICA_GRACE_MS } = settings;
+  const url = access.target.kind === 'standalone' ? watchUrl(settings, replicaGraceMs, observer) : null;
   const opened = new Map<WatchedShard, OpenShard>();
   const watch = watchMasters(access, observer, {
     ...VIEW_OF_INSTANCES,
@@ -61,15 +66,18 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     return watch.shards.filter((shard) => found.has(shard));
   };
   const setup = new SetupCheck(
-    settings,
-    () => (owners().length === 0 ? watch.shards : owners()).flatMap((shard) => shard.steadyPoll ?? []),
-    () => watch.unowned,
+    { ...settings, replicaGraceMs },
+    {
+      polls: () => (owners().length === 0 ? watch.shards : owners()).flatMap((shard) => shard.steadyPoll ?? []),
+      unowned: () => watch.unowned,
+      urlView: () => url?.view ?? null,
+    },
   );
 
   function open(shard: WatchedShard): OpenShard {
     const known = opened.get(shard);
     if (known !== undefined) return known;
-    const one = openShard(settings, shard, setup, observer);
+    const one = openShard(settings, shard, { setup, url, observer });
     opened.set(shard, one);
     return one;
   }
@@ -88,22 +96,47 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     partitionsOf: ({ name }) => allPartitions(space).filter((partition) => watch.shardOf(partition)?.name === name),
   };
   const anyMaster = (): string | null => watch.shards.find(({ master }) => master !== null)?.master ?? null;
-  const toListen = access.target.kind === 'standalone' ? access : nodeIn(access, anyMaster);
+  const openListener = (): Redis =>
+    url?.connections.add(connectToListen(access)) ?? connectToListen(nodeIn(access, anyMaster));
   return {
     shards,
     setup,
-    statusChannel: openChannel(statusChannel(space), toListen, shards),
+    statusChannel: openChannel(statusChannel(space), openListener, shards),
     setReports: () =>
       owners()
         .toSorted((a, b) => (a.name < b.name ? -1 : 1))
         .flatMap((shard) => watch.reportOf(shard) ?? []),
     async close(graceMs) {
       watch.close();
+      url?.close();
       setup.close();
       await Promise.all([...opened.values()].map((shard) => shard.close(graceMs)));
     },
   };
 }
+
+function watchUrl({ access, space }: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
+  return new UrlWatch({
+    access,
+    graceMs,
+    recordKey: countsKey(space, 0),
+    mayWrite: () => space.layout !== null,
+    onMasterChange: (nodeId) => observer.masterChanged(nodeId),
+  });
+}
+
+function ruleOf(settings: TopologySettings, watched: WatchedShard, url: UrlWatch | null): AckRule {
+  const { acks, ackTimeoutMs, isOnDisk = false } = settings;
+  if (acks !== 'all') return countRule(acks, ackTimeoutMs, isOnDisk);
+  if (url !== null) return urlRule(url, ackTimeoutMs, isOnDisk);
+  return everyReplicaRule(() => watched.fresh(), ackTimeoutMs, isOnDisk);
+}
+
+type ShardDeps = {
+  readonly setup: Pick<SetupCheck, 'allowsSaves' | 'noteRefusal'>;
+  readonly url: UrlWatch | null;
+  readonly observer: ConnectionObserver;
+};
 
 type OpenShard = Shard & {
   follow(masterPeers: ReadonlySet<string>): void;
@@ -112,36 +145,31 @@ type OpenShard = Shard & {
 };
 
 /** Opens our connections to a master. */
-function openShard(
-  { acks, ackTimeoutMs, isOnDisk = false }: TopologySettings,
-  watched: WatchedShard,
-  setup: Pick<SetupCheck, 'allowsSaves'>,
-  observer: ConnectionObserver,
-): OpenShard {
-  const rule =
-    acks === 'all'
-      ? everyReplicaRule(() => watched.fresh(), ackTimeoutMs, isOnDisk)
-      : countRule(acks, ackTimeoutMs, isOnDisk);
+function openShard(settings: TopologySettings, watched: WatchedShard, { setup, url, observer }: ShardDeps): OpenShard {
+  const { ackTimeoutMs, isOnDisk = false } = settings;
+  const rule = ruleOf(settings, watched, url);
   const ackRule: AckRule = (connection) => (setup.allowsSaves ? rule(connection) : 'setup');
   const shard = watched.label;
   const connections: Redis[] = [];
   const open = (name: ConnectionName, silenceMs: number): Redis => {
     const connection = connect(name, watched.access, silenceMs, observer, shard);
     connections.push(connection);
+    url?.connections.add(connection);
     return connection;
   };
+  const confirming = { ackRule, shard, onRefusal: (error: Error) => setup.noteRefusal(error) };
   // Separate connections, because commits and feeds wait for replicas and large pages take time.
   const waitMs = isOnDisk ? 2 * ackTimeoutMs : ackTimeoutMs;
   let deliveries: Redis | undefined;
   let waits: Redis | undefined;
   return {
     name: watched.name,
-    commits: { redis: open('commit', waitMs), ackRule, shard },
-    feeds: { redis: open('feed', waitMs), ackRule, shard },
+    commits: { redis: open('commit', waitMs), ...confirming },
+    feeds: { redis: open('feed', waitMs), ...confirming },
     commands: open('command', COMMAND_SILENCE_MS),
     pages: open('read', COMMAND_SILENCE_MS),
     get deliveries() {
-      return { redis: (deliveries ??= open('delivery', ackTimeoutMs)), ackRule, shard };
+      return { redis: (deliveries ??= open('delivery', ackTimeoutMs)), ...confirming };
     },
     get waits() {
       return (waits ??= open('wait', COMMAND_SILENCE_MS));
@@ -152,10 +180,10 @@ function openShard(
 }
 
 /** Exchanges the figures of the status page over a Redis channel. Every node passes on what any other gets. */
-const openChannel = (name: string, access: StoreAccess, shards: Shards): StatusChannel => ({
+const openChannel = (name: string, openListener: () => Redis, shards: Shards): StatusChannel => ({
   publish: (text) => void shards.all[0]?.commands.publish(name, text).catch(() => {}),
   listen(onText) {
-    const listener = connectToListen(access);
+    const listener = openListener();
     listener.on('ready', () => void listener.subscribe(name).catch(() => {}));
     listener.on('message', (_channel, text: string) => onText(text));
     return () => void leave([listener], 0);

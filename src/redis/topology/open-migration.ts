@@ -62,6 +62,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
       get savesForbiddenBy() {
         return used().find(({ setup }) => setup.savesForbiddenBy !== null)?.setup.savesForbiddenBy ?? null;
       },
+      noteDataLoss: (report) => set.setup.noteDataLoss(report),
       hasLayout(error) {
         for (const { setup } of both) setup.hasLayout(error);
       },

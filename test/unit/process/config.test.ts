@@ -23,8 +23,7 @@ test('an empty value is an unset one, and only needed settings have defaults', (
   for (const name of ['METRICS_PORT', 'STREAM_PORT', 'TRUST_PROXY', 'REDIS_URL', ...SECRET_SETTINGS]) {
     expect(config).not.toHaveProperty(name);
   }
-  // With one node, nothing is replicated.
-  expect(load(STANDALONE)).toMatchObject({ ACKS: 0, ...STANDALONE });
+  expect(load(STANDALONE)).toMatchObject({ ACKS: 'all', ...STANDALONE });
 });
 
 test.each<[string, string, unknown]>([
@@ -108,7 +107,6 @@ describe('contradictions', () => {
   test.each<[string, Env, ...string[]]>([
     ['a node and Sentinels', { ...STANDALONE, ...SENTINELS }, 'REDIS_URL', 'REDIS_SENTINELS'],
     ['neither', {}, 'REDIS_URL', 'REDIS_SENTINELS'],
-    ['all replicas without Sentinels', { ...STANDALONE, ACKS: 'all' }, 'ACKS', 'REDIS_SENTINELS'],
     ['no replica with Sentinels', { ...SENTINELS, ACKS: '0' }, 'ACKS', 'REDIS_URL'],
     [
       'a deadline as long as one attempt',

@@ -1,12 +1,12 @@
 // Problems in the setup of one node. Each message names the setting and the fix.
 import { describe, expect, test } from 'vitest';
-import { nodeProblems, urlProblems } from '../../../../src/redis/setup/node-problems.ts';
+import { nodeProblems } from '../../../../src/redis/setup/node-problems.ts';
 import { queryProblem, rejectedWrite } from '../../../../src/redis/setup/setup-problem.ts';
 import { brief, info } from '../../../support/setup-info.ts';
 
 describe('a node', () => {
   test('with the right setup has no problem', () => {
-    expect([...nodeProblems('a', info(), false), ...urlProblems(info(), 2, false)]).toEqual([]);
+    expect(nodeProblems('a', info(), false)).toEqual([]);
   });
 
   test.each<[Record<string, string>, string, RegExp]>([
@@ -52,11 +52,6 @@ describe('a node', () => {
   test('that rejects the query is reported and used', () => {
     expect(brief(nodeProblems('a', { fields: new Map(), clockAheadMs: 0 }, false))).toEqual(['login warns']);
   });
-});
-
-test('REDIS_URL names a master whose replicas confirm nothing', () => {
-  expect(urlProblems(info(), 0, false)).toMatchObject([{ kind: 'acks', effect: 'warns' }]);
-  expect(urlProblems(info({ connected_slaves: '0' }), 0, false)).toEqual([]);
 });
 
 test.each([

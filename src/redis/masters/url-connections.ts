@@ -1,0 +1,47 @@
+// Keeps all connections at the node that REDIS_URL leads to. In a failover, a provider moves the name, and open connections
+// stay at the former master. Only those that write would notice it.
+import type { Redis } from 'ioredis';
+import { reconnect } from '../connection/connect.ts';
+import { parseInfo } from '../connection/node-info.ts';
+import { nodeIdIn } from './replication-info.ts';
+
+export class UrlConnections {
+  /** The ready connections, and the id of the node of each; null until it has answered. */
+  readonly #nodeIds = new Map<Redis, string | null>();
+  readonly #onClosed: () => void;
+
+  /** `onClosed` is called when a connection ends for another reason than a call here. */
+  constructor(onClosed: () => void) {
+    this.#onClosed = onClosed;
+  }
+
+  /** Call it before the client subscribes to anything, because it cannot send INFO afterwards. */
+  add(client: Redis): Redis {
+    client.on('ready', () => void this.#identify(client));
+    client.on('close', () => {
+      if (this.#nodeIds.delete(client)) this.#onClosed();
+    });
+    return client;
+  }
+
+  /** Reconnects those that lead to another node. */
+  follow(nodeId: string): void {
+    for (const [client, id] of this.#nodeIds) if (id !== null && id !== nodeId) this.#reconnect(client);
+  }
+
+  reconnectAll(): void {
+    for (const client of this.#nodeIds.keys()) this.#reconnect(client);
+  }
+
+  #reconnect(client: Redis): void {
+    this.#nodeIds.delete(client);
+    reconnect(client);
+  }
+
+  async #identify(client: Redis): Promise<void> {
+    const { stream } = client;
+    this.#nodeIds.set(client, null);
+    const info = await client.info().catch(() => '');
+    if (client.stream === stream && this.#nodeIds.has(client)) this.#nodeIds.set(client, nodeIdIn(parseInfo(info)));
+  }
+}

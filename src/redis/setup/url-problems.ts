@@ -1,0 +1,100 @@
+// Finds setup problems of the Redis behind REDIS_URL, and says what it can lose. No I/O.
+import type { NodeInfo } from '../connection/node-info.ts';
+import { isReplicaIn } from '../masters/replication-info.ts';
+import type { UrlView } from '../masters/url-watch.ts';
+import { nodeProblems, tooFewReplicas } from './node-problems.ts';
+import { certain, queryProblem, refusal, type SetupProblem, uncertain } from './setup-problem.ts';
+
+export type UrlFacts = {
+  readonly info: NodeInfo | Error;
+  /** Null until a master has answered. */
+  readonly view: UrlView | null;
+  readonly acks: 'all' | number;
+  readonly graceMs: number;
+  readonly hasTls: boolean;
+  readonly isOnDisk: boolean;
+};
+
+const FAILOVER_LOSES = 'a failover can lose the items of its last seconds, although they were acknowledged';
+const SEE_PAGE = 'See docs/managed-redis.md';
+
+/** What can be lost where the operator may have no way to change it. No alert fires for this kind. */
+const risk = (text: string): SetupProblem => certain('durability', 'warns', `${text}. ${SEE_PAGE}`);
+
+export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk }: UrlFacts): SetupProblem[] {
+  if (info instanceof Error) {
+    return [queryProblem('REDIS_URL', info, 'REDIS_USERNAME and REDIS_PASSWORD, or both in REDIS_URL', hasTls)];
+  }
+  const problems = problemsOfNode(info, isOnDisk);
+  if (isReplicaIn(info.fields)) {
+    const master = `${info.fields.get('master_host')}:${info.fields.get('master_port')}`;
+    const text = `REDIS_URL names a replica, which accepts no writes: name its master ${master}`;
+    return [...problems, certain('replica', 'prevents', text)];
+  }
+  if (view === null) return problems;
+  return [...(acks === 'all' ? problemsOfAll(view, graceMs) : problemsOfCount(view, acks)), ...problems];
+}
+
+/** Providers have no append-only file, and most begin with a "volatile" policy. Neither is a fault there. */
+function problemsOfNode(info: NodeInfo, isOnDisk: boolean): SetupProblem[] {
+  const { fields } = info;
+  if (fields.size === 0) {
+    return [risk('REDIS_URL refuses INFO, so nothing notices if it evicts items: set maxmemory-policy noeviction')];
+  }
+  const risks: SetupProblem[] = [];
+  const others = new Map(fields);
+  if (fields.get('aof_enabled') === '0') {
+    others.delete('aof_enabled');
+    const loss = 'if the master and all its replicas stop together, the items since the last snapshot are lost';
+    risks.push(risk(`REDIS_URL has no append-only file: ${loss}. Set appendonly yes if you can`));
+  }
+  const policy = fields.get('maxmemory_policy');
+  if (policy?.startsWith('volatile') === true) {
+    others.delete('maxmemory_policy');
+    const loss = 'may forget idempotency keys when it is full';
+    risks.push(risk(`REDIS_URL has maxmemory-policy ${policy} and ${loss}: set noeviction there`));
+  }
+  return [...nodeProblems('REDIS_URL', { ...info, fields: others }, false, isOnDisk), ...risks];
+}
+
+/** With the default of ACKS. */
+function problemsOfAll(view: UrlView, graceMs: number): SetupProblem[] {
+  const { listed, confirming, awaited, usual, waitRefusal, showsReplication } = view;
+  if (waitRefusal !== null) {
+    return [risk(`REDIS_URL refuses WAIT, so saves do not wait for replicas, and ${FAILOVER_LOSES} (${waitRefusal})`)];
+  }
+  const present = Math.max(listed, confirming);
+  if (present < awaited) {
+    const text = `a replica of REDIS_URL has dropped out and could be promoted: saves wait until it is back, for at most ${graceMs / 1_000} s (REPLICA_GRACE_MS)`;
+    return [certain('replicas', 'warns', text)];
+  }
+  if (confirming < listed) {
+    const text = `REDIS_URL lists replicas that do not confirm, and saves wait for them: replace them. If WAIT never counts replicas there, set ACKS=0; then ${FAILOVER_LOSES}`;
+    return [uncertain('replicas', 'warns', text)];
+  }
+  if (present < usual) {
+    const loss = present === 0 ? 'the master fails now, or a missing replica is promoted' : 'a missing one is promoted';
+    const text = `REDIS_URL has ${present} of its ${usual} replicas, and saves go on: if ${loss}, acknowledged items are lost. Bring the replicas back`;
+    return [certain('replicas', 'warns', text)];
+  }
+  if (present > 0) return [];
+  return [
+    showsReplication
+      ? risk('REDIS_URL shows no replica: acknowledged items are on one node only, and are lost with it')
+      : risk(`REDIS_URL hides its replicas, so saves do not wait for any, and ${FAILOVER_LOSES}`),
+  ];
+}
+
+/** With a number in ACKS. */
+function problemsOfCount({ listed, confirming, waitRefusal }: UrlView, acks: number): SetupProblem[] {
+  if (acks > 0 && waitRefusal !== null) {
+    return [refusal(`ACKS=${acks} needs WAIT`, waitRefusal, `unset ACKS; then ${FAILOVER_LOSES}`)];
+  }
+  const present = Math.max(listed, confirming);
+  if (acks > 0 && acks >= present) return tooFewReplicas(present, acks);
+  if (confirming === 0 && acks === 0) {
+    return [risk(`ACKS is 0, so saves wait for no replica: a lost node or ${FAILOVER_LOSES}`)];
+  }
+  const text = `ACKS is ${acks}, and REDIS_URL has ${present} replicas, so ${FAILOVER_LOSES}: unset ACKS`;
+  return [certain('acks', 'warns', text)];
+}

@@ -1,0 +1,80 @@
+// How many replicas must confirm a save with REDIS_URL.
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { AwaitedReplicas, type Sighting } from '../../../../src/redis/masters/awaited-replicas.ts';
+import { listedIn } from '../../../../src/redis/masters/replication-info.ts';
+
+const GRACE_MS = 30_000;
+const seeing = (listed: string[], more: Partial<Sighting> = {}): Sighting => ({
+  id: 'one',
+  wasPromoted: false,
+  hadReplica: false,
+  listed,
+  confirming: listed.length,
+  ...more,
+});
+
+function after(listed: string[]): AwaitedReplicas {
+  const replicas = new AwaitedReplicas(GRACE_MS);
+  replicas.update(seeing(listed), null, 0);
+  return replicas;
+}
+
+test('each replica counts until it has been missing for the whole time, whichever others come', () => {
+  const poll = fc.record({ listed: fc.subarray(['a', 'b', 'c']), laterMs: fc.nat(20_000) });
+  fc.assert(
+    fc.property(fc.array(poll), (polls) => {
+      const replicas = new AwaitedReplicas(GRACE_MS);
+      const awaitedUntilMs = new Map<string, number>();
+      let nowMs = 0;
+      for (const { listed, laterMs } of polls) {
+        nowMs += laterMs;
+        for (const [name, untilMs] of awaitedUntilMs) awaitedUntilMs.set(name, Math.min(untilMs, nowMs + GRACE_MS));
+        for (const name of listed) awaitedUntilMs.set(name, Infinity);
+        replicas.update(seeing(listed), null, nowMs);
+        expect(replicas.count).toBe([...awaitedUntilMs.values()].filter((untilMs) => nowMs < untilMs).length);
+      }
+    }),
+    { seed: 1 },
+  );
+});
+
+test.each([
+  ['a failover, one fewer', true, 1],
+  ['a restart, all', false, 2],
+])('after %s must come back', (_, wasPromoted, count) => {
+  const running = after(['a', 'b']);
+  const { record } = running;
+  const starting = new AwaitedReplicas(GRACE_MS);
+  for (const replicas of [running, starting]) {
+    replicas.update(seeing([], { id: 'two', wasPromoted }), record, 1_000);
+    expect(replicas.count).toBe(count);
+  }
+});
+
+test('a record that nobody can replace delays saves only once', () => {
+  const { record } = after(['a']);
+  const replicas = new AwaitedReplicas(GRACE_MS);
+  const counts = [0, GRACE_MS, GRACE_MS + 1].map((nowMs) => {
+    replicas.update(seeing([]), record, nowMs);
+    return replicas.count;
+  });
+  expect(counts).toEqual([1, 0, 0]);
+});
+
+test('fewer replicas are usual after an hour, and a replaced one at once', () => {
+  const replicas = after(['a', 'b']);
+  const usual = (listed: string[], nowMs: number): number => {
+    replicas.update(seeing(listed), null, nowMs);
+    return replicas.usual;
+  };
+  expect([usual(['a', 'c'], 0), usual(['a'], 1_000), usual(['a'], 60_000), usual(['a'], 3_700_000)]).toEqual([
+    2, 2, 2, 1,
+  ]);
+});
+
+test('replicas with one address count each, and one that still copies does not', () => {
+  const line = (state: string): string => `ip=10.0.0.1,port=6379,state=${state},offset=0,lag=0`;
+  const fields = new Map(['online', 'send_bulk', 'online'].map((state, i) => [`slave${i}`, line(state)]));
+  expect(new Set(listedIn(fields)).size).toBe(2);
+});
