@@ -1,3 +1,4 @@
 # Compose merges this into docker-compose.yml. With SHARDS=3 in .env, a Redis Cluster takes the place of the single master.
+# With REDIS_URL, a managed Redis does.
 include:
-  - { path: 'ops/compose/shards-${SHARDS:-1}.yml', project_directory: . }
+  - { path: 'ops/compose/shards-${SHARDS:-1}${REDIS_URL:+-managed}.yml', project_directory: . }

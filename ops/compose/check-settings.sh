@@ -3,7 +3,8 @@
 #
 #   sh check-settings.sh DIR      the directory of docker-compose.yml
 #
-# SHARDS is the number of masters in the compose files. SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
+# SHARDS is the number of masters in the compose files, or "managed".
+# SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
 # From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS and PROFILES as Compose read
 # them.
@@ -15,6 +16,10 @@ refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
 if [ -n "${SHARDS_FILE:-}" ]; then
   [ -s "$SHARDS_FILE" ] || printf '%s\n' "$SHARDS" >"$SHARDS_FILE"
   stored=$(cat "$SHARDS_FILE")
+  [ "$stored" != managed ] || [ "$SHARDS" = managed ] ||
+    refuse 'REDIS_URL is missing in .env, but the items of this project are in a managed Redis'
+  [ "$stored" = managed ] || [ "$SHARDS" != managed ] ||
+    refuse 'REDIS_URL is set in .env or in the shell, but the items of this project are in its own Redis: unset it, or use another COMPOSE_PROJECT_NAME (docs/managed-redis.md)'
   advice="set SHARDS=$stored"
   [ -n "${HOSTS:-}" ] || [ "$stored" != 1 ] || advice="$advice, or SHARDS_BEFORE=1 until they have moved (docs/cluster.md)"
   [ "$stored" = "$SHARDS" ] || [ "$stored" = "${SHARDS_BEFORE:-}" ] ||
@@ -39,6 +44,7 @@ fi
 [ -f .env ] || exit 0
 files=$(find . -maxdepth 1 -name '*compose*.y*ml')
 if [ -n "${HOSTS:-}" ]; then kind=hosts; else kind=shards; fi
+if [ "${SHARDS:-}" = managed ]; then SHARDS=1-managed; fi
 files="$files ops/compose/$kind-${SHARDS:-1}.yml"
 
 # Ignore variables of Compose and Docker.

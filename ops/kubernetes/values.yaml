@@ -17,7 +17,7 @@ sources: {}
 subscriptions: {}
 # The files that they name, such as { stripe.secret: whsec_… }.
 secretFiles: {}
-# Settings of the service, see docs/settings.md.
+# Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
 settings:
   LOG_LEVEL: info
 

@@ -4,7 +4,7 @@
 #
 #   INSTANCES      how many instances of the service should run
 #   PROFILES       profiles of compose; with "replica" there is redis-4
-#   REDIS_NODES    the names of the Redis nodes without "redis-"            (1 2 3)
+#   REDIS_NODES    the names of the Redis nodes without "redis-"; empty with a managed Redis   (1 2 3)
 #   SENTINELS      the same for "sentinel-"; empty in a Redis Cluster       (1 2 3)
 #   TLS            set if Redis and the Sentinels use TLS
 #   START_SECONDS  how long the service may take to start before its absence is a fault   (300)
@@ -24,7 +24,7 @@ targets() {
 }
 case ",${PROFILES:-}," in *,replica,*) fourth=4 ;; *) fourth='' ;; esac
 # shellcheck disable=SC2086 # one word per node
-targets redis 6379 ${REDIS_NODES:-1 2 3} $fourth >"$run/redis.yml"
+targets redis 6379 ${REDIS_NODES-1 2 3} $fourth >"$run/redis.yml"
 # shellcheck disable=SC2086
 targets sentinel 26379 ${SENTINELS-1 2 3} >"$run/sentinel.yml"
 printf 'groups: [{ name: wanted, rules: [{ record: "items:instances_wanted", expr: vector(%s) }] }]\n' \
@@ -34,7 +34,9 @@ printf 'groups: [{ name: wanted, rules: [{ record: "items:instances_wanted", exp
 begin_alerts() {
   now=$(date +%s)
   is_started=
-  for series in nginx_up 'redis_connection_up{job="items", connection="commit"}' 'keeper_nodes{state="promotable"}'; do
+  promotable='keeper_nodes{state="promotable"}'
+  [ -s "$run/redis.yml" ] || promotable=redis_url_in_use
+  for series in nginx_up 'redis_connection_up{job="items", connection="commit"}' "$promotable"; do
     is_started="$is_started${is_started:+ and on () }($series > 0 and timestamp($series) > $now)"
   done
   # Before Prometheus is ready, the signal could end it.

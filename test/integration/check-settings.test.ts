@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dirname, '../..');
 const dir = temporaryFolder('check-settings');
 beforeAll(() => {
   mkdirSync(join(dir, 'ops/compose'), { recursive: true });
-  const others = ['hosts-1', 'shards-1', 'shards-3'].map((name) => `ops/compose/${name}.yml`);
+  const others = ['hosts-1', 'shards-1', 'shards-1-managed', 'shards-3'].map((name) => `ops/compose/${name}.yml`);
   for (const file of ['docker-compose.yml', ...others]) copyFileSync(join(ROOT, file), join(dir, file));
   writeFileSync(join(dir, 'docker-compose.override.yml'), 'services:\n  own:\n    profiles:\n      - mine\n');
 });
@@ -76,4 +76,13 @@ test.each([
   ['with a fourth Redis node', { PROFILES: '10.0.0.2,replica' }, '"replica" is for one machine'],
 ])('three machines %s are rejected, and the mistake is named', (_, change, named) => {
   expect(check(ENV, { ...MACHINES, ...change })).toContain(named);
+});
+
+test('a project stays with the managed Redis or the own one that has its items', () => {
+  const managed = { SHARDS: 'managed', SHARDS_FILE: join(dir, 'began-managed') };
+  expect(check('REDIS_URL=redis://a\nREDIS_TLS_CA_FILE=/keys/ca.crt', managed)).toBe('');
+  expect(check('', { ...managed, SHARDS: '1' })).toContain('REDIS_URL is missing');
+  const own = { SHARDS: '1', SHARDS_FILE: join(dir, 'began-own') };
+  expect(check('', own)).toBe('');
+  expect(check('REDIS_URL=redis://a', { ...own, SHARDS: 'managed' })).toContain('are in its own Redis');
 });

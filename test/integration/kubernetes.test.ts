@@ -17,6 +17,7 @@ const OPTIONS = {
     ...Object.fromEntries(['route', 'metrics', 'backups', 'autoscaling'].map((name) => [name, { enabled: true }])),
   },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
+  'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
 };
 
 function hasHelm(): boolean {
@@ -75,16 +76,32 @@ function typeFaultsOf(manifests: readonly Manifest[]): string {
   return spawnSync(process.execPath, compile, { encoding: 'utf8' }).stdout;
 }
 
-test.skipIf(!hasHelm()).each(Object.entries(OPTIONS))('all manifests are valid, %s (needs helm)', async (_, values) => {
+const namesOf = (some: readonly Manifest[]): string[] => some.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+
+function manifestsOf(values: object): Manifest[] {
   const text = execFileSync('helm', ['template', 'items', join(ROOT, 'ops/kubernetes'), '--values', '-'], {
     input: JSON.stringify(values),
     encoding: 'utf8',
     stdio: ['pipe', 'pipe', 'ignore'],
   });
-  const manifests = parseAllDocuments(text).flatMap((document) => (document.toJS() as Manifest | null) ?? []);
+  return parseAllDocuments(text).flatMap((document) => (document.toJS() as Manifest | null) ?? []);
+}
+
+test.skipIf(!hasHelm()).each(Object.entries(OPTIONS))('all manifests are valid, %s (needs helm)', async (_, values) => {
+  const manifests = manifestsOf(values);
   expect(manifests.length).toBeGreaterThan(20);
   for (const one of manifests) expect(await faultsOf(one), `${one.kind} ${one.metadata.name}`).toBeNull();
   expect(typeFaultsOf(manifests)).toBe('');
+});
+
+test.skipIf(!hasHelm())('REDIS_URL replaces Redis and the keepers, and stays in a Secret (needs helm)', () => {
+  const manifests = manifestsOf(OPTIONS['with a managed Redis']);
+  const having = (text: RegExp): string[] => namesOf(manifests.filter((one) => text.test(JSON.stringify(one))));
+  const running = manifests.filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet');
+  expect(namesOf(running)).toEqual(['Deployment items-api', 'Deployment items-nginx']);
+  expect(having(/hunter2/)).toEqual(['Secret items-redis-service']);
+  expect(having(/"REDIS_URL_FILE"/)).toEqual(['Deployment items-api']);
+  expect(having(/"REDIS_(SENTINELS|USERNAME|PASSWORD_FILE)"/)).toEqual([]);
 });
 
 test('the images are those of docker-compose.yml', () => {

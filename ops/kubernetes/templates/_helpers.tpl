@@ -73,11 +73,18 @@ spec:
 {{- range $i := until 3 }}{{ if $i }},{{ end }}{{ include "address" (list $ (printf "sentinel-%d" $i)) }}:26379{{ end }}
 {{- end }}
 
+{{/* Not empty if Redis is a managed one, which has no keepers. */}}
+{{- define "is-managed" }}{{ if or .Values.settings.REDIS_URL .Values.settings.REDIS_URL_FILE }}true{{ end }}{{ end }}
+
+{{/* Not empty if the chart runs Redis. */}}
+{{- define "has-redis" }}{{ if and .Values.redis.enabled (not (include "is-managed" .)) }}true{{ end }}{{ end }}
+
 {{/* The settings of a program that uses Redis: list $ "keeper" */}}
 {{- define "redis-settings" }}
 {{- $settings := dict "REDIS_USERNAME" (index . 1) "SENTINEL_USERNAME" (index . 1) }}
 {{- range list "REDIS" "SENTINEL" }}{{ $_ := set $settings (printf "%s_PASSWORD_FILE" .) "/run/secrets/redis/password" }}{{ end }}
 {{- if (index . 0).Values.redis.enabled }}{{ $_ := set $settings "REDIS_SENTINELS" (include "sentinels" (index . 0)) }}{{ end }}
+{{- if include "is-managed" (index . 0) }}{{ $settings = dict "REDIS_URL_FILE" "/run/secrets/redis/url" }}{{ end }}
 {{- toJson $settings }}
 {{- end }}
 

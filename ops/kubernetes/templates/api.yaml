@@ -11,7 +11,12 @@ spec:
   selector: { {{ include "selector" (list . "api") }} }
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   template:
-    metadata: { {{ include "pod-labels" (list . "api") }} }
+    metadata:
+      {{ include "pod-labels" (list . "api") }}
+      {{- with .Values.settings.REDIS_URL }}
+      # Instances read the Secret only when they start.
+      annotations: { checksum/redis-url: {{ sha256sum . | trunc 8 | quote }} }
+      {{- end }}
     spec:
       {{- include "pod" (list . "api" 1000) | nindent 6 }}
       {{- include "spread" (list . "api") | nindent 6 }}
@@ -31,7 +36,7 @@ spec:
               "SOURCES_FILE" "/run/secrets/files/sources.json"
               "SUBSCRIPTIONS_FILE" "/run/secrets/files/subscriptions.json"
               "PUSH_KEY_FILE" "/run/secrets/push/key"
-            ) .Values.settings (include "redis-settings" (list . "service") | fromJson) (dict "TRUST_PROXY" "private")) | trim | nindent 12 }}
+            ) (omit .Values.settings "REDIS_URL") (include "redis-settings" (list . "service") | fromJson) (dict "TRUST_PROXY" "private")) | trim | nindent 12 }}
           ports:
             - { name: http, containerPort: 3000 }
             - { name: streams, containerPort: 3001 }

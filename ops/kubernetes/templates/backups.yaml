@@ -1,4 +1,5 @@
 {{- if .Values.backups.enabled }}
+{{- if include "is-managed" . }}{{ fail "backups cannot copy a managed Redis: turn them off, and use the snapshots of your provider" }}{{ end }}
 # Copies the files of a replica to a volume of their own. Runs on its node, because both need its volume.
 {{- $node := include "name" (list . "redis-2") }}
 apiVersion: v1

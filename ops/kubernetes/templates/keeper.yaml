@@ -1,3 +1,4 @@
+{{- if not (include "is-managed" .) }}
 # The keepers mark which Redis replicas Sentinel may promote. One is enough; the second one takes over if the first is
 # down.
 apiVersion: apps/v1
@@ -42,3 +43,4 @@ spec:
   ports: [{ name: metrics, port: 3000, targetPort: metrics }]
 ---
 {{ include "budget" (list . "keeper") }}
+{{- end }}

@@ -1,6 +1,8 @@
 {{- if .Values.metrics.enabled }}
 # For the Prometheus operator. Each pod is scraped directly, with the job names that the alerts use.
-{{- range $job, $part := dict "items" "api" "keeper" "keeper" "push" "push" "redis" "redis" "sentinel" "sentinel" "nginx" "nginx" }}
+{{- $parts := dict "items" "api" "keeper" "keeper" "push" "push" "redis" "redis" "sentinel" "sentinel" "nginx" "nginx" }}
+{{- if include "is-managed" . }}{{ $parts = omit $parts "keeper" "redis" "sentinel" }}{{ end }}
+{{- range $job, $part := $parts }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

@@ -48,7 +48,7 @@ spec:
   policyTypes: [Ingress]
   ingress: [{ from: {{ toJson .Values.nginx.from }}, ports: [{ protocol: TCP, port: http }] }]
 ---
-# Push workers reach any receiver, and instances and keepers a Redis set of your own.
+# Push workers reach any receiver, and instances and keepers a Redis outside.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: {{ .Release.Name }}-outside }
@@ -57,7 +57,7 @@ spec:
     matchExpressions:
       - key: app.kubernetes.io/name
         operator: In
-        values: [{{ include "name" (list . "push") }}{{ if not .Values.redis.enabled }}, {{ include "name" (list . "api") }}, {{ include "name" (list . "keeper") }}{{ end }}]
+        values: [{{ include "name" (list . "push") }}{{ if not (include "has-redis" .) }}, {{ include "name" (list . "api") }}, {{ include "name" (list . "keeper") }}{{ end }}]
   policyTypes: [Egress]
   egress: [{}]
 {{- end }}

@@ -1,4 +1,7 @@
-{{- if .Values.redis.enabled }}
+{{- if and (include "is-managed" .) .Values.redis.enabled (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "name" (list . "redis"))) }}
+{{- fail "REDIS_URL is set, but the items of this release are in its own Redis: install another release, or set redis.enabled to false once you have copied them" }}
+{{- end }}
+{{- if include "has-redis" . }}
 {{- /* Twice, because rewriting the append-only file copies pages that change meanwhile. */}}
 {{- $_ := set .Values.resources.redis "limits" (dict "memory" (printf "%vGi" (mul 2 .Values.redis.memoryGiB))) }}
 # Three Redis nodes and three Sentinels, with the scripts of ops/redis. Each pod has a Service of its own, and announces the

@@ -8,7 +8,7 @@
   "seed" (dict "seed" $seed) }}
 
 {{- /* The roles of Redis, as ops/redis/make-secrets.sh creates them. */}}
-{{- if .Values.redis.enabled }}
+{{- if include "has-redis" . }}
 {{- $users := "" }}
 {{- range $role := list "service" "keeper" "replication" "sentinel" "exporter" "operator" }}
 {{- $password := printf "%s %s" $role $seed | sha256sum }}
@@ -17,6 +17,8 @@
 {{- end }}
 {{- range list "redis-replication" "redis-sentinel" }}{{ $_ := set (get $secrets .) "users" $users }}{{ end }}
 {{- end }}
+
+{{- with .Values.settings.REDIS_URL }}{{ $_ := set $secrets "redis-service" (dict "url" .) }}{{ end }}
 
 {{- /* The files of the folder "keys" in the other set-ups. */}}
 {{- $_ := set $secrets "files" (merge (dict

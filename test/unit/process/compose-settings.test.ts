@@ -12,7 +12,7 @@ const { services } = parse(COMPOSE, { merge: true }) as { services: { api: { env
 
 /** Name and default of all variables in the file, except those that people need not know. */
 const taken = new Map(
-  [...COMPOSE.matchAll(/(?<!\$)\$\{(\w+):-([^}]*)\}/g)]
+  [...(COMPOSE + read('ops/compose/shards-1-managed.yml')).matchAll(/(?<!\$)\$\{(\w+):-([^}]*)\}/g)]
     .map(([, name = '', value = '']) => [name, value] as const)
     .filter(([name]) => !UNLISTED.includes(name)),
 );
@@ -21,7 +21,7 @@ const listed = new Map(
 );
 
 test('.env.example lists every setting, and no other', () => {
-  expect([...COMPOSE.matchAll(/(?<!\$)\$\{(?!\w+:-)/g)]).toEqual([]);
+  expect([...COMPOSE.matchAll(/(?<!\$)\$\{(?!\w+:[-+])/g)]).toEqual([]);
   expect([...listed.keys()].toSorted()).toEqual([...taken.keys()].toSorted());
 });
 
@@ -35,7 +35,7 @@ test('every setting of the service is set by the compose file or taken from .env
   const given = Object.keys(services.api.environment).map((name) => name.replace(/_FILE$/, ''));
   const missing = Object.keys(settingsSchema.shape).filter((name) => !given.includes(name.replace(/_FILE$/, '')));
   expect(missing).toEqual([
-    // Sentinels are used.
+    // Other compose files set them.
     'REDIS_URL',
     'REDIS_CLUSTER',
     // The Redis user of the service has no permission for keys with a prefix.

@@ -106,7 +106,7 @@ function showProblems({ instances, sources, subscriptions, at }) {
 function showSets({ sets, failover, at }) {
   const [first] = sets;
   if (first === undefined) {
-    describe('redis', { master: ['Master', 'one Redis node, without Sentinels'] });
+    describe('redis', { master: ['Master', 'the node behind REDIS_URL'] });
     return;
   }
   const { kind, answering, all } = first.voters;

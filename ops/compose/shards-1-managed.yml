@@ -1,0 +1,34 @@
+# A Redis that somebody else runs, with REDIS_URL in .env. See docker-compose.override.yml and docs/managed-redis.md.
+
+# Compose cannot remove services of docker-compose.yml here, so they get 0 replicas.
+x-unused: &unused
+  deploy: { replicas: 0 }
+
+services:
+  api:
+    environment:
+      REDIS_URL: ${REDIS_URL:-}
+      # The provider's CA, not ours from tls/compose.env. The folder keys/ is at /keys.
+      REDIS_TLS_CA_FILE: ${REDIS_TLS_CA_FILE:-}
+      METRICS_TARGETS: items=api:9464
+      REDIS_SENTINELS: ''
+      REDIS_USERNAME: ''
+      REDIS_PASSWORD_FILE: ''
+      SENTINEL_USERNAME: ''
+      SENTINEL_PASSWORD_FILE: ''
+    networks: [outside]
+
+  secrets:
+    environment: { SHARDS: managed }
+  prometheus:
+    environment: { REDIS_NODES: '', SENTINELS: '', PROFILES: '' }
+
+  keeper: *unused
+  redis-1: *unused
+  redis-2: *unused
+  redis-3: *unused
+  redis-4: *unused
+  sentinel-1: *unused
+  sentinel-2: *unused
+  sentinel-3: *unused
+  redis-exporter: *unused
