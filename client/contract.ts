@@ -26,6 +26,8 @@ export type Item = {
   readonly dedupKey?: string;
   /** Headers of the webhook delivery, if its source stores any. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** Some bytes of the webhook were not text. The content has one character for each; `original` returns the bytes. */
+  readonly hasRawBytes?: true;
   /** ISO 8601 in UTC. */
   readonly createdAt: string;
   readonly contentExpired?: undefined;
@@ -37,6 +39,23 @@ export type Item = {
  */
 export const POSTED_MEMBERS = ['content', 'dedupKey'] as const satisfies readonly (keyof Item)[];
 
+/** The request that an item came with. */
+export type Original = {
+  readonly method: string;
+  /** Without the question mark. */
+  readonly query: string;
+  /** Names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Exactly as it came, also if it was compressed. */
+  readonly body: Uint8Array;
+  /** The credentials that were not stored, like `header:authorization` and `query:token`. */
+  readonly withheld: readonly string[];
+  /** The request was not kept, so this one is made from the content: for items of clients and of earlier releases. */
+  readonly isReconstructed: boolean;
+  /** It came with a valid signature, password or token of its source. */
+  readonly isVerified: boolean;
+};
+
 /** What is left of an item whose content has expired. */
 export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly contentExpired: true;
@@ -44,6 +63,7 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly source?: undefined;
   readonly dedupKey?: undefined;
   readonly headers?: undefined;
+  readonly hasRawBytes?: undefined;
 };
 
 /**

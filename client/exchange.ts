@@ -21,6 +21,8 @@ export type Exchange = {
   readonly body?: string;
   /** Statuses that are expected outcomes. All others become a `ProblemError`. */
   readonly expected: readonly number[];
+  /** The body of the response is returned as bytes. */
+  readonly isBinary?: boolean;
 };
 
 export type Answer = { readonly status: number; readonly headers: Headers; readonly body: unknown };
@@ -32,11 +34,13 @@ export type Answer = { readonly status: number; readonly headers: Headers; reado
 export async function exchange(connection: Connection, asked: Exchange, signal?: AbortSignal): Promise<Answer> {
   const { method, path, body, expected } = asked;
   return await withRetry(connection.retry, signal, async (timeoutMs) => {
-    const { status, headers, text } = await attempt(connection, signal, timeoutMs, path, {
+    const { status, headers, bytes } = await attempt(connection, signal, timeoutMs, path, {
       method,
       headers: { ...connection.headers, ...asked.headers },
       ...(body === undefined ? {} : { body }),
     });
+    if (asked.isBinary === true && expected.includes(status)) return { status, headers, body: bytes };
+    const text = new TextDecoder().decode(bytes);
     if (!expected.includes(status)) throw problemFrom(status, headers, text);
     return { status, headers, body: status === 204 ? null : parsed(connection, text) };
   });
@@ -48,7 +52,7 @@ async function attempt(
   timeoutMs: number,
   path: string,
   init: RequestInit,
-): Promise<{ status: number; headers: Headers; text: string }> {
+): Promise<{ status: number; headers: Headers; bytes: Uint8Array }> {
   signal?.throwIfAborted();
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new UnreachableError(`no response within ${timeoutMs} ms`)), timeoutMs);
@@ -56,7 +60,7 @@ async function attempt(
   signal?.addEventListener('abort', stop, { once: true });
   try {
     const response = await fetch(`${baseUrl}${path}`, { ...init, signal: timeout.signal });
-    return { status: response.status, headers: response.headers, text: await response.text() };
+    return { status: response.status, headers: response.headers, bytes: new Uint8Array(await response.arrayBuffer()) };
   } catch (error) {
     signal?.throwIfAborted();
     throw unreachable(error);

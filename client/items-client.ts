@@ -9,6 +9,7 @@ import type {
   Item,
   ItemHistory,
   Lookup,
+  Original,
   Page,
   SaveOutcome,
   Stats,
@@ -185,6 +186,16 @@ export class ItemsClient {
     const path = `/v1/items/${encodeURIComponent(id)}`;
     const found = await this.#unlessGone({ method: 'GET', path, expected: [200] }, signal, ({ item }) => item ?? null);
     return found as Item | ExpiredItem | null;
+  }
+
+  /** The request that the item came with. Null if there is no such item, or if its content has expired. */
+  async original(id: string, { signal }: Call = {}): Promise<Original | null> {
+    const read = (part: string, isBinary = false): Promise<unknown> => {
+      const path = `/v1/items/${encodeURIComponent(id)}/${part}`;
+      return this.#unlessGone({ method: 'GET', path, expected: [200], isBinary }, signal, () => null);
+    };
+    const [request, body] = await Promise.all([read('request'), read('original', true)]);
+    return request === null || body === null ? null : ({ ...(request as object), body } as Original);
   }
 
   /** Finds the item with a content, and shows how the service identifies that content. */

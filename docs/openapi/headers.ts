@@ -18,6 +18,7 @@ export const HEADERS = {
   'Cache-Control': z
     .enum(['no-cache', 'no-store', 'no-store, no-transform'])
     .meta({ description: 'Revalidate stored responses before use, because items can be erased.' }),
+  'Content-Disposition': header('Browsers save the response instead of showing it.', /^attachment$/),
   Link: header('The next page, as rel="next" (RFC 8288).'),
   Allow: header('The supported methods.', /^[A-Z-]+(, [A-Z-]+)*$/),
   'Retry-After': header('Wait this many seconds, then repeat the request.', /^[1-9]\d*$/),

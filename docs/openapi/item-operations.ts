@@ -24,7 +24,7 @@ const SAVE_CODES = [
 ] as const satisfies readonly ProblemCode[];
 
 const { 'X-Request-Id': requestId, 'If-None-Match': ifNoneMatch, 'Idempotency-Key': key } = REQUEST_HEADERS;
-const NOT_MODIFIED = {
+export const NOT_MODIFIED = {
   description: 'Not changed since the ETag in If-None-Match.',
   headers: headersOf(['ETag', 'Cache-Control']),
 };

@@ -30,6 +30,10 @@ export const item = z
       .record(z.string(), z.string())
       .optional()
       .meta({ description: 'Headers of the webhook delivery, if its source stores any.' }),
+    hasRawBytes: z.literal(true).optional().meta({
+      description:
+        'Some bytes of the webhook were not text, such as those of an attachment. The content has one character for each of them, as in Latin-1. `/v1/items/{id}/original` has the bytes.',
+    }),
     createdAt,
   })
   .meta({ id: 'Item', description: 'A saved item.' });

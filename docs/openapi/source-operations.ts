@@ -1,10 +1,11 @@
-// Operations for webhooks of senders that cannot be changed.
-import type { ZodOpenApiPathsObject } from 'zod-openapi';
+// Operations for webhooks of senders that cannot be changed, and for the requests that items came with.
+import type { ZodOpenApiPathsObject, ZodOpenApiResponseObject } from 'zod-openapi';
 import { z } from 'zod';
 import { itemId } from './item-schemas.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
-import { problemResponses } from './problem-responses.ts';
+import { NOT_MODIFIED } from './item-operations.ts';
+import { problemResponses, responseOf } from './problem-responses.ts';
 
 const requestParams = {
   path: z.object({ source: z.string().meta({ description: 'The name of the source in the sources file.' }) }),
@@ -35,6 +36,8 @@ const forOthers = z
 
 const ownText = { 'text/plain': { schema: z.string() }, 'text/xml': { schema: z.string() } };
 
+const { id: _id, ...unauthorized } = responseOf(['unauthorized']);
+
 const responses = {
   201: {
     description: 'Saved.',
@@ -51,6 +54,11 @@ const responses = {
       ...ownText,
     },
   },
+  401: {
+    ...unauthorized,
+    description: `${unauthorized.description}\n\nXero gets an empty text, because it accepts no body.`,
+    content: { ...unauthorized.content, 'text/plain': { schema: z.string() } },
+  },
   ...problemResponses(
     'not-found',
     'payload-too-large',
@@ -62,26 +70,95 @@ const responses = {
   ),
 };
 
+const delivering = {
+  tags: ['sources'],
+  requestParams,
+  requestBody: { required: false, content: { '*/*': { schema: z.unknown() } } },
+  responses,
+};
+const LIKE_POST = 'For senders that use this method. It is treated like POST.';
+
+const request = z
+  .strictObject({
+    method: z.string(),
+    query: z.string().meta({ description: 'As it was written, without the question mark and without credentials.' }),
+    headers: z
+      .record(z.string(), z.string())
+      .meta({ description: 'By their names in lower case. Without credentials and those of the connection.' }),
+    withheld: z
+      .array(z.string())
+      .meta({ description: 'The credentials that were not stored, like `header:authorization` and `query:token`.' }),
+    isReconstructed: z.boolean().meta({
+      description:
+        'The request was not kept, so it is made from the content: for items of clients, imported ones, and those of earlier releases.',
+    }),
+    isVerified: z.boolean().meta({ description: 'It came with a valid signature, password or token of its source.' }),
+  })
+  .meta({ id: 'OriginalRequest' });
+
+const reading = (found: ZodOpenApiResponseObject) => ({
+  tags: ['items'],
+  requestParams: {
+    path: z.object({ id: itemId }),
+    header: z.object({
+      'X-Request-Id': REQUEST_HEADERS['X-Request-Id'],
+      'If-None-Match': REQUEST_HEADERS['If-None-Match'],
+    }),
+  },
+  responses: {
+    200: { headers: headersOf(['ETag', 'Cache-Control']), ...found },
+    304: NOT_MODIFIED,
+    ...problemResponses('item-not-found', 'content-expired', 'store-unavailable'),
+  },
+});
+
 export const sourceOperations: ZodOpenApiPathsObject = {
   '/v1/sources/{source}': {
     post: {
       operationId: 'deliver',
-      tags: ['sources'],
       summary: 'Deliver an event',
       description:
-        'Accepts any body, such as JSON, a form or XML. Without a body, the query is the event, unless the sender signs the body. The sources file defines the deduplication key and the required signature, password or token. Without these, an API key may be required.',
-      requestParams,
-      requestBody: { required: false, content: { '*/*': { schema: z.unknown() } } },
-      responses,
+        'Accepts any body, such as JSON, a form or XML. Without a body, the query is the event, unless the sender signs only the body. The sources file defines the deduplication key and the required signature, password or token. Without these, an API key may be required.',
+      ...delivering,
+    },
+    put: { operationId: 'deliverByPut', summary: 'Deliver an event with PUT', description: LIKE_POST, ...delivering },
+    patch: {
+      operationId: 'deliverByPatch',
+      summary: 'Deliver an event with PATCH',
+      description: LIKE_POST,
+      ...delivering,
     },
     get: {
       operationId: 'deliverInQuery',
       tags: ['sources'],
       summary: 'Deliver an event in the query, or verify the URL',
       description:
-        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the sender signs its deliveries.',
+        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the signature of the sender does not cover the URL.',
       requestParams,
       responses,
+    },
+  },
+  '/v1/items/{id}/original': {
+    get: {
+      operationId: 'getOriginalBody',
+      summary: 'Read the body that an item came with',
+      description:
+        'The body of its webhook byte for byte, also if it was compressed. If the webhook had several items, the body without the others. For other items, the content.',
+      ...reading({
+        description: 'The bytes, as an attachment that no browser runs. `/v1/items/{id}/request` has their true type.',
+        headers: headersOf(['ETag', 'Cache-Control', 'Content-Disposition']),
+        content: { 'application/octet-stream': { schema: z.unknown() } },
+      }),
+    },
+  },
+  '/v1/items/{id}/request': {
+    get: {
+      operationId: 'getOriginalRequest',
+      summary: 'Read the method, query and headers that an item came with',
+      ...reading({
+        description: 'The request without its body.',
+        content: { 'application/json': { schema: request } },
+      }),
     },
   },
 };

@@ -35,6 +35,7 @@ import { installRequestLog, recordRequest } from './server/request-log.ts';
 import { traceRequests } from './server/request-trace.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
 import { withoutPorts } from './server/trusted-proxy.ts';
+import { originalRoutes } from './webhooks/original-routes.ts';
 import { webhookRoutes } from './webhooks/webhook-routes.ts';
 
 /** Every application for clients. */
@@ -58,6 +59,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   await app.register(batchRoute, deps);
   await app.register(webhookRoutes, deps);
   itemRoutes(app, deps);
+  originalRoutes(app, deps);
   feedRoute(app, deps);
   await subscriptionRoutes(app, deps);
   documentRoutes(app);

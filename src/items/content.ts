@@ -40,6 +40,8 @@ export type ItemDetails = {
   readonly dedupKey?: string | undefined;
   /** Headers of a webhook that its source stores. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** Some bytes of a webhook were not text, and the content has one character for each of them. */
+  readonly hasRawBytes?: true;
 };
 
 /** The request of a webhook as it came, without credentials. It is stored as JSON, and has no part in the item's identity. */
@@ -49,8 +51,28 @@ export type Original = {
   readonly query: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Absent if the body is the content's text in UTF-8, as it is for most webhooks. */
+  /** Absent if the body is the content's text in UTF-8, as it is for most webhooks, or that with `around`. */
   readonly body?: Buffer;
+  /** The text of the body before and after the content, such as the envelope of an element of a list. */
+  readonly around?: readonly [before: string, after: string];
+  /** The credentials that were left out, like `header:authorization` and `query:token`. */
+  readonly withheld?: readonly string[];
+  /** The webhook had too many elements to keep its envelope and headers with each. The body is then the element alone. */
+  readonly isPartial?: true;
+  /** Only an item that has one is ever signed in the name of its source. */
+  readonly proof?: Proof;
+};
+
+/** How an item proved that it belongs to its source. */
+export type Proof = {
+  /** The name of a signature, password or token; or `import`. */
+  readonly way: string;
+  /** The place of the secret in its file, from 0. */
+  readonly secret?: number;
+  /** The token came after the word `Bearer`. */
+  readonly isBearer?: true;
+  /** The sender signed the body before it compressed it. */
+  readonly isOfUnpacked?: true;
 };
 
 /** An item that is not saved yet. Items of clients and of earlier releases have no `original`. */
@@ -115,11 +137,22 @@ function contentIdentity(content: Content, space: string): Identity {
   return new Identity(markedDigest(hex.slice(0, 2 * DIGEST_BYTES), space));
 }
 
-/** Whether the saved item with the same deduplication key has another content. Undefined without a key. */
-export function contentDiffers({ content: a, details }: NewItem, { content: b }: NewItem): boolean | undefined {
-  if (details.dedupKey === undefined) return undefined;
+/** Whether the saved item with the same identity has another content or query. Undefined if neither can differ. */
+export function contentDiffers(sent: NewItem, saved: NewItem): boolean | undefined {
+  if (queryDiffers(sent.original, saved.original)) return true;
+  if (sent.details.dedupKey === undefined) return undefined;
+  const [a, b] = [sent.content, saved.content];
   if (a.kind !== b.kind) return true;
   return a.text !== b.text && (a.kind === 'string' || contentIdentity(a, '').hex !== contentIdentity(b, '').hex);
+}
+
+/** `Proof.way` of an event that an operator imported into a source. */
+export const IMPORTED = 'import';
+
+/** An imported event has no query of its own. */
+function queryDiffers(a: Original | undefined, b: Original | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return a.query !== b.query && a.proof?.way !== IMPORTED && b.proof?.way !== IMPORTED;
 }
 
 /** What is compared, as text or in UTF-8. */

@@ -6,8 +6,18 @@ const WORDS =
 const KEYS =
   /^-(?:x-)?key-$|-(?:api|access|private|functions|subscription|sas|app|application|client|license|shared|webhook)-key-/;
 
+/** Each webhook has about the same twenty names. */
+const known = new Map<string, boolean>();
+const MAX_KNOWN_NAMES = 1_000;
+
 /** Also for `accessToken` and `access_token`. */
 export function isCredentialName(name: string): boolean {
+  const isCredential = known.get(name) ?? hasCredentialWord(name);
+  if (known.size < MAX_KNOWN_NAMES && name.length <= 100) known.set(name, isCredential);
+  return isCredential;
+}
+
+function hasCredentialWord(name: string): boolean {
   const words = name
     .replaceAll(/([a-z])([A-Z])/g, '$1-$2')
     .replaceAll(/[^a-z0-9]/gi, '-')

@@ -44,7 +44,7 @@ export class PendingSave {
     const item = this.#waiting[0]?.request.item;
     if (item === undefined) return 0;
     const { content, original } = item;
-    return (content.bytes ?? content.text).length + (original?.body?.length ?? 0);
+    return (content.bytes ?? content.text).length + (original?.body ?? original?.around?.join('') ?? '').length;
   }
 
   /** Records the step in the traces of all requests. The save queue decides when it begins. */

@@ -1,59 +1,94 @@
-// Creates the deduplication key of a webhook.
+// Creates the deduplication key of a webhook. Stored items are found by these keys, so the same webhook must keep its key.
 import { hash } from 'node:crypto';
+import type { Body } from '../items/body/body.ts';
+import type { JsonValue } from '../items/body/json-value.ts';
 import { canonicalJson } from '../items/json/canonical-json.ts';
-import { isContainer, pathOf, scalarAt } from '../items/json/json-pointer.ts';
+import { pathOf } from '../items/json/json-pointer.ts';
 import { partsOf } from '../items/json/json-scan.ts';
-import { type Webhook, headerOf } from './webhook.ts';
+import { HEADER_NAME, headerOf, PARAMETER_NAME, parameterOf, type Webhook } from './webhook.ts';
 
-/** A part of the key: the path of a member in the body, the name of a header, or the id of the webhook. */
+/** A part of the key: a member of the body, a header, a query parameter, the whole body, or the id of the webhook. */
 export type KeyPlace =
   | { readonly path: readonly string[] }
   | { readonly header: string }
+  | { readonly parameter: string }
+  | { readonly isBody: true }
   | { readonly isWebhookId: true };
 
-export const HEADER_NAME = /^[A-Za-z0-9_-]{1,100}$/;
+/** What a key can take from a webhook besides its body. */
+export type Head = Pick<Webhook, 'id' | 'headers' | 'query'>;
+
 const MAX_KEY_LENGTH = 255;
 /** The prefix of digests. A sender's key with this prefix is replaced by its digest, so they never collide. */
 const DIGEST = 'sha256:';
 
-/** Parses `body:/order/id`, `header:x-request-id` or `delivery`. Returns null if the text is invalid. */
+/** Parses `body:/order/id`, `header:x-request-id`, `query:id`, `body` or `delivery`. Returns null if the text is invalid. */
 export function keyPlace(text: string): KeyPlace | null {
   if (text === 'delivery') return { isWebhookId: true };
+  if (text === 'body') return { isBody: true };
   const colon = text.indexOf(':');
   const [kind, at] = [text.slice(0, colon), text.slice(colon + 1)];
   if (kind === 'header') return HEADER_NAME.test(at) ? { header: at.toLowerCase() } : null;
+  if (kind === 'query') return PARAMETER_NAME.test(at) ? { parameter: at } : null;
   const path = kind === 'body' ? pathOf(at) : null;
   return path && { path };
 }
 
+/** Not those of a multipart form with U+FFFD, which stands for invalid bytes and would make different values equal. */
+export function comparedMembers({ members, json, kind }: Body): JsonValue | null {
+  return kind === 'multipart' && members !== json && members?.bytes.includes('\ufffd') === true ? null : members;
+}
+
 /**
- * The key from these parts, and from the place in the webhook if there is one. Null if a part is missing, empty, null, an
- * object or an array. `json` is the body, if it has members.
+ * The key from these parts. Null if one is missing, empty, null, an object or an array. `index` is the place of an element
+ * in its webhook. It tells elements apart if nothing of the key is in the body.
  */
-export function keyAt(
-  places: readonly KeyPlace[],
-  webhook: Pick<Webhook, 'headers' | 'id'>,
-  json: string | null,
-  index?: number,
-): string | null {
+export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index?: number): string | null {
   const parts: string[] = [];
   for (const place of places) {
-    const part =
-      'path' in place ? scalarAt(json, place.path) : 'header' in place ? headerOf(webhook, place.header) : webhook.id;
+    const part = partAt(place, head, body);
     if (part === undefined || part === '') return null;
     parts.push(part);
   }
-  if (index !== undefined) parts.push(String(index));
+  if (index !== undefined && !places.some((place) => 'path' in place || 'isBody' in place)) parts.push(String(index));
   const [only = ''] = parts;
   const key = parts.length === 1 ? only : JSON.stringify(parts);
   const isPlain = key.length <= MAX_KEY_LENGTH && key.isWellFormed() && !key.startsWith(DIGEST);
   return isPlain ? key : digestOf('key', JSON.stringify(key));
 }
 
+function partAt(place: KeyPlace, head: Head, body: Body): string | undefined {
+  if ('path' in place) return comparedMembers(body)?.scalarAt(place.path);
+  if ('header' in place) return headerOf(head, place.header);
+  if ('parameter' in place) return parameterOf(head, place.parameter);
+  if ('isWebhookId' in place) return head.id;
+  return keyOfParts(body) ?? (body.json && keyOfRest(body.text, [])) ?? digestOf('text', body.text);
+}
+
+/** The key from the text between the boundaries of a multipart form, which differ each time. Null for other bodies. */
+export function keyOfParts(body: Body): string | null {
+  const { boundary } = body;
+  if (boundary === null) return null;
+  const { text } = body.asReadEarlier ?? body;
+  return keyOfRest(JSON.stringify(`\n${text}`.split(`\n--${boundary}`)), []);
+}
+
 /** The key from a whole JSON body without these paths, where `*` is every element. Null if the body has no canonical form. */
 export function keyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
   const rest = canonicalJson(ignored.length === 0 ? json : without(json, removalsOf(ignored)));
   return rest === null ? null : digestOf('rest', rest);
+}
+
+/**
+ * The same key as release 0.2.0 made it, which removed one path after the other: after `/0`, the path `/1` meant the third
+ * element. Null if that cannot differ.
+ */
+export function earlierKeyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
+  if (!ignored.slice(0, -1).some((path) => /^\d+$/.test(path.at(-1) ?? ''))) return null;
+  return keyOfRest(
+    ignored.reduce((rest, path) => without(rest, removalsOf([path])), json),
+    [],
+  );
 }
 
 const digestOf = (kind: string, text: string): string => DIGEST + hash('sha256', `${kind}\n${text}`);
@@ -75,7 +110,7 @@ function removalsOf(paths: readonly (readonly string[])[]): Removals {
 }
 
 function without(json: string, removals: Removals): string {
-  if (!isContainer(json)) return json;
+  if (!/^\s*[[{]/.test(json)) return json;
   const ofEach = removals.get('*');
   const parts = partsOf(json).flatMap(({ name, start, end }, index) => {
     const meant = [removals.get(name ?? String(index)), name === null ? ofEach : undefined];

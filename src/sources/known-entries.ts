@@ -1,5 +1,6 @@
-// Well-known senders that need no code. senders.json has their entries for the sources file, by the name of the scheme.
+// Adds the entry of a well-known sender to an entry of the sources file. senders.json has them by the name of the scheme.
 import { readFileSync } from 'node:fs';
+import { type Sender, SENDERS } from './senders.ts';
 
 type Entry = Readonly<Record<string, unknown>>;
 type SignedEntry = Entry & { readonly verify: Entry };
@@ -7,18 +8,34 @@ type SignedEntry = Entry & { readonly verify: Entry };
 const text = readFileSync(new URL('senders.json', import.meta.url), 'utf8');
 const ENTRIES = new Map(Object.entries(JSON.parse(text) as Record<string, SignedEntry>));
 
+export const SENDER_NAMES: readonly string[] = [...ENTRIES.keys()];
+
+/** What the entry cannot hold. It is a class, so that no file can have one. */
+export class Preset {
+  readonly sender: Sender;
+  /** Whether webhooks are compared in the sender's way, because the file names none. */
+  readonly compares: boolean;
+
+  constructor(sender: Sender, compares: boolean) {
+    this.sender = sender;
+    this.compares = compares;
+  }
+}
+
 const isEntry = (given: unknown): given is Entry => typeof given === 'object' && given !== null;
 
-/** Adds the defaults of a well-known sender to an entry of the sources file. */
+/** What the file says has priority. */
 export function withKnownEntry(given: unknown): unknown {
   if (!isEntry(given) || !isEntry(given['verify'])) return given;
-  const known = ENTRIES.get(String(given['verify']['scheme']));
+  const name = String(given['verify']['scheme']);
+  const known = ENTRIES.get(name);
   if (known === undefined) return given;
   const { dedupKey, ignore, ...rest } = known;
-  const hasOwnRule = given['dedupKey'] !== undefined || given['ignore'] !== undefined;
+  const compares = given['dedupKey'] === undefined && given['ignore'] === undefined;
   return {
     ...rest,
-    ...(hasOwnRule ? {} : { dedupKey, ignore }),
+    ...(compares && { dedupKey, ignore }),
+    preset: new Preset(SENDERS[name] ?? {}, compares),
     ...given,
     verify: { ...known.verify, ...given['verify'], scheme: known.verify['scheme'] },
   };

@@ -1,196 +1,212 @@
-// Well-known senders with a built-in check. Their sources need only a secret. More are in senders.json.
-import { createHmac, hash } from 'node:crypto';
-import { hasMoreValues } from '../items/json/json-scan.ts';
+// The habits of well-known senders that an entry of the sources file cannot express. Their entries are in senders.json.
+import { createHmac } from 'node:crypto';
+import type { JsonValue } from '../items/body/json-value.ts';
 import type { KeyPlace } from './dedup-key.ts';
-import { type Webhook, headerOf } from './webhook.ts';
-import { type Check, hmacSignature, sharedToken, standardWebhooks } from './signatures.ts';
-import { templateOf } from './signed-text.ts';
-
-/** Text or JSON. */
-type Answer = string | object;
+import { membersOf } from './signing/signed-text.ts';
+import { type Place, templateOf } from './signing/template.ts';
+import { hmacIn, type Signature, type Way } from './signing/way.ts';
+import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
 export type Sender = {
-  readonly check: Check;
-  /** The default deduplication key. */
-  readonly dedupKey?: readonly KeyPlace[];
-  /** Whether a webhook only reports that something changed. Such webhooks can be equal, so each counts as new. */
-  readonly isNotice?: (json: string) => boolean;
-  /** How long the sender waits for a response. */
-  readonly timeoutMs?: number;
+  /** Added to the signature of its entry. */
+  readonly signature?: Partial<Signature>;
+  /** Further ways in which it proves who it is. `first` is that of its entry. */
+  readonly otherWays?: (first: Signature) => readonly Way[];
   /** How many secrets the file can have; by default two. */
   readonly maxSecrets?: number;
-  /** The headers that are stored by default. */
-  readonly headers?: readonly string[];
-  /** The default text of the response to a webhook. */
-  readonly response?: string;
-  /** The response to a URL verification; undefined for other requests. */
+  /** The list of its events. Unlike with `items`, the content of each is the whole body without the other events. */
+  readonly events?: readonly string[];
+  /** Whether a webhook only reports that something changed. Such webhooks can be equal, so each counts as new. */
+  readonly isNotice?: (members: JsonValue, webhook: Pick<Webhook, 'headers'>) => boolean;
+  /** For webhooks that lack the usual key. */
+  readonly spareKey?: readonly KeyPlace[];
+  /** The key of releases up to 0.3.0, if it was another one. Null if they compared the content. */
+  readonly earlierKey?: readonly KeyPlace[] | null;
+  /** Its query never has an event. */
+  readonly takesQueries?: false;
+  /** It takes 201 for a failure. */
+  readonly wants200?: true;
+  /** It shows the response to a form to a user. */
+  readonly answersFormsEmpty?: true;
+  /** Its check of the address fails if a 401 has a body. */
+  readonly wantsEmpty401?: true;
+  /** The response to a check of the address, as text or JSON; undefined for other requests. */
   readonly handshake?: {
-    /** Whether the verification request is signed. */
+    /** Whether the check is signed. */
     readonly isSigned: boolean;
     /** `secret` is the one that signed the request; empty if none did. */
-    readonly responseTo: (webhook: Webhook, secret: string) => Answer | undefined;
+    readonly responseTo: (webhook: Webhook, secret: string) => string | object | undefined;
   };
 };
 
-/** An HMAC in the header `name`. */
-const hmacIn = (name: string, prefix = '', signs = '{body}', encoding: 'hex' | 'base64' = 'hex'): Check =>
-  hmacSignature({ in: { place: 'header', name }, prefix, encoding, signs: templateOf(signs) ?? [] });
+const inHeader = (name: string): Place => ({ place: 'header', name });
+const inBody = (...path: string[]): Place => ({ place: 'body', path });
+const signing = (text: string) => ({ signs: templateOf(text) ?? [] });
+const textIn = ({ body }: Webhook, ...path: string[]): string | undefined => membersOf(body)?.scalarAt(path);
+/** Whether the body is this short text. */
+const isOnly = ({ unpacked }: Webhook, text: RegExp): boolean =>
+  unpacked.length < 100 && text.test(unpacked.toString());
 
-const hubSignature = hmacIn('x-hub-signature-256', 'sha256=');
+const withHubSha1 = (first: Signature): Way[] => [
+  { ...first, in: inHeader('x-hub-signature'), prefix: 'sha1=', algorithm: 'sha1', isOutdated: true },
+];
 
-export const SENDERS = {
-  'standard-webhooks': { check: standardWebhooks },
-  // https://docs.stripe.com/webhooks/signature
-  stripe: { check: hmacIn('stripe-signature', 'v1=', '{t}.{body}'), dedupKey: [{ path: ['id'] }] },
-  // https://docs.github.com/webhooks: X-GitHub-Delivery stays the same when an event is delivered again, which happens only
-  // on request.
-  github: {
-    check: hubSignature,
-    dedupKey: [{ header: 'x-github-delivery' }],
-    headers: ['x-github-event'],
-    timeoutMs: 10_000,
+const ADYEN_SIGNS =
+  'pspReference originalReference merchantAccountCode merchantReference amount/value amount/currency eventCode success';
+const ADYEN_HMAC = hmacIn(inHeader('hmacsignature'), { encoding: 'base64', secretEncoding: 'hex' });
+
+export const SENDERS: Readonly<Record<string, Sender>> = {
+  // https://docs.adyen.com/development-resources/webhooks/secure-webhooks/verify-hmac-signatures: payments have a signature in
+  // each event, other webhooks one in a header.
+  adyen: {
+    otherWays: () => [
+      {
+        ...ADYEN_HMAC,
+        each: ['notificationItems'],
+        in: inBody('NotificationRequestItem', 'additionalData', 'hmacSignature'),
+        ...signing(ADYEN_SIGNS.replaceAll(/\S+/g, '{body:/NotificationRequestItem/$&}').replaceAll(' ', ':')),
+      },
+      ADYEN_HMAC,
+    ],
+    maxSecrets: 4,
+    events: ['notificationItems'],
+    earlierKey: null,
   },
-  // https://shopify.dev/docs/apps/build/webhooks/verify-deliveries; events have the same headers without `X-`.
-  shopify: {
-    check: hmacIn('x-shopify-hmac-sha256', '', '{body}', 'base64'),
-    dedupKey: [{ header: 'x-shopify-webhook-id' }],
-    headers: ['x-shopify-topic', 'x-shopify-shop-domain'],
+  asana: { wants200: true },
+  // https://developers.docusign.com/platform/webhooks/connect/hmac: one header for each key of the account, up to 100.
+  docusign: {
+    otherWays: (first) =>
+      Array.from({ length: 99 }, (_, i) => ({ ...first, in: inHeader(`x-docusign-signature-${i + 2}`) })),
+    wants200: true,
   },
-  // WooCommerce sends only the id of what was deleted, so different events look the same. It never delivers an event again.
-  // Before the first one, it posts only `webhook_id=…`, without a signature (deliver_ping in
-  // https://github.com/woocommerce/woocommerce).
-  woocommerce: {
-    check: hmacIn('x-wc-webhook-signature', '', '{body}', 'base64'),
-    dedupKey: [{ isWebhookId: true }],
-    headers: ['x-wc-webhook-topic', 'x-wc-webhook-source'],
-    timeoutMs: 60_000,
+  github: { otherWays: withHubSha1 },
+  // https://docs.gitlab.com/user/project/integrations/webhooks: a signing token, or the older secret token.
+  gitlab: {
+    otherWays: () => [{ kind: 'token', in: { place: 'header', name: 'x-gitlab-token' } }],
+    spareKey: [{ header: 'idempotency-key' }],
+  },
+  // https://developers.google.com/workspace/drive/api/guides/push: no body; everything is in the headers.
+  google: { takesQueries: false },
+  // https://developers.hubspot.com/docs/apps/developer-platform/build-apps/authentication/request-validation: v3 comes
+  // beside v1 or v2. Those are plain hashes without a time.
+  hubspot: {
+    signature: { timeFormat: 'ms', decodesUrl: true },
+    otherWays: () =>
+      Object.entries({ v1: '{secret}{body}', v2: '{secret}{method}{url}{body}' }).map(([version, text]) =>
+        hmacIn(inHeader('x-hubspot-signature'), {
+          ...signing(text),
+          when: { header: 'x-hubspot-signature-version', is: version },
+          isOutdated: true,
+        }),
+      ),
+  },
+  jira: { wants200: true },
+  // https://linear.app/developers/webhooks: the signature does not cover Linear-Delivery, so only the time stops a replay.
+  linear: { signature: { timeAt: inBody('webhookTimestamp'), timeFormat: 'ms' }, wants200: true },
+  // https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/securing-webhooks: events of a subaccount are also
+  // signed with the key of its parent. Inbound mail is a form.
+  mailgun: {
+    otherWays: (first) => [
+      { ...first, in: inBody('signature', 'parent-signature') },
+      { ...first, in: inBody('signature'), ...signing('{body:/timestamp}{body:/token}') },
+    ],
+  },
+  // Checks a new address with an empty list, before the key of the webhook exists.
+  mandrill: {
+    wants200: true,
     handshake: {
       isSigned: false,
-      responseTo: ({ body }) => (/^webhook_id=\d+$/.test(body.toString()) ? 'OK' : undefined),
-    },
-  },
-  // https://docs.slack.dev/authentication/verifying-requests-from-slack and /reference/events/url_verification
-  slack: {
-    check: hmacIn('x-slack-signature', 'v0=', 'v0:{header:x-slack-request-timestamp}:{body}'),
-    dedupKey: [{ path: ['event_id'] }],
-    timeoutMs: 3_000,
-    handshake: {
-      isSigned: true,
-      responseTo({ body }) {
-        const event = objectIn(body);
-        return event['type'] === 'url_verification' ? textOf(event['challenge']) : undefined;
-      },
-    },
-  },
-  // https://developers.zoom.us/docs/api/webhooks: accepts only 200 and 204.
-  zoom: {
-    check: hmacIn('x-zm-signature', 'v0=', 'v0:{header:x-zm-request-timestamp}:{body}'),
-    response: '',
-    timeoutMs: 3_000,
-    handshake: {
-      isSigned: true,
-      responseTo({ body }, secret) {
-        const { event, payload } = objectIn(body);
-        const plainToken = textOf((payload as Members | undefined)?.['plainToken']);
-        if (event !== 'endpoint.url_validation' || plainToken === undefined) return undefined;
-        return { plainToken, encryptedToken: createHmac('sha256', secret).update(plainToken).digest('hex') };
-      },
+      responseTo: (webhook) => (isOnly(webhook, /^mandrill_events=(?:%5B%5D|\[\])$/i) ? 'OK' : undefined),
     },
   },
   // https://developers.facebook.com/docs/graph-api/webhooks/getting-started. Accept any verify token. An unknown app
   // gains nothing, because it signs with another secret.
   meta: {
-    check: hubSignature,
-    response: '',
+    otherWays: withHubSha1,
     handshake: {
       isSigned: false,
-      responseTo: ({ method, query }) =>
-        method === 'GET' && query.get('hub.mode') === 'subscribe' ? textOf(query.get('hub.challenge')) : undefined,
+      responseTo: (webhook) =>
+        webhook.method === 'GET' && parameterOf(webhook, 'hub.mode') === 'subscribe'
+          ? parameterOf(webhook, 'hub.challenge')
+          : undefined,
     },
   },
-  // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks: no signature. Each notification contains
-  // the secret of its subscription. Slow responses make Graph drop notifications.
+  // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks
   'microsoft-graph': {
-    check(secrets, { body }) {
-      const { value } = objectIn(body);
-      if (!Array.isArray(value) || value.length === 0) return undefined;
-      // Hashes, so that the time of a lookup reveals nothing about a secret.
-      const hashes = new Set(secrets.map((secret) => hash('sha256', secret)));
-      const isGenuine = (notice: Members | null) => hashes.has(hash('sha256', textOf(notice?.['clientState']) ?? ''));
-      return value.every(isGenuine) ? secrets[0] : undefined;
-    },
-    isNotice: (json) => noticesIn(JSON.parse(json) as Members).some((notice) => !hasVersion(notice)),
+    isNotice: (members) => noticesIn(members).some((notice) => !hasVersion(notice)),
     maxSecrets: 1_000,
-    timeoutMs: 3_000,
     handshake: {
       isSigned: false,
       // Lists of SharePoint use lower case.
-      responseTo: ({ query }) => textOf(query.get('validationToken') ?? query.get('validationtoken')),
+      responseTo: (webhook) => parameterOf(webhook, 'validationToken') ?? parameterOf(webhook, 'validationtoken'),
     },
   },
-  // https://www.dropbox.com/developers/reference/webhooks: only the accounts that have changes.
-  dropbox: {
-    check: hmacIn('x-dropbox-signature'),
-    dedupKey: [{ isWebhookId: true }],
-    timeoutMs: 10_000,
+  monday: { wants200: true },
+  notion: { wants200: true },
+  // https://developer.okta.com/docs/concepts/event-hooks: `eventId` names the webhook, `uuid` an event in it.
+  okta: { events: ['data', 'events'], spareKey: [{ path: ['eventId'] }], earlierKey: [{ path: ['eventId'] }] },
+  paddle: { signature: { separator: ';' }, wants200: true },
+  quickbooks: { wants200: true },
+  // https://docs.slack.dev/reference/events/url_verification. Slash commands and buttons are forms.
+  slack: {
+    answersFormsEmpty: true,
+    handshake: {
+      isSigned: true,
+      responseTo: (webhook) =>
+        textIn(webhook, 'type') === 'url_verification' ? textIn(webhook, 'challenge') : undefined,
+    },
   },
-  // https://developers.google.com/workspace/drive/api/guides/push and /calendar/api/guides/push: no body. The secret is the
-  // token of the channel.
-  google: {
-    check: sharedToken('header', 'x-goog-channel-token'),
-    dedupKey: [{ header: 'x-goog-channel-id' }, { header: 'x-goog-message-number' }],
-    headers: ['channel-id', 'message-number', 'resource-id', 'resource-state', 'resource-uri', 'changed'].map(
-      (name) => `x-goog-${name}`,
-    ),
+  smartsheet: { wants200: true },
+  square: {
+    otherWays: (first) => [{ ...first, in: inHeader('x-square-signature'), algorithm: 'sha1', isOutdated: true }],
   },
-} as const satisfies Readonly<Record<string, Sender>>;
+  telegram: { wants200: true },
+  // https://www.twilio.com/docs/usage/security: SHA-1 with the auth token, or SHA-256 with a shared key.
+  twilio: {
+    signature: { bodyHashIn: 'bodySHA256', sortsValues: true },
+    otherWays: (first) => [{ ...first, algorithm: 'sha256' }],
+  },
+  twitch: { signature: { timeFormat: 'iso' } },
+  // Of something deleted it sends only the id, and of an action only its argument. It can fire twice for one change, but
+  // never repeats a failed webhook. Before the first one, it posts `webhook_id=…` without a signature (deliver_ping in
+  // https://github.com/woocommerce/woocommerce).
+  woocommerce: {
+    isNotice: (_members, webhook) => /^action\.|\.deleted$|^$/.test(headerOf(webhook, 'x-wc-webhook-topic') ?? ''),
+    wants200: true,
+    handshake: { isSigned: false, responseTo: (webhook) => (isOnly(webhook, /^webhook_id=\d+$/) ? 'OK' : undefined) },
+  },
+  xero: { wantsEmpty401: true },
+  zendesk: { signature: { timeFormat: 'iso' } },
+  // https://developers.zoom.us/docs/api/webhooks
+  zoom: {
+    earlierKey: null,
+    handshake: {
+      isSigned: true,
+      responseTo(webhook, secret) {
+        const plainToken = textIn(webhook, 'payload', 'plainToken');
+        if (textIn(webhook, 'event') !== 'endpoint.url_validation' || plainToken === undefined) return undefined;
+        return { plainToken, encryptedToken: createHmac('sha256', secret).update(plainToken).digest('hex') };
+      },
+    },
+  },
+};
 
-/** What Dropbox and others expect back when they check an address. Undefined for other requests. */
-export function echoFor({ method, query }: Webhook, secretParameter: string | null): string | undefined {
-  if (method !== 'GET') return undefined;
-  const isAlone = [...query.keys()].every((name) => name === 'challenge' || name === secretParameter);
-  return isAlone ? textOf(query.get('challenge')) : undefined;
-}
-
-/**
- * What Azure Event Grid expects back when it checks an address. Undefined for other requests.
- * https://learn.microsoft.com/azure/event-grid/end-point-validation-event-grid-events-schema
- */
-export function gridValidationFor(webhook: Webhook): Answer | undefined {
-  if (headerOf(webhook, 'aeg-event-type') !== 'SubscriptionValidation') return undefined;
-  const event = objectIn(webhook.body)['0'] as { readonly data?: Members } | null | undefined;
-  const validationResponse = textOf(event?.data?.['validationCode']);
-  return validationResponse === undefined ? undefined : { validationResponse };
-}
-
-/** Members, elements, objects and arrays in a body. */
-const MAX_VALUES = 65_536;
-
-type Members = { readonly [name: string]: unknown };
-
-/** The notifications of a webhook of Microsoft Graph, or a single one. */
-function noticesIn(body: Members): Members[] {
-  const { value = [body] } = body;
-  return Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];
+/** The notifications in a webhook of Microsoft Graph, or a single one. */
+function noticesIn(members: JsonValue): JsonValue[] {
+  const [list] = members.at(['value']);
+  return list === undefined ? [members] : list.elements.filter(({ isContainer }) => isContainer);
 }
 
 /** Whether another notification about the same resource would differ. Those of OneDrive and SharePoint do not. */
-function hasVersion({ id, changeType, encryptedContent, resourceData }: Members): boolean {
-  const data = (resourceData ?? {}) as Members;
-  const happensOnce = changeType !== 'updated' && data['id'] !== undefined;
-  const version = id ?? encryptedContent ?? data['@odata.etag'] ?? data['sequenceNumber'];
-  return happensOnce || version !== undefined;
-}
-
-const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
-
-/** The members of a JSON object or array; empty for any other body. */
-function objectIn(body: Buffer): Members {
-  try {
-    const text = body.toString();
-    // Some senders put the secret into the body, so it is parsed before the sender is known.
-    return hasMoreValues(text, MAX_VALUES) ? {} : ((JSON.parse(text) as Members | null) ?? {});
-  } catch {
-    return {};
-  }
+function hasVersion(notice: JsonValue): boolean {
+  const has = (...path: string[]): boolean => notice.at(path).some(({ isNull }) => !isNull);
+  const isPresent = (name: string): boolean => notice.at(['resourceData', name]).length > 0;
+  const happensOnce = notice.scalarAt(['changeType']) !== 'updated' && isPresent('id');
+  return (
+    happensOnce ||
+    has('id') ||
+    has('encryptedContent') ||
+    has('resourceData', '@odata.etag') ||
+    isPresent('sequenceNumber')
+  );
 }

@@ -1,7 +1,7 @@
 // Notices what goes wrong with a source although every webhook gets a response.
 import { hash } from 'node:crypto';
 import type { Webhook } from './webhook.ts';
-import type { Source } from './source-file.ts';
+import type { Source } from './source.ts';
 
 type WatchDeps = {
   /** A webhook was a duplicate, although it may be another event. */

@@ -1,4 +1,5 @@
-// A webhook request before it is parsed.
+// The request of a sender.
+import type { Body } from '../items/body/body.ts';
 
 export type Webhook = {
   /** Unique, but the same for all attempts of the proxy. */
@@ -6,22 +7,40 @@ export type Webhook = {
   readonly method: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
-  readonly query: URLSearchParams;
-  /** The addresses that the sender may have used. Proxies change the protocol and the host. */
-  readonly urls?: () => readonly string[];
-  /** The exact bytes, because signatures cover them. */
-  readonly body: Buffer;
+  /** As it was written, without the question mark. */
+  readonly query: string;
+  /** The addresses that the sender may have used, without the query. Proxies change the protocol and the host. */
+  readonly urls: () => readonly string[];
+  /** The body exactly as it came, because signatures cover it. It can be compressed. */
+  readonly bytes: Buffer;
+  /** The same after decompression. */
+  readonly unpacked: Buffer;
+  readonly body: Body;
 };
 
-/** The prefix of the headers of Standard Webhooks. Svix, which delivers for many senders, has its own names. */
+export const HEADER_NAME = /^[A-Za-z0-9_-]{1,100}$/;
+export const PARAMETER_NAME = /^[\w.[\]-]{1,100}$/;
+
+/** The prefix of the headers of Standard Webhooks. Svix, which sends for many others, has its own names. */
 export const webhookPrefix = (webhook: Pick<Webhook, 'headers'>): 'svix' | 'webhook' =>
   headerOf(webhook, 'svix-id') === undefined ? 'webhook' : 'svix';
 
-/**
- * The value of a header; undefined if it is missing or empty. Senders leave out `X-` in newer versions, as RFC 6648
- * recommends.
- */
+/** The names under which a header can come. Senders leave out `X-` in newer versions, as RFC 6648 recommends. */
+export const spellingsOf = (name: string): string[] => (name.startsWith('x-') ? [name, name.slice(2)] : [name]);
+
+/** The value of a header in one of its spellings; undefined if it is missing or empty. */
 export function headerOf({ headers }: Pick<Webhook, 'headers'>, name: string): string | undefined {
   const value = headers[name] ?? (name.startsWith('x-') ? headers[name.slice(2)] : undefined);
   return value === undefined || value.length === 0 ? undefined : String(value);
 }
+
+/** The first value of a query parameter. */
+export const parameterOf = ({ query }: Pick<Webhook, 'query'>, name: string): string | undefined =>
+  query === '' ? undefined : (new URLSearchParams(query).get(name) ?? undefined);
+
+/** The query with only the parameters that `isKept` accepts. They stay as they were written. */
+export const filteredQuery = (query: string, isKept: (name: string, value: string) => boolean): string =>
+  query
+    .split('&')
+    .filter((field) => [...new URLSearchParams(field)].every(([name, value]) => isKept(name, value)))
+    .join('&');

@@ -9,10 +9,10 @@ const { readBatch, readItem } = await import('../../src/http/save/item-body.ts')
 const { NdjsonLines } = await import('../../src/http/save/ndjson-lines.ts');
 const { idempotencyKeyOf } = await import('../../src/http/server/request-headers.ts');
 const { readPreferences } = await import('../../src/http/server/prefer.ts');
-const { keyAt, keyOfRest } = await import('../../src/sources/dedup-key.ts');
-const { itemsOf, withFields } = await import('../../src/sources/webhook-items.ts');
-const { SENDERS } = await import('../../src/sources/senders.ts');
-const signatures = await import('../../src/sources/signatures.ts');
+const { keyOfRest } = await import('../../src/sources/dedup-key.ts');
+const { itemsOf } = await import('../../src/sources/webhook-items.ts');
+const { meets, where } = await import('../../src/subscriptions/item-filter.ts');
+const { secretOf, sourceWith, webhook } = await import('./sources.ts');
 const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-json.ts');
 const { partAt } = await import('../../client/cli/json-parts.ts');
 const { csvForm } = await import('../../client/cli/csv-form.ts');
@@ -49,11 +49,22 @@ const mixed = (units: readonly string[]): [string, Shape][] =>
       ]),
   );
 
-const source = (own: object) => ({ key: null, items: null, ignored: [], headers: [], ...own }) as never;
-const webhook = (headers: Record<string, string>) => ({ headers, id: '1', body: Buffer.alloc(0) }) as never;
-const body = (kind: string, text: string, type = '') => ({ kind, text, type }) as never;
+const secretFile = 'secret';
+const signedBy = (scheme: string) => sourceWith({ verify: { scheme, secretFile } }, 'abcd');
+/** Reads the items of a body as a source with this entry does. */
+const itemsIn = (entry: object, type: string, wrap = (text: string) => text) => {
+  const source = sourceWith(entry);
+  return (text: string) =>
+    itemsOf(source, webhook({ body: Buffer.from(wrap(text), 'latin1'), headers: { 'content-type': type } }));
+};
+const BY_ID = { dedupKey: 'body:/id' };
 const paths = Array.from({ length: 32 }, (_, i) => ['*', `a${i}`]);
 const deepPath = Array.from({ length: 32 }, () => 'a');
+
+const conditions = where.parse({ [`/${deepPath.join('/')}`]: 1, '/*/*/a': { gt: 1 }, '/*': { not: 'b' } });
+const itemOf = (text: string) => ({ content: { kind: 'json', text }, details: {} }) as const;
+const SIGNERS = ['stripe', 'basic', 'okta', 'gitlab'].map(signedBy);
+const BODY_SIGNERS = ['twilio', 'mailgun', 'adyen', 'microsoft-graph'].map(signedBy);
 
 const readAll = async (text: string, form: object): Promise<void> => {
   for await (const _ of importLines([Buffer.from(text)] as never, form as never));
@@ -86,21 +97,29 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ],
   ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
   ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],
-  ['a key in a body', JSON_SHAPES, (text) => keyAt([{ path: deepPath }], webhook({}), text)],
-  ['a JSON webhook', JSON_SHAPES, (text) => itemsOf(source({}), webhook({}), body('json', text))],
+  ['a key in a body', JSON_SHAPES, itemsIn({ dedupKey: `body:/${deepPath.join('/')}` }, '')],
+  ['a JSON webhook', JSON_SHAPES, itemsIn({}, '')],
+  ['a broken JSON webhook', mixed(['[', '{', '"', '\\', '\\u', '1', ',']), itemsIn(BY_ID, '')],
+  ['the elements of a webhook', JSON_SHAPES, itemsIn({ items: 'body:/*', ...BY_ID }, '')],
+  ['a filter', JSON_SHAPES, (text) => meets(conditions.slice(1), itemOf(text)) || meets(conditions, itemOf(text))],
   [
     'a form',
     mixed(['a', '=', '&', '%ff', '%c3%a4', '%', '+']),
-    (text) => itemsOf(source({ key: [{ path: ['id'] }] }), webhook({}), body('form', text)),
+    itemsIn(BY_ID, 'application/x-www-form-urlencoded; charset=koi8-r'),
   ],
   [
     'a multipart form',
-    mixed(['\r\n--b\r\nContent-Disposition: form-data; name="a"\r\n\r\n', '--b', '\r\n', 'a', '"', ';']),
-    async (text) => {
-      const keyed = source({ key: [{ path: ['id'] }] });
-      const form = body('multipart', `--b${text}\r\n--b--\r\n`, 'multipart/form-data; boundary=b');
-      return itemsOf(keyed, webhook({}), await withFields(keyed, form));
-    },
+    mixed(['\r\n--b\r\nContent-Disposition: form-data; name="a"\r\n\r\n', '--b', '\r\n', 'a', '"', ';', '\xff']),
+    itemsIn(BY_ID, 'multipart/form-data; boundary=b', (text) => `--b${text}\r\n--b--\r\n`),
+  ],
+  [
+    'the headers of a part',
+    mixed(['; a=b', ' ', 'a', '"', ';', '\r\na:']),
+    itemsIn(
+      BY_ID,
+      'multipart/form-data; boundary=X',
+      (text) => `--X\r\nContent-Disposition: form-data${text}\r\n\r\n\r\n--X--`,
+    ),
   ],
   [
     'lines of a stream',
@@ -121,17 +140,22 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     'a signature',
     mixed([',', '=', 'v1=00', 't=1', ' ']),
     (text) => {
-      const now = Date.now();
-      const given = `t=${Math.floor(now / 1_000)},${text}`;
-      SENDERS.stripe.check(['s'], webhook({ 'stripe-signature': given }), now);
-      signatures.basicPassword(['s'], webhook({ authorization: `Basic ${text}` }), now);
-      signatures.sharedToken('header', 'x')(['s'], webhook({ x: `Bearer ${text}` }), now);
-      signatures.standardWebhooks(
-        ['c2VjcmV0c2VjcmV0c2VjcmV0'],
-        webhook({ 'webhook-id': 'a', 'webhook-timestamp': `${Math.floor(now / 1_000)}`, 'webhook-signature': text }),
-        now,
-      );
+      const time = String(Math.floor(Date.now() / 1_000));
+      const headers = {
+        'stripe-signature': `t=${time},${text}`,
+        authorization: `Basic ${text}`,
+        'webhook-id': 'a',
+        'webhook-timestamp': time,
+        'webhook-signature': text,
+      };
+      for (const source of SIGNERS) secretOf(source, webhook({ headers }), Date.now());
     },
+  ],
+  [
+    'a signed body',
+    [...JSON_SHAPES, ...mixed(['a=', '&', '%'])],
+    (body) =>
+      BODY_SIGNERS.map((source) => secretOf(source, webhook({ body, headers: { 'x-twilio-signature': 'a' } }), 0)),
   ],
   [
     'events in the client',

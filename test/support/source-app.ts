@@ -38,7 +38,13 @@ export async function createSourceApp() {
     service,
     deliver: (source: string, body: string | Buffer, headers: Headers = {}) =>
       service.post(body, headers, `/v1/sources/${source}`),
-    saved: () => service.items.saves.map(({ item, source }) => ({ ...item.content, ...item.details, source })),
+    saved: () =>
+      service.items.saves.map(({ item, source }) => ({
+        kind: item.content.kind,
+        text: item.content.text,
+        ...item.details,
+        source,
+      })),
   };
 }
 

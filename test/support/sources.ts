@@ -1,5 +1,7 @@
 // Sources and webhooks for tests, without files.
 import { FileError } from '../../src/access/json-file.ts';
+import { Body } from '../../src/items/body/body.ts';
+import { verify } from '../../src/sources/signing/verify.ts';
 import type { Webhook } from '../../src/sources/webhook.ts';
 import { readSources, type Source } from '../../src/sources/source-file.ts';
 
@@ -23,17 +25,24 @@ export function sourceWith(entry: object, secret = 'a-secret'): Source {
 
 export function webhook({
   body = '',
-  query = '',
   ...rest
-}: Partial<Record<'body' | 'query' | 'method', string>> & {
-  headers?: Webhook['headers'];
-}): Webhook {
+}: Partial<Pick<Webhook, 'query' | 'method' | 'headers' | 'id'>> & { body?: string | Buffer }): Webhook {
+  const bytes = Buffer.from(body);
   return {
     id: 'webhook-1',
     method: 'POST',
     headers: {},
+    query: '',
+    urls: () => [],
     ...rest,
-    query: new URLSearchParams(query),
-    body: Buffer.from(body),
+    bytes,
+    unpacked: bytes,
+    body: Body.ofRequest(bytes, String(rest.headers?.['content-type'] ?? '')),
   };
+}
+
+/** The secret that the webhook proves to know, or null. */
+export function secretOf({ signer }: Source, sent: Webhook, nowMs: number): string | null {
+  const proof = signer === null ? 'wrong' : verify(signer, sent, nowMs);
+  return typeof proof === 'string' ? null : (signer?.secrets[proof.secret ?? 0] ?? '');
 }

@@ -6,12 +6,14 @@ import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
-import { fetchedItem } from '../../sources/webhook-items.ts';
+import { importedItem } from '../../sources/imported-item.ts';
 import type { Source } from '../../sources/source-file.ts';
+import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { toProblem } from '../server/error-handler.ts';
 import type { Preferences } from '../server/prefer.ts';
 import { ProblemError } from '../server/problems.ts';
+import { formToSave } from '../webhooks/earlier-items.ts';
 import { type BatchCounts, type BatchResult, failureResult, resultOf } from './batch-result.ts';
 import type { SentItem } from './item-body.ts';
 import { outcomeOf, readRequestIds, rejectIfNew, submitItem, visibleTo } from './save-request.ts';
@@ -91,7 +93,8 @@ export class BatchSave {
     try {
       if (this.#deps.keys?.isStillValid(this.#request.caller) === false)
         throw new ProblemError('unauthorized', 'this API key is no longer valid');
-      const item = events === null ? read(one) : eventOf(read(one), events);
+      const item = read(one);
+      if (events !== null) return this.#submitEvent(eventOf(item, events), number, waiter);
       if (item.problem === undefined) return this.#submit(item, number, waiter);
       rejectIfNew(item, this.#source, this.#deps)
         .then(() => this.#submit(item, number, waiter))
@@ -99,6 +102,13 @@ export class BatchSave {
     } catch (error) {
       this.#reject(error as Error, waiter);
     }
+  }
+
+  #submitEvent(event: WebhookItem, number: number, waiter: Waiter): void {
+    if (event.earlier.length === 0) return this.#submit(event.item, number, waiter);
+    formToSave(event, this.#source, this.#deps)
+      .then((item) => this.#submit(item, number, waiter))
+      .catch((error: Error) => this.#reject(error, waiter));
   }
 
   /** For an item that does not reach the save queue. */
@@ -135,10 +145,10 @@ export class BatchSave {
 }
 
 /** The item as an event of this source. Throws a problem if it cannot be one. */
-function eventOf(item: SentItem, source: Source): SentItem {
+function eventOf(item: SentItem, source: Source): WebhookItem {
   if (item.problem !== undefined) throw item.problem;
-  const event = fetchedItem(source, item);
-  if (event !== null) return event;
+  const event = importedItem(source, item);
+  if (!event.lacksKey) return event;
   const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
   throw new ProblemError('validation-failed', detail);
 }

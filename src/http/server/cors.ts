@@ -12,7 +12,7 @@ const PREFLIGHT_SECONDS = 7_200;
 export async function installCors(app: FastifyInstance, origins: '*' | readonly string[]): Promise<void> {
   await app.register(cors, {
     origin: origins === '*' ? '*' : [...origins],
-    methods: ['GET', 'HEAD', 'POST', 'DELETE'],
+    methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'],
     exposedHeaders: '*',
     maxAge: PREFLIGHT_SECONDS,
     // Keep our own response to OPTIONS: 204 and Allow.

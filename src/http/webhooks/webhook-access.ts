@@ -1,12 +1,13 @@
 // Decides who may post to a source.
 import type { FastifyRequest } from 'fastify';
 import { PUSH_HEADER } from '../../access/keyring.ts';
-import type { Source } from '../../sources/source-file.ts';
+import type { Proof } from '../../items/content.ts';
+import { type Refusal, verify } from '../../sources/signing/verify.ts';
+import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../server/authentication.ts';
 import { ProblemError } from '../server/problems.ts';
-import { bodyOf } from './webhook-body.ts';
 
 const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
 
@@ -41,17 +42,17 @@ export function checkOrigin(request: FastifyRequest, deps: AppDeps): void {
 const isForeign = ({ headers }: FastifyRequest, origins: AppDeps['corsOrigins']): boolean =>
   headers['sec-fetch-site'] === 'cross-site' && origins !== '*' && origins?.includes(headers.origin ?? '') !== true;
 
-/** The secret that the webhook proves to know; empty if it needs none. Throws an `unauthorized` problem. */
-export function provenSecret(source: Source, webhook: Webhook, request: FastifyRequest): string {
-  const { sent, unpacked } = bodyOf(request);
-  let secret = source.secretOf(webhook, Date.now());
-  // Some senders sign the body before they compress it.
-  if (secret === null && sent !== unpacked) secret = source.secretOf({ ...webhook, body: unpacked }, Date.now());
-  if (secret === null) throw request.server.failedLogin(request, forged(source), source.name);
-  return secret;
+/** How the webhook proves who sent it; undefined if its source asks for no proof. Throws an `unauthorized` problem. */
+export function proofOf(webhook: Webhook, { signer, name }: Source, request: FastifyRequest): Proof | undefined {
+  if (signer === null) return undefined;
+  const result = verify(signer, webhook, Date.now());
+  if (typeof result !== 'string') return result;
+  // RFC 9110, section 11.3.
+  const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
+  throw request.server.failedLogin(request, new ProblemError('unauthorized', REFUSALS[result], { headers }), name);
 }
 
-const forged = ({ authScheme }: Source): ProblemError =>
-  new ProblemError('unauthorized', 'the signature, password or token of this delivery is missing or wrong', {
-    headers: { 'www-authenticate': `${authScheme} realm="items"` },
-  });
+const REFUSALS: Readonly<Record<Refusal, string>> = {
+  wrong: 'the signature, password or token of this delivery is missing or wrong',
+  stale: 'the signature of this delivery is right, but its time is missing or not recent; compare the clocks',
+};

@@ -2,7 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SaveOutcome } from '../../items/save.ts';
-import type { Source } from '../../sources/source-file.ts';
+import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 
 /** What became of an item that is stored now. */

@@ -1,7 +1,8 @@
 // Responds to the sender of a webhook.
 import type { FastifyReply } from 'fastify';
 import type { Echo } from '../../sources/echo.ts';
-import type { Source } from '../../sources/source-file.ts';
+import type { Source } from '../../sources/source.ts';
+import type { Webhook } from '../../sources/webhook.ts';
 import { pathOf } from '../server/responses.ts';
 import type { StoredOutcome } from './webhook-records.ts';
 import { isAlwaysNew } from './webhook-save.ts';
@@ -12,17 +13,26 @@ export const NO_EVENT: Echo = { headers: {}, body: 'This address receives events
 const NO_STORE = { 'cache-control': 'no-store' };
 
 /** Never with a 409, because senders would treat it as a failure and send the event again. */
-export function sendSaved(reply: FastifyReply, stored: readonly StoredOutcome[], source: Source): FastifyReply {
+export function sendSaved(
+  reply: FastifyReply,
+  stored: readonly StoredOutcome[],
+  source: Source,
+  { body }: Webhook,
+): FastifyReply {
   const items = stored.map(({ kind, item }) => ({ id: item.id, isDuplicate: kind === 'duplicate' }));
+  const [first] = stored;
+  const isList = source.items !== null && !(source.keepsEnvelope && stored.length === 1);
   void reply.headers(NO_STORE);
+  if (!isList && first !== undefined) void reply.header('location', pathOf(first.item));
+
+  const isShown = source.sender.answersFormsEmpty === true && body.kind === 'form';
+  const text = source.response ?? (isShown ? '' : null);
   // Twilio sends any text that is not declared as XML to the person who wrote the SMS.
-  if (source.response !== null)
-    return sendText(reply, source.response, /^\s*</.test(source.response) ? 'xml' : 'plain');
-  // Some senders accept only 200. They send the event again, and here it would be saved each time.
-  void reply.code(items.every(({ isDuplicate }) => isDuplicate) || isAlwaysNew(source) ? 200 : 201);
-  const [only] = stored;
-  if (source.items !== null || only === undefined) return reply.send({ items });
-  return reply.header('location', pathOf(only.item)).send(items[0]);
+  if (text !== null) return sendText(reply, text, /^\s*</.test(text) ? 'xml' : 'plain');
+  // Some senders accept only 200, and send the event again. If each webhook is an event, it would be saved each time.
+  const wants200 = source.sender.wants200 === true || isAlwaysNew(source);
+  void reply.code(wants200 || items.every(({ isDuplicate }) => isDuplicate) ? 200 : 201);
+  return reply.send(isList ? { items } : items[0]);
 }
 
 export function sendEcho(reply: FastifyReply, { headers, body }: Echo): FastifyReply {
@@ -38,11 +48,11 @@ export function sendConsent(reply: FastifyReply, source: Source | undefined): Fa
   const origin = reply.request.headers['webhook-request-origin'];
   if (origin !== undefined && source !== undefined)
     void reply.headers({ 'webhook-allowed-origin': origin, 'webhook-allowed-rate': '*' });
-  return reply.code(204).header('allow', 'GET, HEAD, OPTIONS, POST').send();
+  return reply.code(204).header('allow', 'GET, HEAD, OPTIONS, PATCH, POST, PUT').send();
 }
 
 /** Never XML with text of the request, which a browser would run. */
-const sendText = (reply: FastifyReply, text: string, type: 'plain' | 'xml' = 'plain'): FastifyReply =>
+export const sendText = (reply: FastifyReply, text: string, type: 'plain' | 'xml' = 'plain'): FastifyReply =>
   reply
     .headers({ 'content-type': `text/${type}; charset=utf-8`, 'x-content-type-options': 'nosniff', ...NO_STORE })
     .send(text);

@@ -1,16 +1,16 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
 import { answerToCheck } from '../../sources/echo.ts';
-import type { Source } from '../../sources/source-file.ts';
-import { itemsOf, type WebhookItem, withFields } from '../../sources/webhook-items.ts';
-import type { Webhook } from '../../sources/webhook.ts';
+import type { Source } from '../../sources/source.ts';
+import { itemsOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { addBodyParser } from '../server/body-parser.ts';
-import { checkOrigin, findSource, provenSecret, visibleSource } from './webhook-access.ts';
-import { type Body, bodyOf, checkItemCount, checkItemSize, eventInQuery, readBody } from './webhook-body.ts';
+import { ProblemError } from '../server/problems.ts';
+import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
+import { checkedElements, type Received } from './webhook-body.ts';
 import { recordRejected } from './webhook-records.ts';
-import { hasNoEvent, webhookOf } from './webhook-request.ts';
-import { NO_EVENT, sendConsent, sendEcho, sendSaved } from './webhook-response.ts';
+import { hasNoEvent, webhookOf, withEventInQuery } from './webhook-request.ts';
+import { NO_EVENT, sendConsent, sendEcho, sendSaved, sendText } from './webhook-response.ts';
 import { saveWebhook } from './webhook-save.ts';
 
 const PATH = '/v1/sources/:source';
@@ -23,7 +23,8 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
   });
   app.removeAllContentTypeParsers();
   // Also for a missing or invalid type. Fastify finds a parser sooner by an expression.
-  for (const types of [/^/, '*']) addBodyParser(app, types, (unpacked, _request, sent): Body => ({ sent, unpacked }));
+  for (const types of [/^/, '*'])
+    addBodyParser(app, types, (unpacked, _request, sent): Received => ({ sent, unpacked }));
 
   const isSigned = (request: FastifyRequest): boolean => findSource(request, deps)?.asksFor === 'signature';
   const options: RouteShorthandOptions = {
@@ -32,18 +33,21 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
       isSigned,
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
-    errorHandler(error, request) {
+    errorHandler(error, request, reply) {
       const source = findSource(request, deps);
       if (request.saveLog === null && source !== undefined) recordRejected(error, source, request, deps);
-      throw error;
+      if (source?.sender.wantsEmpty401 !== true || !isUnauthorized(error)) throw error;
+      void sendText(reply.code(401).header('www-authenticate', 'Bearer realm="items"'), '');
     },
   };
-  app.get(PATH, options, (request, reply) => receive(request, reply, deps));
-  app.post(PATH, options, (request, reply) => receive(request, reply, deps));
+  for (const method of ['get', 'post', 'put', 'patch'] as const)
+    app[method](PATH, options, (request, reply) => receive(request, reply, deps));
   app.options(PATH, { config: { isSigned, statusCodes: [204] } }, async (request, reply) =>
     sendConsent(reply, findSource(request, deps)),
   );
 }
+
+const isUnauthorized = (error: Error): boolean => error instanceof ProblemError && error.code === 'unauthorized';
 
 const needsApiKey = (request: FastifyRequest, source: Source | undefined): boolean =>
   source?.asksFor === 'api-key' && !hasNoEvent(request, source);
@@ -56,26 +60,12 @@ async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDe
   if (openAnswer !== undefined) return sendEcho(reply, openAnswer);
   if (hasNoEvent(request, source)) return sendEcho(reply, NO_EVENT);
 
-  const secret = provenSecret(source, webhook, request);
-  const provenAnswer = answerToCheck(source, webhook, secret);
+  const proof = proofOf(webhook, source, request);
+  const provenAnswer = answerToCheck(source, webhook, source.signer?.secrets[proof?.secret ?? 0] ?? '');
   if (provenAnswer !== undefined) return sendEcho(reply, provenAnswer);
 
-  const items = await readItems(source, webhook, request, deps);
+  const event = withEventInQuery(webhook, source);
+  const items = itemsOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));
   const stored = await saveWebhook(items, source, request, deps);
-  return sendSaved(reply, stored, source);
-}
-
-async function readItems(
-  source: Source,
-  webhook: Webhook,
-  request: FastifyRequest,
-  { maxContentBytes }: AppDeps,
-): Promise<readonly WebhookItem[]> {
-  const body = bodyOf(request);
-  const event = (body.unpacked.length === 0 ? eventInQuery(request.url, source) : null) ?? readBody(body, request);
-  if (source.items === null) checkItemSize(event.text, maxContentBytes);
-  else checkItemCount(event.text);
-  const items = itemsOf(source, webhook, await withFields(source, event));
-  for (const { item } of items) checkItemSize(item.content.text, maxContentBytes);
-  return items;
+  return sendSaved(reply, stored, source, webhook);
 }

@@ -4,12 +4,11 @@ import { identityOfEvent } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
-import type { Source } from '../../sources/source-file.ts';
+import type { Source } from '../../sources/source.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
-import { MAX_DELIVERED_ITEMS } from '../server/limits.ts';
-import { ProblemError } from '../server/problems.ts';
+import { formToSave } from './earlier-items.ts';
 import { recordFailed, recordStored, type StoredOutcome } from './webhook-records.ts';
 
 /** Whether each webhook is another event. */
@@ -25,8 +24,6 @@ export async function saveWebhook(
   request: FastifyRequest,
   deps: AppDeps,
 ): Promise<readonly StoredOutcome[]> {
-  if (items.length > MAX_DELIVERED_ITEMS)
-    throw new ProblemError('payload-too-large', `a delivery must have at most ${MAX_DELIVERED_ITEMS} items`);
   const timeMs = source.timeoutMs - Math.min(source.timeoutMs / 5, 1_000);
   // Saves go on after a 503, because some senders never send again. Not if each webhook is an event: one that is repeated
   // would be saved twice.
@@ -77,17 +74,19 @@ async function saveAll(
 }
 
 async function saveEvent(
-  { item, lacksKey }: WebhookItem,
+  event: WebhookItem,
   index: number,
   { name, space }: Source,
   request: FastifyRequest,
   deps: AppDeps,
 ): Promise<StoredOutcome> {
+  const { lacksKey } = event;
   if (index > 0) deps.rateLimit?.charge(request);
   if (lacksKey) deps.metrics.sourceKeysMissing.inc({ source: name });
   const source = inSpace(space, name);
   const attemptId = proxyAttemptOf(request, deps);
   const token = requestToken({ source, attemptId: attemptId && (index === 0 ? attemptId : `${attemptId} ${index}`) });
+  const item = await formToSave(event, source, deps);
   const identity = identityOfEvent(item, source);
   const outcome = await saveItem({ identity, item, source, token, mode: 'source', client: name }, request, deps);
   if (lacksKey) request.saveLog = { outcome: outcome.kind, digest: identity.hex, source: name, lacksKey };

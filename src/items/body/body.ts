@@ -55,6 +55,11 @@ export class Body {
     return (this.#text ??= this.utf8.toString());
   }
 
+  /** Null unless it is a multipart form. */
+  get boundary(): string | null {
+    return this.kind === 'multipart' ? parameterOf(this.type, 'boundary') : null;
+  }
+
   /** Null unless the text is JSON. The type does not matter: many senders declare JSON as a form or as text/plain. */
   get json(): JsonValue | null {
     if (this.#json === undefined) this.#json = JsonValue.in(this.utf8);
@@ -87,7 +92,7 @@ export class Body {
 
   #readFields(): JsonValue | null {
     if (this.kind === 'form') return JsonValue.of(fieldsOf(this.text, charsetOf(this.type)));
-    const parts = this.kind === 'multipart' ? this.#parts() : null;
+    const parts = this.#parts();
     if (parts === null) return null;
     const byName = new Map<string, Part['value'][]>();
     for (const { name, value } of parts) {
@@ -99,7 +104,7 @@ export class Body {
   }
 
   #parts(): Part[] | null {
-    const boundary = parameterOf(this.type, 'boundary');
+    const { boundary } = this;
     return boundary === null ? null : partsOf(this.text, boundary);
   }
 }

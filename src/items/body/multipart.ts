@@ -16,7 +16,7 @@ export type Part = {
 
 const HEADER = /^[ \t]*([\w!#$%&'*+.^`|~-]+)[ \t]*:(.*)$/s;
 const ATTRIBUTE = /;?[ \t]*([\w!#$%&'+.^`{|}~-]+)(?:\*=[ \t]*([^ ;]*)|=[ \t]*(?:"([^"]*)"|([\w!#$%&'*+.^`{|}~-]*)))/y;
-const NO_FURTHER_ATTRIBUTE = /^;?[ \t]*(?:[\w!#$%&'+.^`{|}~-]+\*?)?$/;
+const NO_FURTHER_ATTRIBUTE = /;?[ \t]*(?:[\w!#$%&'+.^`{|}~-]+\*?)?$/y;
 
 /** Null if the form is invalid or has too many parts. */
 export function partsOf(text: string, boundary: string): Part[] | null {
@@ -72,14 +72,14 @@ export function headOf(lines: readonly string[]): Head | null {
 function namesIn(disposition: string): Pick<Head, 'name' | 'filename'> | null {
   if (!/^form-data[; \t]/i.test(disposition)) return null;
   const attributes = new Map<string, string>();
-  let at = 'form-data'.length;
-  while (!NO_FURTHER_ATTRIBUTE.test(disposition.slice(at))) {
+  for (let at = 'form-data'.length; ; at = ATTRIBUTE.lastIndex) {
+    NO_FURTHER_ATTRIBUTE.lastIndex = at;
+    if (NO_FURTHER_ATTRIBUTE.test(disposition)) break;
     ATTRIBUTE.lastIndex = at;
     const [, name, extended, quoted, token] = ATTRIBUTE.exec(disposition) ?? [];
     const value = extended === undefined ? (token ?? unquoted(quoted ?? '')) : extendedValue(extended);
     if (name === undefined || value === null) return null;
     attributes.set(name.toLowerCase(), value);
-    at = ATTRIBUTE.lastIndex;
   }
   const [name, filename] = [attributes.get('name'), attributes.get('filename')];
   if (name === undefined) return null;

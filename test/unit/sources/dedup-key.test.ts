@@ -1,14 +1,15 @@
 // Deduplication keys of sources: from a rule, or from the body without its ignored members.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { Body } from '../../../src/items/body/body.ts';
 import { pathOf } from '../../../src/items/json/json-pointer.ts';
 import { keyAt, keyOfRest, keyPlace } from '../../../src/sources/dedup-key.ts';
 
 const key = (rules: readonly string[], json: string | null, headers: Record<string, string> = {}) =>
   keyAt(
     rules.map((rule) => keyPlace(rule) ?? expect.fail(rule)),
-    { headers, id: 'd1' },
-    json,
+    { headers, id: 'd1', query: 'order=a+b' },
+    Body.ofRequest(Buffer.from(json ?? ''), ''),
   );
 const idOf = (json: string) => key(['body:/id'], json);
 
@@ -34,6 +35,9 @@ test('a rule can select members of objects and arrays, and needs all of them', (
   expect(key(['header:X-Id'], null, { 'x-id': 'd' })).toBe('d');
   expect(key(['body:/order/id', 'header:x-id'], json, { 'x-id': 'd' })).toBe('["7","d"]');
   expect(key(['body:/order/id', 'header:x-id'], json)).toBeNull();
+  expect([key(['query:order'], null), key(['query:other'], null)]).toEqual(['a b', null]);
+  expect(key(['body'], '{"a": 1}')).toBe(key(['body'], '{"a":1.0}'));
+  expect(key(['body'], 'a')).not.toBe(key(['body'], 'b'));
   expect(key(['delivery'], null)).toBe('d1');
 });
 

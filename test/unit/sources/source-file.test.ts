@@ -75,7 +75,9 @@ test('every mistake has a line, and no line has a secret', () => {
     'sources.e.verify.encoding',
   ]);
   expect(lines[1]).toBe('sources.anonymous: must not be anonymous');
-  expect(lines[2]).toBe('sources.a.dedupKey.0: must be delivery, or like body:/order/id or header:x-request-id');
+  expect(lines[2]).toBe(
+    'sources.a.dedupKey.0: must be delivery, body, or like body:/order/id, header:x-request-id or query:id',
+  );
   expect(lines.join()).not.toContain('hunter2');
 
   expect(() => sourcesIn('{"sources": hunter2')).toThrow(new FileError('it is not valid JSON'));

@@ -1,18 +1,17 @@
 // Signatures of deliveries: valid ones from the documentation or libraries of senders, and invalid ones.
 import { createHash, createHmac, generateKeyPairSync, sign } from 'node:crypto';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { webhook, sourceWith } from '../../support/sources.ts';
+import { describe, expect, test } from 'vitest';
+import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 
 type Sent = Parameters<typeof webhook>[0];
 
-// The library of Standard Webhooks reads the time itself.
-beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
-afterEach(() => void vi.useRealTimers());
-
 /** Which of the secrets signed a delivery that arrives at this time, or null. */
 function signerOf(verify: object, secrets: string, sent: Sent, atSeconds = 0): string | null {
-  vi.setSystemTime(atSeconds * 1_000);
-  return sourceWith({ verify: { secretFile: 'secret', ...verify } }, secrets).secretOf(webhook(sent), Date.now());
+  return secretOf(
+    sourceWith({ verify: { secretFile: 'secret', ...verify } }, secrets),
+    webhook(sent),
+    atSeconds * 1_000,
+  );
 }
 const isGenuine = (...delivered: Parameters<typeof signerOf>): boolean => signerOf(...delivered) !== null;
 
@@ -167,6 +166,8 @@ test('a secret in base64 or hex, and a plain hash over secret and body', () => {
   expect(check({ secretEncoding: 'hex' }, '00ff', hmac)).toBe(true);
   expect(check({ secretEncoding: 'base64' }, 'AP8=', hmac)).toBe(true);
   expect(check({}, '00ff', hmac)).toBe(false);
+  // Anybody could sign with the empty key that is left of a secret in another encoding.
+  expect(check({ secretEncoding: 'hex' }, 'no hex', createHmac('sha256', '').update(body).digest('hex'))).toBe(false);
   // https://developers.hubspot.com/docs/faq/v1-request-validation
   const hash = createHash('sha256').update(`key${body}`).digest('hex');
   expect(check({ signs: '{secret}{body}' }, 'key', hash)).toBe(true);
@@ -222,13 +223,11 @@ describe('without a signature', () => {
       expect(graph(body)).toBe(false);
   });
 
-  test('a wrong client state is read once, however many subscriptions there are', () => {
+  test('the client state of one of a thousand subscriptions', () => {
     const secrets = Array.from({ length: 1_000 }, (_, i) => `state-${i}`).join('\n');
-    const source = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } }, secrets);
-    const sent = webhook({ body: JSON.stringify(notifications('removed')) });
-    const read = vi.spyOn(sent.body, 'toString');
-    expect(source.secretOf(sent, 0)).toBeNull();
-    expect(read).toHaveBeenCalledOnce();
+    const check = (state: string) =>
+      isGenuine({ scheme: 'microsoft-graph' }, secrets, { body: JSON.stringify(notifications(state)) });
+    expect([check('state-999'), check('removed')]).toEqual([true, false]);
   });
 
   test('nothing with "none"; without "verify" an API key is required', () => {
@@ -238,7 +237,7 @@ describe('without a signature', () => {
 });
 
 test('the request with which Microsoft Graph checks a new address gets its response', () => {
-  const { handshake } = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } });
+  const { handshake } = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } }).sender;
   const answer = (query: string) => handshake?.responseTo(webhook({ query }), '');
   expect(answer('validationToken=Validation%3A+Testing+client')).toBe('Validation: Testing client');
   expect(answer('validationtoken=SharePoint')).toBe('SharePoint');

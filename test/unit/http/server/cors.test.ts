@@ -54,7 +54,7 @@ test('a preflight gets 204, Allow, and the allowed headers, unless it is of anot
   expect(answer.headers['allow']).toBe('GET, HEAD, OPTIONS, POST');
   expect(corsOf(answer.headers)).toMatchObject({
     'access-control-allow-origin': ORIGIN,
-    'access-control-allow-methods': 'GET, HEAD, POST, DELETE',
+    'access-control-allow-methods': 'GET, HEAD, POST, PUT, PATCH, DELETE',
     'access-control-allow-headers': 'content-type,idempotency-key',
     'access-control-max-age': '7200',
   });

@@ -122,6 +122,7 @@ test('a sender that accepts only 200 gets it for new events', async () => {
   const answer = await deliver('pages', '{}', SIGNED);
   expect([answer.statusCode, answer.body]).toEqual([200, '']);
   expect(saved()).toHaveLength(1);
+  expect((await service.get(String(answer.headers['location']))).statusCode).toBe(200);
 });
 
 const ask = async (source: string, headers = {}) =>
@@ -188,7 +189,7 @@ describe('a sender that checks the address', () => {
     expect(await ask('sensors', origin)).toMatchObject({
       'webhook-allowed-origin': 'eventgrid.azure.net',
       'webhook-allowed-rate': '*',
-      allow: 'GET, HEAD, OPTIONS, POST',
+      allow: 'GET, HEAD, OPTIONS, PATCH, POST, PUT',
     });
     expect(await ask('sensors')).not.toHaveProperty('webhook-allowed-origin');
     expect(await ask('none', origin)).not.toHaveProperty('webhook-allowed-origin');

@@ -1,0 +1,31 @@
+// Finds events that an earlier release has saved under another identity, so that their repetition stays a duplicate.
+import { Identity, identityOfEvent, type NewItem } from '../../items/content.ts';
+import { ServiceFailure } from '../../items/errors.ts';
+import type { ItemStore } from '../../items/ports.ts';
+import { retryUntil } from '../../items/retry.ts';
+import type { WebhookItem } from '../../sources/webhook-items.ts';
+import type { AppDeps } from '../app-deps.ts';
+
+/**
+ * The item in the form that is stored already, or else the new one. It must be saved either way, because only a save
+ * confirms that the replicas have it. Throws `ServiceFailure` if the store does not respond within the time of a save.
+ */
+export async function formToSave({ item, earlier }: WebhookItem, source: string, deps: AppDeps): Promise<NewItem> {
+  const deadlineMs = performance.now() + deps.saveDeadlineMs;
+  for (const form of earlier) {
+    if (await retryUntil(deadlineMs, () => isStored(form, source, deps.store), isTemporary)) return form;
+  }
+  return item;
+}
+
+const isTemporary = (error: Error): boolean => error instanceof ServiceFailure;
+
+/** See `Identity.shared`. */
+async function isStored(item: NewItem, source: string, store: ItemStore): Promise<boolean> {
+  const identity = identityOfEvent(item, source);
+  const [own, shared] = await Promise.all([
+    store.lookup(identity),
+    identity.shared === undefined ? null : store.lookup(new Identity(identity.shared)),
+  ]);
+  return own !== null || (shared !== null && ('contentExpired' in shared || shared.source === source));
+}

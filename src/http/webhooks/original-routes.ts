@@ -1,0 +1,57 @@
+// The request that an item came with: GET /v1/items/{id}/original returns its body, and …/request the rest.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { IMPORTED } from '../../items/content.ts';
+import { type Item, parseItemId } from '../../items/item.ts';
+import { requestOf } from '../../items/original.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { spaceIn } from '../server/authentication.ts';
+import { ProblemError } from '../server/problems.ts';
+import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../server/responses.ts';
+
+type Params = { readonly id: string };
+
+/** Anybody may have written the body, so no browser may show it or run it as a script. */
+const ONLY_BYTES = {
+  'content-type': 'application/octet-stream',
+  'content-disposition': 'attachment',
+  'content-security-policy': "default-src 'none'; sandbox",
+  'x-content-type-options': 'nosniff',
+  'cache-control': NO_CACHE,
+};
+
+export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const config = { scope: 'items:read', statusCodes: [200, 304, 401, 403, 404, 410, 429, 500, 503] } as const;
+
+  app.get<{ Params: Params }>('/v1/items/:id/original', { config }, async (request, reply) => {
+    const item = await findItem(request, deps);
+    return sendUnlessKnown(request, reply.headers(ONLY_BYTES), etagOf(item), requestOf(item).body);
+  });
+
+  app.get<{ Params: Params }>('/v1/items/:id/request', { config }, async (request, reply) => {
+    const item = await findItem(request, deps);
+    void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);
+    return sendUnlessKnown(request, reply, etagOf(item), JSON.stringify(requestJson(item)));
+  });
+}
+
+async function findItem(request: FastifyRequest<{ Params: Params }>, { store }: AppDeps): Promise<Item> {
+  const position = parseItemId(request.params.id);
+  const item = position && (await store.find(position, spaceIn(request)));
+  if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
+  if ('contentExpired' in item)
+    throw new ProblemError('content-expired', 'the content of this item has expired', { item });
+  return item;
+}
+
+function requestJson(item: Item): object {
+  const { method, query, headers, withheld = [], isPartial, proof } = requestOf(item);
+  const isImported = proof?.way === IMPORTED;
+  return {
+    method,
+    query,
+    headers,
+    withheld,
+    isReconstructed: item.original === undefined || isPartial === true || isImported,
+    isVerified: proof !== undefined && !isImported,
+  };
+}

@@ -1,0 +1,71 @@
+// Finds the elements of a webhook that has several events, and its body with only one of them.
+import type { Body } from '../items/body/body.ts';
+import { JsonValue } from '../items/body/json-value.ts';
+import { comparedMembers } from './dedup-key.ts';
+
+export type Element = {
+  /** Its JSON. */
+  readonly bytes: Buffer;
+  /** The text of the body without the other elements. */
+  readonly alone: () => string;
+};
+
+/** The values at the path. If it leads to a single list, its elements. None if it finds nothing. */
+export function elementsOf(body: Body, path: readonly string[]): Element[] {
+  const members = comparedMembers(body);
+  if (members === null) return [];
+  const inJson = (name: string, text: string): string => withText(members, name, text);
+  return elementsIn(members, path, members === body.json ? inJson : (name, text) => body.withField(name, text));
+}
+
+/** `withField` returns the text of `root` with another text in one of its members. */
+function elementsIn(
+  root: JsonValue,
+  path: readonly string[],
+  withField: (name: string, text: string) => string,
+): Element[] {
+  // Forms can have JSON in a field, and JSON can have it in a string.
+  const [name = '', ...rest] = path;
+  const field = root.scalarAt([name]);
+  const inner = field === undefined ? null : JsonValue.in(Buffer.from(field));
+  if (inner !== null) {
+    const elements = elementsIn(inner, rest, (innerName, text) => withText(inner, innerName, text));
+    return elements.map(({ bytes, alone }) => ({ bytes, alone: () => withField(name, alone()) }));
+  }
+  const isList = !path.includes('*') && root.at(path)[0]?.isList === true;
+  return found(root, isList ? [...path, '*'] : path, []).map(({ value, gaps }) => ({
+    bytes: value.bytes,
+    alone: () => without(root, gaps),
+  }));
+}
+
+/** Where other elements stand in the outermost value. */
+type Gap = readonly [start: number, end: number];
+
+function found(
+  value: JsonValue,
+  [name, ...rest]: readonly string[],
+  gaps: readonly Gap[],
+): { readonly value: JsonValue; readonly gaps: readonly Gap[] }[] {
+  if (name === undefined) return [{ value, gaps }];
+  const all = value.step(name);
+  const [start = 0, end = 0] = [all[0]?.offset, all.at(-1)?.end];
+  return all.flatMap((one) => found(one, rest, [...gaps, [start, one.offset], [one.end, end]]));
+}
+
+function without({ bytes }: JsonValue, gaps: readonly Gap[]): string {
+  let text = '';
+  let at = 0;
+  for (const [start, end] of gaps.toSorted(([a, first], [b, second]) => a - b || first - second)) {
+    text += bytes.toString('utf8', at, start);
+    at = end;
+  }
+  return text + bytes.toString('utf8', at);
+}
+
+function withText(root: JsonValue, name: string, text: string): string {
+  const [{ offset, end, isString } = root] = root.step(name);
+  return (
+    root.bytes.toString('utf8', 0, offset) + (isString ? JSON.stringify(text) : text) + root.bytes.toString('utf8', end)
+  );
+}

@@ -1,0 +1,87 @@
+// Keeps the request of a webhook as it came, without its credentials.
+import { isUtf8 } from 'node:buffer';
+import { unescape } from 'node:querystring';
+import { charsetOf } from '../items/body/media-type.ts';
+import type { Original, Proof } from '../items/content.ts';
+import { isCredentialName } from '../items/credentials.ts';
+import type { Source } from './source.ts';
+import { filteredQuery, type Webhook } from './webhook.ts';
+
+/** Those of the connection, and those that our proxy adds. */
+const NOT_OF_SENDER = new Set([
+  'connection',
+  'content-length',
+  'expect',
+  'http2-settings',
+  'keep-alive',
+  'proxy-connection',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'x-attempt-id',
+  'x-forwarded-for',
+  'x-forwarded-proto',
+  'x-last-attempt',
+]);
+/** Proxies repeat the address in these, with the tokens of its query. */
+const HAS_ADDRESS = /^referer$|(?:original|forwarded|rewrite|waws-unencoded)-(?:uri|url|path)$/;
+/** A shorter secret could be a part of any value. */
+const MIN_SEARCHED_LENGTH = 8;
+
+/** Everything but the body. `proof` is missing if the source asks for none. */
+export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | undefined): Original {
+  const withheld = new Set<string>();
+  const secret = source.signer?.secrets[proof?.secret ?? 0] ?? '';
+  const hasSecret = (value: string): boolean =>
+    secret.length >= MIN_SEARCHED_LENGTH &&
+    (value.includes(secret) || (value.includes('%') && unescape(value).includes(secret)));
+  // Then the content has all of it anyway.
+  const isEventInQuery = webhook.unpacked.length === 0 && webhook.body.utf8.length > 0;
+  const looksSecret = (place: 'header' | 'query', name: string): boolean =>
+    place === 'header' ? isCredentialName(name) || HAS_ADDRESS.test(name) : isCredentialName(name) && !isEventInQuery;
+  const isKept = (place: 'header' | 'query', name: string, value: string): boolean => {
+    const at = `${place}:${name}`;
+    const isCredential =
+      source.secretPlaces.has(at) || hasSecret(value) || (looksSecret(place, name) && !source.usedPlaces.has(at));
+    if (isCredential) withheld.add(at);
+    return !isCredential;
+  };
+  const headers = Object.entries(webhook.headers)
+    .map(([name, value]) => [name, String(value)] as const)
+    .filter(([name, value]) => !NOT_OF_SENDER.has(name) && isKept('header', name, value));
+  const query = webhook.query && filteredQuery(webhook.query, (name, value) => isKept('query', name, value));
+  return {
+    method: webhook.method,
+    query,
+    headers: Object.fromEntries(headers),
+    ...(withheld.size > 0 && { withheld: [...withheld] }),
+    ...(proof !== undefined && { proof }),
+  };
+}
+
+/** Adds only what the content lacks of the body. */
+export function withBody(head: Original, body: Buffer, content: Buffer): Original {
+  if (body === content) return head;
+  const at = body.indexOf(content);
+  if (at === -1 || !isUtf8(body)) return { ...head, body };
+  if (body.length === content.length) return head;
+  return { ...head, around: [body.toString('utf8', 0, at), body.toString('utf8', at + content.length)] };
+}
+
+/** The head for a body that was cut from the one that came: that is in UTF-8 and not compressed. */
+export function headOfCut(head: Original): Original {
+  const { 'content-encoding': _coding, ...headers } = head.headers;
+  const type = headers['content-type'];
+  if (type === undefined || charsetOf(type) === null) return { ...head, headers };
+  return { ...head, headers: { ...headers, 'content-type': type.replace(/(;\s*charset=)[^;]*/i, '$1utf-8') } };
+}
+
+/** The head for an element without its envelope. */
+export const headOfPartial = ({ method, proof }: Original): Original => ({
+  method,
+  query: '',
+  headers: { 'content-type': 'application/json' },
+  isPartial: true,
+  ...(proof !== undefined && { proof }),
+});

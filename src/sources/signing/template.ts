@@ -1,0 +1,58 @@
+// Parses the places and templates of the sources file, such as `header:x-token` and `{t}.{body}`.
+import { pathOf } from '../../items/json/json-pointer.ts';
+import { HEADER_NAME, PARAMETER_NAME } from '../webhook.ts';
+
+/** Where a text is in a webhook. */
+export type Place =
+  | { readonly place: 'header'; readonly name: string }
+  | { readonly place: 'query'; readonly name: string }
+  | { readonly place: 'body'; readonly path: readonly string[] };
+
+/** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
+export type Slot = (
+  | Place
+  | { readonly place: 'url' | 'method' | 'whole' | 'crc32' | 'form' | 'secret' }
+  | { readonly place: 'part'; readonly name: string }
+  | { readonly place: 'literal'; readonly text: string }
+) & { readonly isTime?: boolean };
+
+export type Template = readonly Slot[];
+
+export const WHOLE_BODY: Template = [{ place: 'whole' }];
+
+const WORDS = { body: 'whole', url: 'url', method: 'method', crc32: 'crc32', form: 'form', secret: 'secret' } as const;
+const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
+/** Placeholders with such names must be recent times. */
+const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
+
+/** Parses `header:x-token`, `query:token` or `body:/token`. Returns null if the text is invalid. */
+export function placeIn(text: string): Place | null {
+  const [, place, name = ''] = /^(query|header|body):(.{1,200})$/.exec(text) ?? [];
+  if (place === 'body') {
+    const path = pathOf(name);
+    return path && { place, path };
+  }
+  if (place === 'query') return PARAMETER_NAME.test(name) ? { place, name } : null;
+  return place === 'header' && HEADER_NAME.test(name) ? { place, name: name.toLowerCase() } : null;
+}
+
+export const placeText = (at: Place): string =>
+  `${at.place}:${at.place === 'body' ? `/${at.path.join('/')}` : at.name}`;
+
+/** Returns null for an invalid template, or one without placeholders. */
+export function templateOf(text: string): Template | null {
+  const template = text.split(PLACEHOLDER).map((part, i): Slot | null => {
+    if (i % 2 === 0) return { place: 'literal', text: part };
+    const slot = slotOf(part);
+    return slot && { ...slot, isTime: TIME_NAME.test(part) };
+  });
+  return template.length < 3 || template.includes(null) ? null : (template as Template);
+}
+
+function slotOf(text: string): Slot | null {
+  if (Object.hasOwn(WORDS, text)) return { place: WORDS[text as keyof typeof WORDS] };
+  return text.includes(':') ? placeIn(text) : { place: 'part', name: text };
+}
+
+export const hasSlot = (template: Template, place: Slot['place']): boolean =>
+  template.some((slot) => slot.place === place);

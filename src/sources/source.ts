@@ -1,0 +1,204 @@
+// A source: the address for the webhooks of one sender, as its entry in the sources file describes it.
+import { FileError, type ReadFile, secretsIn } from '../access/json-file.ts';
+import { isCredentialName } from '../items/credentials.ts';
+import type { KeyPlace } from './dedup-key.ts';
+import type { Sender } from './senders.ts';
+import { publicKeysIn } from './signing/public-keys.ts';
+import { hasSlot, type Place, placeText, WHOLE_BODY } from './signing/template.ts';
+import type { Verifier } from './signing/verify.ts';
+import {
+  fieldOf,
+  fits,
+  hmacIn,
+  isSignature,
+  STANDARD_WAYS,
+  timesOf,
+  USUAL_TOLERANCE_MS,
+  type Way,
+} from './signing/way.ts';
+import type { SourceEntry, Verify } from './source-file.ts';
+import { spellingsOf } from './webhook.ts';
+
+/** Which items a webhook has, and when two are the same. */
+export type Comparison = {
+  /** The path of the items in a webhook; null if it is one item. */
+  readonly items: readonly string[] | null;
+  /** See `Sender.events`. */
+  readonly keepsEnvelope: boolean;
+  /** The parts of the deduplication key; null if the content is compared. */
+  readonly key: readonly KeyPlace[] | null;
+  /** Members of the body that are not compared. */
+  readonly ignored: readonly (readonly string[])[];
+} & Pick<Sender, 'isNotice' | 'spareKey'>;
+
+export type Source = Comparison & {
+  readonly name: string;
+  /** Only clients of this space see its items. */
+  readonly space: string | undefined;
+  /** That of releases up to 0.3.0, if it was another one. */
+  readonly earlier: Comparison | null;
+  /** Whether the key is the sender's id of the event, so that a duplicate is certainly the same event. */
+  readonly hasEventId: boolean;
+  /** Headers that the JSON of its items shows. */
+  readonly headers: readonly string[];
+  /** `nothing` lets everybody post. */
+  readonly asksFor: 'api-key' | 'signature' | 'nothing';
+  /** Checks its webhooks, and signs them anew. Null unless it asks for a signature, which can also be a password or token. */
+  readonly signer: Verifier | null;
+  /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
+  readonly secretPlaces: ReadonlySet<string>;
+  /** The places that its rules read. They are stored even if their names look like credentials. */
+  readonly usedPlaces: ReadonlySet<string>;
+  /** Whether an event can be in the query. Not with a signature that does not cover it. */
+  readonly takesQueries: boolean;
+  /** The query parameter that contains the secret. */
+  readonly secretParameter: string | null;
+  /** The text that the sender expects after each webhook, with 200; null for our own response. */
+  readonly response: string | null;
+  /** How long the sender waits for a response. */
+  readonly timeoutMs: number;
+  /** The longest normal pause between webhooks; null if it is unknown. */
+  readonly expectEveryMs: number | null;
+  /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
+  readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
+  /** Empty unless it is a well-known one. */
+  readonly sender: Pick<Sender, 'handshake' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
+  /** For the log. */
+  readonly warnings: readonly string[];
+};
+
+/** A shorter one could be guessed. */
+const MIN_SECRET_LENGTH = 16;
+/** These contain passwords. Everybody who reads items would see them. */
+const SECRET_HEADERS = ['header:authorization', 'header:proxy-authorization', 'header:cookie'];
+/** Many senders disconnect after 5 s. */
+const USUAL_TIMEOUT_MS = 5_000;
+
+/** Throws `FileError` if the secret file cannot be used. */
+export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile): Source {
+  const sender = entry.preset?.sender ?? {};
+  const signer = signerOf(entry.verify, sender, readFile);
+  const ways = signer?.ways ?? [];
+  const [first] = ways;
+  const comparison = comparisonOf(entry);
+  const passwordPlaces = [...SECRET_HEADERS, ...ways.filter((way) => !isSignature(way)).flatMap(placesOf)];
+  const headers = (entry.headers ?? []).filter((header) => !passwordPlaces.includes(`header:${header}`));
+  const hasPresetKey = entry.preset?.compares === true && comparison.key !== null;
+  return {
+    name,
+    space: entry.space,
+    ...comparison,
+    earlier: earlierComparison(entry),
+    hasEventId: hasPresetKey || comparison.key?.some((at) => 'header' in at || 'isWebhookId' in at) === true,
+    headers,
+    asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
+    signer,
+    secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
+    usedPlaces: usedPlacesOf(headers, comparison.key ?? [], ways),
+    takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),
+    secretParameter: first?.kind === 'token' && first.in.place === 'query' ? first.in.name : null,
+    response: entry.response ?? null,
+    timeoutMs: entry.timeout ?? USUAL_TIMEOUT_MS,
+    expectEveryMs: entry.expectEvery ?? null,
+    echo: entry.echo ?? null,
+    sender,
+    warnings: warningsOf(entry, signer, headers),
+  };
+}
+
+function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Comparison {
+  const { events, isNotice, spareKey } = preset?.compares === true ? preset.sender : {};
+  return {
+    items: items ?? events ?? null,
+    keepsEnvelope: items === undefined && events !== undefined,
+    key: dedupKey ?? null,
+    ignored: ignore ?? [],
+    ...(isNotice && { isNotice }),
+    ...(spareKey && { spareKey }),
+  };
+}
+
+function earlierComparison({ items, preset }: SourceEntry): Comparison | null {
+  const key = preset?.compares === true ? preset.sender.earlierKey : undefined;
+  return key === undefined ? null : { items: items ?? null, keepsEnvelope: false, key, ignored: [] };
+}
+
+function signerOf(rule: Verify | undefined, sender: Sender, readFile: ReadFile): Verifier | null {
+  if (rule === undefined || rule.scheme === 'none') return null;
+  const own = waysOf(rule).map((way) => (isSignature(way) ? { ...way, ...sender.signature } : way));
+  const first = own.find(isSignature) ?? hmacIn({ place: 'header', name: '' });
+  const ways = [...own, ...(sender.otherWays?.(first) ?? [])];
+  const text = readFile(rule.secretFile);
+  if (rule.scheme === 'public-key') return { ways, secrets: [], publicKeys: publicKeysIn(text) };
+  const secrets = secretsIn(text, sender.maxSecrets);
+  if (rule.scheme === 'standard-webhooks' && !secrets.every((secret) => ways.some((way) => fits(way, secret))))
+    throw new FileError('it must contain secrets in base64, with or without the prefix whsec_');
+  return { ways, secrets, publicKeys: [] };
+}
+
+function waysOf(rule: Exclude<Verify, { scheme: 'none' }>): readonly Way[] {
+  switch (rule.scheme) {
+    case 'hmac':
+    case 'public-key': {
+      const { scheme, header = '', prefix, encoding, algorithm, signs = WHOLE_BODY, url, tolerance } = rule;
+      return [
+        {
+          kind: scheme,
+          in: rule.in ?? { place: 'header', name: header },
+          prefix,
+          encoding,
+          algorithm,
+          signs,
+          secretEncoding: 'secretEncoding' in rule ? rule.secretEncoding : 'text',
+          toleranceMs: tolerance ?? USUAL_TOLERANCE_MS,
+          url,
+        },
+      ];
+    }
+    case 'standard-webhooks':
+      return STANDARD_WAYS;
+    case 'microsoft-graph':
+      return [{ kind: 'client-state' }];
+    case 'basic':
+      return [{ kind: 'basic' }];
+    case 'token':
+      return [{ kind: 'token', in: rule.in }];
+  }
+}
+
+const coversQuery = (way: Way): boolean => (isSignature(way) ? hasSlot(way.signs, 'url') : way.kind !== 'client-state');
+
+/** Whoever reads such a signature could post its body again at any time, with other headers. It is made anew for a push. */
+const neverExpires = (way: Way): boolean =>
+  way.kind === 'hmac' && timesOf(way).length === 0 && !hasSlot(way.signs, 'part');
+
+const spelt = (at: Place): string[] =>
+  at.place === 'header' ? spellingsOf(at.name).map((name) => `header:${name}`) : [placeText(at)];
+
+const placesOf = (way: Way): string[] => spelt(fieldOf(way));
+
+function usedPlacesOf(headers: readonly string[], key: readonly KeyPlace[], ways: readonly Way[]): Set<string> {
+  const signed = ways.filter(isSignature).flatMap((way) => [way.in, ...way.signs]);
+  return new Set([
+    ...headers.map((name) => `header:${name}`),
+    ...key.flatMap((at) => ('header' in at ? `header:${at.header}` : 'parameter' in at ? `query:${at.parameter}` : [])),
+    ...signed.flatMap((slot) => (slot.place === 'header' || slot.place === 'query' ? spelt(slot) : [])),
+  ]);
+}
+
+function warningsOf(entry: SourceEntry, signer: Verifier | null, headers: readonly string[]): string[] {
+  const { ways = [], secrets = [] } = signer ?? {};
+  const isBasic = ways[0]?.kind === 'basic';
+  const passwords = isBasic ? secrets.map((secret) => secret.slice(secret.indexOf(':') + 1)) : secrets;
+  const warnings: string[] = [];
+  if (passwords.some(({ length }) => length < MIN_SECRET_LENGTH))
+    warnings.push(`its secret can be guessed, because it has fewer than ${MIN_SECRET_LENGTH} characters`);
+  if (ways[0]?.kind === 'hmac' && !secrets.every((secret) => ways.some((way) => fits(way, secret))))
+    warnings.push('a secret is not written in its secretEncoding, so no signature matches it');
+  if (headers.length < (entry.headers?.length ?? 0)) warnings.push('headers with passwords or tokens are not stored');
+  if (entry.dedupKey?.some((at) => 'path' in at && at.path.includes('*')) === true)
+    warnings.push('a dedupKey with * is found only in lists of one element; "items" makes an item of each element');
+  if (entry.dedupKey?.some((at) => 'parameter' in at && isCredentialName(at.parameter)) === true)
+    warnings.push('its dedupKey names a parameter that looks like a credential; everybody who reads items sees it');
+  return warnings;
+}

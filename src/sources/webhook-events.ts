@@ -1,0 +1,95 @@
+// Divides a webhook into its events, each with its content and its deduplication key.
+import { isAscii } from 'node:buffer';
+import { Body } from '../items/body/body.ts';
+import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
+import { comparedMembers, earlierKeyOfRest, type Head, keyAt, keyOfParts, keyOfRest } from './dedup-key.ts';
+import { type Element, elementsOf } from './elements.ts';
+import type { Comparison } from './source.ts';
+import { webhookPrefix } from './webhook.ts';
+
+export type WebhookEvent = NewItem & {
+  readonly content: Content & { readonly bytes: Buffer };
+  /** Null if the event is the whole body. */
+  readonly element: Element | null;
+  /** The key of the source is missing, so that the next rule compares the event. */
+  readonly lacksKey: boolean;
+  /** The event as release 0.2.0 saved it, if its identity was another one. */
+  readonly earlier: NewItem | null;
+};
+
+/** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
+const MAX_EVENTS_IN_ENVELOPES = 100;
+/** Each webhook is another event. */
+const EACH = [{ isWebhookId: true }] as const;
+/** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
+const CLOUD_EVENT = [{ header: 'ce-source' }, { header: 'ce-id' }];
+
+/** The elements that become items. None if the whole body is one. */
+export function listedIn({ items, keepsEnvelope }: Comparison, body: Body): readonly Element[] {
+  const elements = items === null ? [] : elementsOf(body, items);
+  return keepsEnvelope && elements.length > MAX_EVENTS_IN_ENVELOPES ? [] : elements;
+}
+
+export function eventsOf(rules: Comparison, head: Head, body: Body, elements = listedIn(rules, body)): WebhookEvent[] {
+  const eventOf = (compared: Body, shown: Body, element: Element | null, index?: number): WebhookEvent => {
+    const { dedupKey, lacksKey } = keyOf(rules, head, compared, index);
+    const content = contentOf(shown);
+    const hasRawBytes = body.hasRawBytes && !isAscii(content.bytes);
+    const details = { ...(dedupKey !== null && { dedupKey }), ...(hasRawBytes && { hasRawBytes }) };
+    const earlier = element === null ? asSavedBySecondRelease(rules, head, body, dedupKey, lacksKey) : null;
+    return { content, details, element, lacksKey, earlier };
+  };
+  if (elements.length === 0) return [eventOf(body, body, null)];
+  return elements.map((element, index) => {
+    const compared = Body.ofText(element.bytes, '');
+    const shown = rules.keepsEnvelope ? Body.ofText(Buffer.from(element.alone()), body.type) : compared;
+    return eventOf(compared, shown, element, index);
+  });
+}
+
+/** The first rule that applies gives the key. Without one, the content is compared. */
+function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, body: Body, index?: number) {
+  const members = isNotice === undefined && ignored.length === 0 ? null : comparedMembers(body);
+  const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
+  const ownKey = places && keyAt(places, head, body, index);
+  const dedupKey =
+    ownKey ??
+    (members === null || ignored.length === 0 ? null : keyOfRest(members.text, ignored)) ??
+    keyAt([{ header: `${webhookPrefix(head)}-id` }], head, body, index) ??
+    keyAt(CLOUD_EVENT, head, body, index) ??
+    (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
+    keyOfParts(body) ??
+    // Two webhooks without any content are two events.
+    (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null);
+  return { dedupKey, lacksKey: key !== null && ownKey === null };
+}
+
+/** Release 0.2.0 knew no `*` in a key, ignored elements in another way, and kept deep JSON as JSON. */
+function asSavedBySecondRelease(
+  rules: Comparison,
+  head: Head,
+  body: Body,
+  presentKey: string | null,
+  lacksKey: boolean,
+): NewItem | null {
+  const hasStar = rules.key?.some((place) => 'path' in place && place.path.includes('*')) === true;
+  if (rules.key !== null && !lacksKey && !hasStar) return null;
+  const rest = rules.ignored.length < 2 ? null : comparedMembers(body);
+  const dedupKey =
+    (rest && earlierKeyOfRest(rest.text, rules.ignored)) ??
+    (hasStar ? keyOf({ ...rules, key: null }, head, body).dedupKey : presentKey);
+  if (dedupKey === presentKey && !isTooDeep(body)) return null;
+  const content = isTooDeep(body) ? new EncodedContent('json', body.utf8) : contentOf(body);
+  return { content, details: dedupKey === null ? {} : { dedupKey } };
+}
+
+const isTooDeep = (body: Body): boolean =>
+  body.kind === 'json' && (body.json?.outline.levels ?? 0) > MAX_CONTENT_LEVELS;
+
+/** Stores invalid and too deeply nested JSON as text, because the sender cannot correct it. */
+function contentOf(body: Body): EncodedContent {
+  const json = body.kind === 'json' && !isTooDeep(body) ? body.json : null;
+  const text = json?.isString === true ? json.scalar : undefined;
+  if (text?.isWellFormed() === true) return new EncodedContent('string', Buffer.from(text));
+  return new EncodedContent(json === null ? 'string' : 'json', body.utf8);
+}

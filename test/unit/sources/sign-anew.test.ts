@@ -1,0 +1,175 @@
+// A stored webhook, signed anew three days later. test/unit/sources/sender-packages.test.ts has the checks of the senders.
+import { gzipSync } from 'node:zlib';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
+import { requestOf } from '../../../src/items/original.ts';
+import { importedItem } from '../../../src/sources/imported-item.ts';
+import { signAnew, type SignedRequest } from '../../../src/sources/signing/sign-anew.ts';
+import type { Source } from '../../../src/sources/source.ts';
+import {
+  FORM,
+  hmac,
+  NAMES,
+  NOW_MS,
+  requestTo,
+  SECRET,
+  type Sent,
+  senderSources,
+  sentBy,
+} from '../../support/senders.ts';
+import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
+import { type Headers, sharedTestApp } from '../../support/test-app.ts';
+
+const RECEIVER = 'https://app.example.com/hooks';
+const LATER_MS = NOW_MS + 3 * 86_400_000;
+const secretFile = 'secret';
+const OWN = { scheme: 'hmac', in: 'query:sig', encoding: 'base64', signs: '{query:ts}{body}', secretFile };
+const sources = new Map<string, Source>([
+  ...senderSources(),
+  ['open', sourceWith({ verify: 'none' })],
+  ['own', sourceWith({ verify: OWN }, SECRET)],
+  [
+    'two',
+    sourceWith({ verify: { scheme: 'token', in: 'header:x-who', secretFile } }, 'the old secret\nthe new secret'),
+  ],
+]);
+const sourceNamed = (name: string) => sources.get(name) ?? expect.fail(name);
+const service = await sharedTestApp({ sources });
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], now: NOW_MS }));
+afterEach(() => void vi.useRealTimers());
+
+/** The last item that a webhook saves. */
+async function itemOf(name: string, sent = sentBy(name), payload: string | Buffer = sent.body): Promise<NewItem> {
+  const answer = await service.app.inject({ ...requestTo(name, sent), payload });
+  expect(answer.statusCode).toBeLessThan(300);
+  return service.items.saves.at(-1)?.item as NewItem;
+}
+
+function signedLater(item: NewItem, { signer }: Pick<Source, 'signer'>, url = RECEIVER): SignedRequest {
+  vi.setSystemTime(LATER_MS);
+  return signAnew(requestOf(item), signer, { url, nowMs: LATER_MS });
+}
+
+/** Whether a second service with the same source would accept it. */
+function isAccepted({ method, url, headers, body }: SignedRequest, source: Source): boolean {
+  const [address = '', query = ''] = url.split('?');
+  return secretOf(source, { ...webhook({ method, headers, query, body }), urls: () => [address] }, LATER_MS) !== null;
+}
+
+const WITH_SECRETS = NAMES.filter((name) => name !== 'paypal' && name !== 'sendgrid');
+
+test.each(WITH_SECRETS)('%s: it is what the sender would send now', async (name) => {
+  const signed = signedLater(await itemOf(name), sourceNamed(name));
+  const now = sentBy(name, signed.body.toString(), RECEIVER);
+  expect(signed).toMatchObject({ method: 'POST', url: RECEIVER + now.query, headers: now.headers, unsigned: null });
+  expect(isAccepted(signed, sourceNamed(name))).toBe(true);
+  // These two have the time in the body.
+  expect(signed.body.toString() === sentBy(name).body).toBe(name !== 'linear' && name !== 'mailgun');
+});
+
+test.each(WITH_SECRETS.filter((name) => name !== 'mandrill' && name !== 'microsoft-graph'))(
+  '%s: an imported event is signed',
+  (name) => {
+    const content = { kind: 'json', text: '{"id":9007199254740993}' } as const;
+    const signed = signedLater(
+      importedItem(sourceNamed(name), { content, details: { dedupKey: 'k1' } }).item,
+      sourceNamed(name),
+    );
+    expect([signed.unsigned, isAccepted(signed, sourceNamed(name))]).toEqual([null, true]);
+    expect(signed.body.toString()).toContain('"id":9007199254740993');
+  },
+);
+
+test('an imported event has its key in the header, or stands in the list, where its handler looks', () => {
+  const item = { content: { kind: 'json', text: '{"a":1}' }, details: { dedupKey: 'k1' } } as const;
+  expect(requestOf(importedItem(sourceNamed('github'), item).item).headers['x-github-delivery']).toBe('k1');
+  expect(requestOf(importedItem(sourceNamed('hubspot'), item).item).body.toString()).toBe('[{"a":1}]');
+});
+
+const plain = (body: string, headers: Headers = {}, query = ''): Sent => ({ body, headers, query });
+
+describe('nothing is signed', () => {
+  test.each<[string, () => Promise<NewItem> | NewItem]>([
+    [
+      'for a client with the name of the source, or an earlier release',
+      () => ({ content: { kind: 'json', text: '{}' }, details: NO_DETAILS }),
+    ],
+    ['that came while the source asked for no signature', () => itemOf('open', plain('{}', { host: 'localhost' }))],
+    ['that came while the source had another scheme', () => itemOf('monday')],
+  ])('%s', async (_name, create) => {
+    const signed = signedLater(await create(), sourceNamed('stripe'));
+    expect(signed.unsigned).toEqual(expect.any(String));
+    expect([signed.url, signed.headers['stripe-signature']]).toEqual([RECEIVER, undefined]);
+  });
+
+  test('with a public key; the signature of the sender goes along', async () => {
+    const sent = sentBy('sendgrid');
+    const signed = signedLater(await itemOf('sendgrid', sent), sourceNamed('sendgrid'));
+    expect(signed).toMatchObject({ headers: sent.headers, unsigned: expect.stringContaining('private key') as string });
+  });
+});
+
+test.each([
+  ['hubspot', '[{"a":1}, {"a":2}]', '[{"a":2}]'],
+  ['okta', '{"data":{"events":[{"uuid":"a"},{"uuid":"b"}]}}', '{"data":{"events":[{"uuid":"b"}]}}'],
+])('%s: one of several events is signed in its envelope', async (name, body, alone) => {
+  const signed = signedLater(await itemOf(name, sentBy(name, body)), sourceNamed(name));
+  expect([signed.body.toString(), isAccepted(signed, sourceNamed(name))]).toEqual([alone, true]);
+});
+
+test('the query goes along, but cannot replace that of the receiver, nor does the host', async () => {
+  const item = await itemOf('monday', plain('{}', { 'x-forwarded-host': 'a' }, `?shop=a%20b&v=1&token=${SECRET}`));
+  const { url, headers } = signedLater(item, sourceNamed('monday'), `${RECEIVER}?v=2`);
+  expect(url).toBe(`${RECEIVER}?v=2&shop=a%20b&token=${encodeURIComponent(SECRET)}`);
+  expect(Object.keys(headers).filter((name) => name.includes('host'))).toEqual([]);
+});
+
+test('a scheme of the sources file is renewed like a well-known one', async () => {
+  const query = `?ts=${NOW_MS}&sig=${encodeURIComponent(hmac(`${NOW_MS}{}`, 'base64'))}`;
+  const { url } = signedLater(await itemOf('own', plain('{}', {}, query)), sourceNamed('own'));
+  expect(url).toBe(`${RECEIVER}?ts=${LATER_MS}&sig=${encodeURIComponent(hmac(`${LATER_MS}{}`, 'base64'))}`);
+});
+
+test('of two secrets it has the one that the sender used, while that is in the file', async () => {
+  const [before, after] = [
+    await itemOf('two', plain('1', { 'x-who': 'Bearer the old secret' })),
+    await itemOf('two', plain('2', { 'x-who': 'the new secret' })),
+  ];
+  const { signer } = sourceNamed('two');
+  expect([before, after].map((item) => signedLater(item, { signer }).headers['x-who'])).toEqual([
+    'Bearer the old secret',
+    'the new secret',
+  ]);
+  const replaced = { signer: signer && { ...signer, secrets: ['the new secret'] } };
+  expect([before, after].map((item) => signedLater(item, replaced).headers['x-who'])).toEqual([
+    'Bearer the new secret',
+    'the new secret',
+  ]);
+});
+
+test('a body that was signed before it was compressed is signed like that again', async () => {
+  const sent = sentBy('stripe');
+  const packed = gzipSync(sent.body);
+  const item = await itemOf('stripe', { ...sent, headers: { ...sent.headers, 'content-encoding': 'gzip' } }, packed);
+  const { body, headers } = signedLater(item, sourceNamed('stripe'));
+  expect(body.equals(packed)).toBe(true);
+  expect(headers).toMatchObject({ ...sentBy('stripe').headers, 'content-encoding': 'gzip' });
+});
+
+const part = (name: string, value: string) =>
+  `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
+const mail = (seconds: number) =>
+  Buffer.from(
+    `${part('scan', '\xff\xd8\x00')}${part('timestamp', `${seconds}`)}${part('token', 't')}${part('signature', hmac(`${seconds}t`))}--b0--\r\n`,
+    'latin1',
+  );
+const form = (seconds: number) => Buffer.from(`a=%E4+b&timestamp=${seconds}&token=t&signature=${hmac(`${seconds}t`)}`);
+
+test.each([
+  ['a form', form, FORM],
+  ['a multipart form', mail, { 'content-type': 'multipart/form-data; boundary=b0' }],
+])('in %s of Mailgun, only time and signature change', async (_name, bodyAt, headers) => {
+  const item = await itemOf('mailgun', plain('', headers), bodyAt(NOW_MS / 1_000));
+  expect(signedLater(item, sourceNamed('mailgun')).body).toEqual(bodyAt(LATER_MS / 1_000));
+});
