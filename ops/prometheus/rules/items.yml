@@ -141,7 +141,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A subscription has an unfinished item that is over an hour old.
-          description: '`npx items subscriptions` names the problem or the last error. Without one, start the consumer, or more of its workers.'
+          description: '`npx --no-install items subscriptions` names the problem or the last error. Without one, start the consumer, or more of its workers.'
           runbook_url: docs/runbook.md#consumerbehind
       - alert: ConsumerStopped
         expr: max by (subscription) (last_over_time(subscription_stopped{job="items"}[20s])) > 0
@@ -149,7 +149,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A subscription delivers nothing. Its items wait.
-          description: '`npx items subscriptions` names the cause.'
+          description: '`npx --no-install items subscriptions` names the cause.'
           runbook_url: docs/runbook.md#consumerstopped
       - alert: ItemsParked
         expr: max by (subscription) (last_over_time(subscription_items{job="items", state="parked"}[20s])) > 0
@@ -157,7 +157,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A consumer has given up some items. They wait for you.
-          description: '`npx items parked NAME` says why. Then add `--retry all`, or `--drop ID` to give one up.'
+          description: '`npx --no-install items parked NAME` says why. Then add `--retry all`, or `--drop ID` to give one up.'
           runbook_url: docs/runbook.md#itemsparked
       - alert: SourceLosesEvents
         expr: sum by (source) (increase(source_repeats_total{job="items"}[1h])) > 5

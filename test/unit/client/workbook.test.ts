@@ -130,7 +130,7 @@ describe('merged cells', () => {
   });
 
   test('that only make the cells of a report larger add nothing', async () => {
-    const rows = [['order', null, 'total'], [], ['A-17', null, 9.5], [], ['A-18']];
+    const rows = [['order', null, 'total'], [], ['A-17', null, 9.5], ['stale'], ['A-18']];
     expect(await rowsOf({ rows, merged: ['A1:B2', 'C1:C2', 'A3:B4', 'C3:C4', 'A5:B5'] })).toEqual(ROWS);
   });
 

@@ -52,6 +52,11 @@ test('every npm script in the README exists', () => {
   for (const name of named) expect(['ci', 'install', ...Object.keys(scripts)]).toContain(name);
 });
 
+test('no command lets npm fetch a foreign package that has the name of one of ours', () => {
+  const texts = [...PAGES, ...globSync('ops/prometheus/rules/*.yml', { cwd: ROOT })];
+  expect(texts.filter((page) => /npx (items|item-integration)\b/.test(read(page)))).toEqual([]);
+});
+
 test('the table of faults names every scenario, and otherwise only existing test files', () => {
   const rows = read('docs/guarantees.md').match(/^\| .*(?=\|$)/gm) ?? [];
   const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/-]+(?=`)/g) ?? []);
