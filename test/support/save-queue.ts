@@ -20,7 +20,7 @@ type World = {
   random?: () => number;
   probe?: Probe;
   /** Replaces parts of the store, other than its saves. */
-  parts?: Partial<Pick<QueueStore, 'claimKey' | 'setup'>>;
+  parts?: Partial<Pick<QueueStore, 'claimKey' | 'setup' | 'tally'>>;
 };
 
 type RequestOptions = {

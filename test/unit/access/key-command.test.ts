@@ -148,3 +148,16 @@ describe('without --file', () => {
     expect([clientsIn('api-keys.json'), clientsIn('keys/api-keys.json')]).toEqual([['acme', 'second'], ['third']]);
   });
 });
+
+test('a key lasts from 1 to 36,500 days, and further arguments are rejected', () => {
+  const { id } = create('--expires-days', '1');
+  create('--expires-days', '36500');
+  expect(() => create('--expires-days', '36501')).toThrow(KeyUsageError);
+  for (const args of [
+    ['revoke', id, id],
+    ['create', id, '--client', 'new'],
+    ['renew', '--client', 'new'],
+  ]) {
+    expect(() => run(...args), args.join(' ')).toThrow(KeyUsageError);
+  }
+});

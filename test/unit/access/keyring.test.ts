@@ -77,3 +77,10 @@ describe('an invalid file is rejected', () => {
     expect(() => parseKeyFile(text, nowMs)).not.toThrow('secret-text');
   });
 });
+
+test('a key that expires is no longer valid for running requests', () => {
+  const { file, key } = create(EMPTY_KEY_FILE, 'acme', SOON);
+  const keyring = new Keyring(file);
+  const caller = keyring.callerOf(`Bearer ${key}`, nowMs);
+  expect([-1, 0].map((ms) => keyring.isStillValid(caller!, SOON.getTime() + ms))).toEqual([true, false]);
+});

@@ -134,3 +134,27 @@ describe('the keeper', () => {
     });
   });
 });
+
+test.each([
+  [100, true],
+  [0, false],
+])('a late failover is helped only with a promotable replica: priority %i', async (priority, isHelped) => {
+  const { keeper, seen, clock } = keeperOver(async (node) => (node === 'a' ? null : { ...IN_SYNC, priority }));
+  // So old that it marks nothing.
+  clock.nowMs = 100_000;
+  await keeper.update(poll(5_000));
+  const nodes = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
+  for (const atMs of [6_000, 21_000]) {
+    const answer = { master: 'a', nodes, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 5_000 };
+    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
+  }
+  expect([keeper.canFailOver, seen]).toEqual([isHelped, isHelped ? ['b forgets its loss', 'done b help'] : []]);
+});
+
+test('knows the state of each node, and forgets nodes that have left', async () => {
+  const { keeper } = keeperOver(async () => IN_SYNC);
+  await keeper.update(poll(5_000));
+  expect([Object.fromEntries(keeper.states), keeper.isAlone]).toEqual([{ a: 'master', b: 'promotable' }, false]);
+  await keeper.update(poll(5_000, { known: ['a'] }));
+  expect([[...keeper.states.keys()], keeper.isAlone, keeper.canFailOver]).toEqual([['a'], true, false]);
+});

@@ -42,3 +42,23 @@ test('does nothing if a Sentinel saw the master later than the keeper, because t
 test('does nothing without a majority of the Sentinels', () => {
   expect(helped((second) => [second])).toEqual(['-', '-', '-', '-', '-']);
 });
+
+test.each([
+  ['do not report the master as down', { nodes: new Map() }],
+  ['name another master', { master: 'c', nodes: new Map([['c', { isDown: true, priority: null, infoAgeMs: 0 }]]) }],
+  ['are in a failover', { isFailingOver: true }],
+])('does nothing while the Sentinels %s', (_name, change) => {
+  const late = new LateFailover();
+  late.update(poll(0, null));
+  const results = [30, 60].map((second) => {
+    const look = poll(second, [second, second, second]);
+    return late.update({ ...look, answers: look.answers.map((one) => ({ ...one, ...change })) });
+  });
+  expect(results).toEqual([null, null]);
+});
+
+test('waits again for the whole time after the master was back', () => {
+  const late = new LateFailover();
+  const looks = [poll(0, null), poll(1, [1, 1, 1]), poll(10, null), poll(20, [10, 10, 10]), poll(35, [25, 25, 25])];
+  expect(looks.map((look) => late.update(look))).toEqual([null, null, null, null, { master: 'a', replicas: ['b'] }]);
+});

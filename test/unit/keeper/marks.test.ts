@@ -164,3 +164,36 @@ describe('a former master', () => {
     expect(afterLooks('a', master(0), now, now, now, now, now, now)).toEqual(follow);
   });
 });
+
+test('a replica that follows the master is never redirected, and neither is the master', () => {
+  const looks = Array.from({ length: 10 }, () => ({ named: [] }));
+  expect([afterLooks('b', replica(100), ...looks), afterLooks('a', replica(0, 'c'), ...looks)]).toEqual([[], []]);
+});
+
+test.each<[string, PollReplies[], boolean]>([
+  ['was replaced', [{}, { master: 'b' }], true],
+  ['is master again', [{}, { master: 'b' }, { named: [] }], false],
+  ['may be promoted just now', [{}, { master: 'b', isFailingOver: true }], false],
+])('whether a node that %s is a former master', (_name, looks, isFormer) => {
+  const marks = new Marks();
+  for (const look of looks) marks.update(seen(look));
+  expect(marks.isFormerMaster('a', seen(looks.at(-1) ?? {}))).toBe(isFormer);
+});
+
+test.each<[string, PollReplies[], number[]]>([
+  ['it caught up in between', [{ inSync: { c: 0 } }, {}, { inSync: { c: 0 } }], [100, 100, 100]],
+  ['the other one was unmarked', [{ inSync: { c: 0 } }, { inSync: { c: 0 } }, { inSync: { c: 0 } }], [100, 0, 0]],
+  [
+    'the other one has just caught up',
+    [{ inSync: {} }, { inSync: {} }, { inSync: { c: NOW_MS + 1_500 } }],
+    [100, 100, 100],
+  ],
+])('a late replica can still be promoted if %s', (_name, looks, prioritiesOfC) => {
+  const marks = new Marks();
+  for (const [second, look] of looks.entries()) {
+    const poll = { ...seen(look), askedAtMs: NOW_MS + second * 1_000 };
+    marks.update(poll);
+    marks.decide('c', replica(prioritiesOfC[second] ?? 0), poll);
+  }
+  expect([...marks.missed]).toEqual([]);
+});

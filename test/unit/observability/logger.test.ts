@@ -56,3 +56,15 @@ test('a fatal line and all lines before it are written at once, like everything 
   logger.flush();
   expect(text).toMatch(/third/);
 });
+
+test('the lines of a turn are written together at its end, and once', async () => {
+  const writes: string[] = [];
+  const gatherer = new LineGatherer({ write: (text) => void writes.push(text) });
+  for (const lines of [['a\n', 'b\n'], ['c\n']]) {
+    for (const line of lines) gatherer.write(line);
+    await new Promise(setImmediate);
+  }
+  expect(writes).toEqual(['a\nb\n', 'c\n']);
+  gatherer.write('x'.repeat(65_536));
+  expect(writes).toHaveLength(3);
+});

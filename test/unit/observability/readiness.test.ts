@@ -141,3 +141,19 @@ describe('the regular check of the store', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 });
+
+test('an instance can serve from its start until it loses the store or the setup is unsafe', () => {
+  let nowMs = 0;
+  const readiness = new Readiness(TOLERANCE_MS, () => nowMs);
+  const state = () => [readiness.canServe, readiness.cannotStart];
+  readiness.storeResponded(true);
+  expect(state()).toEqual([false, false]);
+  readiness.obstructedBy([problem('forbids')]);
+  expect(state()).toEqual([false, true]);
+  readiness.started();
+  expect(state()).toEqual([false, false]);
+  readiness.obstructedBy([]);
+  expect(state()).toEqual([true, false]);
+  nowMs += TOLERANCE_MS + 1;
+  expect(state()).toEqual([false, false]);
+});

@@ -1,7 +1,7 @@
 // The forecast of full memory, compared with a simulated Redis.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { secondsUntilFull } from '../../../src/status/figures.ts';
+import { latest, secondsUntilFull, sumBySource } from '../../../src/status/figures.ts';
 
 const EXPIRED_BYTES = 50;
 
@@ -49,4 +49,22 @@ test('is unknown without a limit, a rate or enough items', () => {
   expect(secondsUntilFull({ ...storage, limitBytes: null }, 1)).toBeNull();
   expect(secondsUntilFull(storage, 0)).toBeNull();
   expect(secondsUntilFull({ ...storage, items: 10 }, 1)).toBeNull();
+});
+
+test('sources are added up and sorted, and their last webhook is the latest at any instance', () => {
+  const counts = { saved: 1, duplicate: 2, invalid: 3, failed: 4 };
+  const [chat, shop] = [
+    { name: 'chat', ...counts },
+    { name: 'shop', ...counts, expectEveryMs: 60 },
+  ];
+  const twice = { saved: 2, duplicate: 4, invalid: 6, failed: 8 };
+  expect(sumBySource([{ ...shop, lastAt: 9 }, chat, { ...shop, lastAt: 5 }, chat])).toEqual([
+    { ...chat, ...twice },
+    { ...shop, ...twice, lastAt: 9 },
+  ]);
+});
+
+test('the latest failover is found wherever it stands', () => {
+  const failovers = [1, 3, null, 2].map((at) => (at === null ? null : { from: 'a', to: 'b', at, withoutMasterMs: 0 }));
+  expect(latest(failovers)?.at).toBe(3);
 });

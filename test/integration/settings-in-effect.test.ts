@@ -1,0 +1,113 @@
+// Settings reach the parts that they are for. Unit tests give these parts their values directly.
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { createKey, EMPTY_KEY_FILE } from '../../src/access/key-file.ts';
+import { EventStream } from '../support/event-stream.ts';
+import { post, statusOfPost } from '../support/http-load.ts';
+import { sampleOf } from '../support/metrics-text.ts';
+import { RedisServer } from '../support/redis-server.ts';
+import { ServiceProcess } from '../support/service-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+const redis = await RedisServer.started();
+
+async function start(settings: Readonly<Record<string, string>>) {
+  const service = new ServiceProcess({ REDIS_URL: redis.url, REDIS_KEY_PREFIX: `${randomUUID()}:`, ...settings });
+  const url = await service.ready();
+  return { service, url, opsUrl: service.lines.find(({ msg }) => msg === 'listening')?.['opsUrl'] as string };
+}
+
+/** Unlike fetch, it can send any Host. */
+const statusOf = (url: string, headers: Readonly<Record<string, string>> = {}): Promise<number | undefined> =>
+  new Promise((resolve, reject) => {
+    const answered = (response: IncomingMessage): void => resolve(response.destroy().statusCode);
+    get(url, { headers, agent: false }, answered).on('error', reject);
+  });
+
+test('limits of contents, consumers and hosts, and origins', async () => {
+  const { url, service } = await start({
+    MAX_CONTENT_BYTES: '2000',
+    MAX_FEED_CONSUMERS: '1',
+    ALLOWED_HOSTS: 'Items.example',
+    CORS_ORIGINS: '*',
+  });
+  expect([await statusOfPost(url, 'x'.repeat(2_000)), await statusOfPost(url, 'x'.repeat(2_001))]).toEqual([201, 422]);
+  await using feed = await EventStream.open(`${url}/v1/items/feed`);
+  expect([feed.response.statusCode, await statusOf(`${url}/v1/items/feed`)]).toEqual([200, 503]);
+  const withHost = (host: string) => statusOf(`${url}/v1/stats`, { host });
+  expect([await withHost('items.example'), await withHost('other.example')]).toEqual([200, 400]);
+  const { headers } = await fetch(`${url}/v1/stats`, { headers: { origin: 'https://app.example' } });
+  expect(headers.get('access-control-allow-origin')).toBe('*');
+  expect(service.stdout).toContain('every website can read, save and erase items');
+  expect([await statusOf(`${url}/metrics`), await statusOf(`${url}/status`)]).toEqual([200, 200]);
+});
+
+test.each([
+  [{ RATE_LIMIT_PER_SECOND: '5' }, 'q=10;w=2'],
+  [{ RATE_LIMIT_PER_SECOND: '5', RATE_LIMIT_BURST: '20' }, 'q=20;w=4'],
+])('the rate limit %o', async (settings, policy) => {
+  const { url } = await start(settings);
+  expect((await post(url, 'any')).headers.get('ratelimit-policy')).toBe(`"default";${policy}`);
+});
+
+test.each([
+  ['loopback', 200],
+  ['10.0.0.1', 429],
+])('concurrent requests are limited for each address, with TRUST_PROXY=%s', async (TRUST_PROXY, statusOfOther) => {
+  const { url } = await start({ MAX_REQUESTS_PER_CLIENT: '1', TRUST_PROXY });
+  const [one, other] = [{ 'x-forwarded-for': '192.0.2.1' }, { 'x-forwarded-for': '192.0.2.2' }];
+  await using running = await EventStream.open(`${url}/v1/items/feed`, one);
+  expect(running.response.statusCode).toBe(200);
+  expect([await statusOf(`${url}/v1/stats`, one), await statusOf(`${url}/v1/stats`, other)]).toEqual([
+    429,
+    statusOfOther,
+  ]);
+});
+
+const statusesAt = (base: string) =>
+  Promise.all(['/status', '/metrics', '/v1/stats'].map((path) => statusOf(base + path)));
+
+test('with API keys and a port for operators, clients get neither the status page nor metrics', async () => {
+  const API_KEYS_FILE = join(temporaryFolder('keys'), 'keys.json');
+  const { file } = createKey(EMPTY_KEY_FILE, { client: 'shop', scopes: ['items:read'], expiresAt: null }, new Date());
+  writeFileSync(API_KEYS_FILE, JSON.stringify(file));
+  const { url, opsUrl } = await start({ API_KEYS_FILE, METRICS_PORT: '0' });
+  expect([await statusesAt(url), await statusesAt(opsUrl)]).toEqual([
+    [404, 404, 401],
+    [200, 200, 404],
+  ]);
+});
+
+test('a save beyond MAX_PENDING_SAVES is rejected at once', async () => {
+  const { url } = await start({ MAX_PENDING_SAVES: '1' });
+  redis.pause();
+  try {
+    const first = statusOfPost(url, 'first');
+    await expect.poll(() => sampleOf(url, 'item_saves_pending')).toBe(1);
+    expect(await (await post(url, 'second')).json()).toMatchObject({ status: 503, code: 'overloaded' });
+    redis.resume();
+    expect(await first).toBe(201);
+  } finally {
+    redis.resume();
+  }
+});
+
+test('a shutdown ends readiness, feeds and status pages first, and then no step is late', async () => {
+  const { url, service } = await start({ SHUTDOWN_GRACE_MS: '120000' });
+  await using feed = await EventStream.open(`${url}/v1/items/feed`);
+  await using status = await EventStream.open(`${url}/status/events`);
+  service.kill('SIGTERM');
+  for (const stream of [feed, status]) {
+    let last = await stream.next();
+    for (let block = last; block !== null; block = await stream.next()) last = block;
+    // Its client comes back when this instance is gone.
+    expect(last).toEqual({ retry: '3000' });
+  }
+  // On a busy machine, the port can be closed by now.
+  expect(await statusOf(`${url}/readyz`).catch(() => 503)).toBe(503);
+  expect(await service.ended()).toEqual({ code: 0, signal: null });
+  expect(service.lines.filter(({ level }) => level === 'error')).toEqual([]);
+});

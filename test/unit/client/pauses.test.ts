@@ -1,0 +1,156 @@
+// When the client sends a request again, and what it sends. Its fetch is replaced, and the test moves the clock.
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { problemFrom } from '../../../client/errors.ts';
+import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { collect } from '../../support/scripted-service.ts';
+
+type Answer = () => Response | 'hangs';
+
+beforeEach(() => {
+  useFakeTime();
+  const random = vi.spyOn(Math, 'random').mockReturnValue(1);
+  onTestFinished(() => random.mockRestore());
+});
+
+/** The last answer repeats. */
+function clientWith(answers: readonly Answer[], options: Partial<ItemsClientOptions> = {}) {
+  const zeroMs = performance.now();
+  const requests: { atMs: number; headers: Headers; signal: RequestInit['signal'] }[] = [];
+  const fetch = async (_url: unknown, { headers, signal }: RequestInit = {}): Promise<Response> => {
+    const answer = (answers[requests.length] ?? answers.at(-1))?.();
+    requests.push({ atMs: performance.now() - zeroMs, headers: new Headers(headers), signal });
+    if (answer instanceof Response) return answer;
+    return new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason as Error)));
+  };
+  const client = new ItemsClient({ baseUrl: 'http://items.test', fetch, ...options });
+  return { client, requests, times: () => requests.map(({ atMs }) => Math.round(atMs / 10) * 10) };
+}
+
+/** The result or the error, after ten minutes. */
+async function outcomeOf(work: Promise<unknown>): Promise<unknown> {
+  let outcome: unknown = 'still running';
+  const keep = (value: unknown): void => void (outcome = value);
+  work.then(keep, keep);
+  await vi.advanceTimersByTimeAsync(600_000);
+  return outcome;
+}
+
+const problem =
+  (status: number, code = 'any'): Answer =>
+  () =>
+    Response.json({ code }, { status });
+const text =
+  (body: string): Answer =>
+  () =>
+    new Response(body);
+const SOON = { retry: { deadlineMs: 1_000 } };
+
+const CALLS: [string, Answer, (client: ItemsClient, call?: { signal: AbortSignal }) => Promise<unknown>][] = [
+  ['a save', problem(409, 'save-in-progress'), (client, call) => client.save(1, call)],
+  ['a batch', text('{"results":[{"status":503}]}'), (client, call) => client.saveBatch([1], call)],
+  ['a stream', text('{"status":503}\n'), (client, call) => collect(client.saveStream([1], call))],
+];
+
+test.each(CALLS)('%s is repeated after growing pauses, until its deadline', async (_name, answer, call) => {
+  const { client, times } = clientWith([answer], SOON);
+  await outcomeOf(call(client));
+  expect(times()).toEqual([0, 100, 300, 700]);
+});
+
+test.each(CALLS)('%s is sent once without retries', async (_name, answer, call) => {
+  const { client, times } = clientWith([answer], { retry: false });
+  await outcomeOf(call(client));
+  expect(times()).toEqual([0]);
+});
+
+test.each(CALLS)('%s ends at once with its signal, also in a pause', async (_name, answer, call) => {
+  for (const first of [answer, (): 'hangs' => 'hangs']) {
+    const { client, times } = clientWith([first]);
+    const stop = new AbortController();
+    let outcome: unknown;
+    call(client, { signal: stop.signal }).catch((error: unknown) => (outcome = error));
+    await vi.advanceTimersByTimeAsync(50);
+    stop.abort('enough');
+    await vi.advanceTimersByTimeAsync(5);
+    expect([outcome, times(), vi.getTimerCount()]).toEqual(['enough', [0], 0]);
+    expect([await outcomeOf(call(client, { signal: stop.signal })), times()]).toEqual(['enough', [0]]);
+  }
+});
+
+test('an attempt has its own time limit, and the last one ends at the deadline', async () => {
+  const { client, requests, times } = clientWith([() => 'hangs'], {
+    retry: { deadlineMs: 1_000, attemptTimeoutMs: 600 },
+  });
+  client.stats().catch(() => {});
+  await vi.advanceTimersByTimeAsync(1_001);
+  expect([times(), requests[1]?.signal?.aborted]).toEqual([[0, 700], true]);
+});
+
+test('a stream that makes progress has no deadline, and skips no line that fails for the moment', async () => {
+  const answers = Array.from({ length: 19 }, () => text('{"status":201,"id":"1"}\n{"status":500}\n'));
+  const { client } = clientWith([...answers, text('{"status":201,"id":"1"}\n')], SOON);
+  const onInterruption = vi.fn<() => void>();
+  const results = collect(
+    client.saveStream(
+      Array.from({ length: 20 }, () => 1),
+      { onInterruption },
+    ),
+  );
+  expect(await outcomeOf(results)).toEqual(Array.from({ length: 20 }, () => ({ kind: 'saved', id: '1' })));
+  expect(onInterruption).toHaveBeenCalledTimes(19);
+});
+
+test('the feed waits as long as the service asks, longer after failures, and resumes at an id without an item', async () => {
+  const answers = [
+    text('retry: 1000\nid: c1\n\nevent: other\ndata: {}\n\n'),
+    problem(503),
+    text('retry: x\n\n'),
+    problem(401),
+  ];
+  const { client, requests, times } = clientWith(answers, { apiKey: 'key' });
+  const pauses: number[] = [];
+  const first = client.feed({ onInterruption: (_error, ms) => pauses.push(ms) }).next();
+  expect(await outcomeOf(first)).toMatchObject({ status: 401 });
+  expect([times(), pauses]).toEqual([
+    [0, 2_000, 5_000, 7_000],
+    [2_000, 3_000, 2_000],
+  ]);
+  expect(requests.map(({ headers }) => headers.get('last-event-id'))).toEqual([null, 'c1', 'c1', 'c1']);
+  expect(requests[0]?.headers.get('authorization')).toBe('Bearer key');
+});
+
+test('a character of the feed can be divided between chunks, and leaving ends the connection', async () => {
+  const bytes = Buffer.from('id: c1\nevent: item\ndata: {"content":"😀"}\n\n');
+  const chunks = [bytes.subarray(0, -6), bytes.subarray(-6)];
+  const { client, requests } = clientWith([() => new Response(ReadableStream.from(chunks))]);
+  const feed = client.feed();
+  expect((await feed.next()).value.item.content).toBe('😀');
+  await feed.return(undefined as never);
+  expect(requests[0]?.signal?.aborted).toBe(true);
+});
+
+test('a missing item is a value, and any other problem an error', async () => {
+  const gone = clientWith([problem(404, 'item-not-found')]).client;
+  expect([await gone.get('1'), await gone.delete('1')]).toEqual([null, false]);
+  await expect(clientWith([problem(403)]).client.get('1')).rejects.toMatchObject({ status: 403 });
+});
+
+test('only a duplicate counts as one in a batch', async () => {
+  const results = [
+    { status: 200, id: '1' },
+    { status: 409, code: 'duplicate-item', id: '1' },
+    { status: 409, code: 'save-in-progress', id: '1' },
+  ];
+  const { client, requests } = clientWith([() => Response.json({ results })], { retry: false });
+  const outcome = await client.saveBatch([1, 2, 3], { minimal: true });
+  expect(outcome.results.map(({ kind }) => kind)).toEqual(['duplicate', 'duplicate', 'failed']);
+  expect(requests[0]?.headers.get('prefer')).toBe('return=minimal');
+});
+
+test('a problem keeps its details, also that of a proxy its status', () => {
+  const body = { code: 'validation-failed', detail: 'wrong', errors: [{ pointer: '/content', detail: 'is missing' }] };
+  const error = problemFrom(422, new Headers({ 'x-request-id': 'r1' }), JSON.stringify(body));
+  expect(error).toMatchObject({ message: 'wrong', requestId: 'r1', errors: body.errors, body });
+  for (const other of ['null', '<html>']) expect(problemFrom(502, new Headers(), other).code).toBe('http-502');
+});

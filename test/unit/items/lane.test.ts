@@ -1,0 +1,107 @@
+// Group commit: when a commit leaves, and how long a new save is expected to wait.
+import { expect, test } from 'vitest';
+import { Lane } from '../../../src/items/lane.ts';
+import { PendingSave } from '../../../src/items/pending-save.ts';
+import type { Verdict } from '../../../src/items/ports.ts';
+import { setUp } from '../../support/save-queue.ts';
+import { settle, VirtualClock } from '../../support/virtual-clock.ts';
+
+const MEBIBYTE = 1_048_576;
+
+/** A lane whose commits end when the test says so. */
+function openLane() {
+  const clock = new VirtualClock();
+  const { request } = setUp({ clock });
+  const sizes: number[] = [];
+  const running: (() => void)[] = [];
+  const expired: PendingSave[] = [];
+  const commit = (commands: readonly unknown[]) =>
+    new Promise<Verdict[]>((resolve) => {
+      sizes.push(commands.length);
+      running.push(() => resolve(commands.map(() => ({ kind: 'busy' }))));
+    });
+  const lane = new Lane({
+    store: { commit },
+    clock,
+    committed() {},
+    settled() {},
+    expired: (save) => expired.push(save),
+  });
+  async function add(count: number, text = 'x', deadlineMs = 60_000): Promise<void> {
+    for (let i = 0; i < count; i++)
+      lane.add(
+        new PendingSave(
+          request(text, { deadlineMs }),
+          () => {},
+          () => {},
+        ),
+      );
+    await settle();
+  }
+  /** Ends the oldest commit after this time. */
+  async function finish(afterMs = 0): Promise<void> {
+    await clock.advance(afterMs);
+    running.shift()?.();
+    await settle();
+  }
+  return { lane, clock, sizes, expired, add, finish };
+}
+
+test('a second commit leaves early if twelve saves wait, and a third one never', async () => {
+  const { add, finish, sizes } = openLane();
+  await add(1);
+  await add(11);
+  expect(sizes).toEqual([1]);
+  await add(1);
+  await add(50);
+  expect(sizes).toEqual([1, 12]);
+  await finish();
+  expect(sizes).toEqual([1, 12, 50]);
+});
+
+test('a content that is larger than a commit leaves alone', async () => {
+  const { add, finish, sizes } = openLane();
+  await add(2, 'x'.repeat(MEBIBYTE + 1));
+  await finish();
+  expect(sizes).toEqual([1, 1]);
+});
+
+test('a save whose deadline passed in the queue is reported and not sent', async () => {
+  const { add, finish, sizes, expired } = openLane();
+  await add(1);
+  await add(1, 'late', 100);
+  await finish(100);
+  expect([sizes, expired.length]).toEqual([[1], 1]);
+});
+
+test('the expected wait follows the duration of commits, and ends with the backlog', async () => {
+  const { lane, add, finish } = openLane();
+  await add(5, 'x'.repeat(MEBIBYTE));
+  await finish(100);
+  expect(lane.waitMs).toBe(3 * 100);
+  // The newest commit counts for a quarter.
+  await finish(500);
+  expect(lane.waitMs).toBe(2 * 200);
+  for (let i = 0; i < 3; i++) await finish(200);
+  expect(lane.waitMs).toBe(0);
+});
+
+test('the time that a commit waited behind another does not count as its duration', async () => {
+  const { lane, add, finish } = openLane();
+  await add(1);
+  await add(12);
+  await finish(100);
+  await finish(100);
+  await add(2, 'x'.repeat(MEBIBYTE));
+  expect(lane.waitMs).toBe(100);
+});
+
+test('it is idle only without saves, and since its last commit ended', async () => {
+  const { lane, add, finish } = openLane();
+  const adding = add(1);
+  expect(lane.isIdleSince(1_000)).toBe(false);
+  await adding;
+  expect(lane.isIdleSince(1_000)).toBe(false);
+  await finish(100);
+  expect([99, 100].map((ms) => lane.isIdleSince(ms))).toEqual([false, true]);
+});

@@ -1,0 +1,95 @@
+// Which requests a command speaks for, and what each verdict means for them.
+import { expect, test } from 'vitest';
+import { identityOf, type NewItem } from '../../../src/items/content.ts';
+import { PendingSave } from '../../../src/items/pending-save.ts';
+import type { Verdict } from '../../../src/items/ports.ts';
+import type { SaveRequest } from '../../../src/items/save.ts';
+
+const ITEM: NewItem = { content: { kind: 'string', text: '1' }, details: { dedupKey: 'k' } };
+const POSITION = { ms: 1, seq: 0, partition: 0 };
+const MAX_BUSY_MS = 2_000;
+const KNOWN = {
+  kind: 'duplicate',
+  position: POSITION,
+  item: ITEM,
+  source: 'shop',
+  token: 'old',
+  reused: [],
+  unrecorded: [],
+} as const;
+
+/** A save of these requests. `answers` are the kinds of their outcomes, or the codes of their errors. */
+function saveOf(...requests: Partial<SaveRequest>[]) {
+  const answers: unknown[] = [];
+  let save: PendingSave | undefined;
+  for (const [i, given] of requests.entries()) {
+    const identity = identityOf(ITEM, 'shop');
+    const usual = {
+      identity,
+      item: ITEM,
+      source: 'shop',
+      token: `t${i}`,
+      tokenKind: 'random',
+      deadlineMs: 12_000,
+    } as const;
+    const waiter: Parameters<PendingSave['join']>[1] = (result) => {
+      answers[i] = result instanceof Error ? (result as Error & { code?: string }).code : result.kind;
+    };
+    if (save === undefined) save = new PendingSave({ ...usual, ...given }, waiter, () => {});
+    else save.join({ ...usual, ...given }, waiter);
+  }
+  const pending = save as PendingSave;
+  const tokens = (): string[] => pending.command().claims.map(({ token }) => token);
+  const commit = (verdict: Verdict, atMs = 0) => {
+    pending.command();
+    return pending.settle(verdict, atMs, atMs, MAX_BUSY_MS);
+  };
+  return { pending, answers, tokens, commit };
+}
+
+const key = (token: string, item = ITEM) => ({ token, tokenKind: 'key', item }) as const;
+
+test('each idempotency key gets one claim, and all other requests share one', () => {
+  expect(saveOf({}, key('a'), {}, key('a'), key('b')).tokens()).toEqual(['t0', 'a', 'b']);
+});
+
+test.each<[string, Partial<NewItem>]>([
+  ['another text', { content: { kind: 'string', text: '2' } }],
+  ['the same text as JSON', { content: { kind: 'json', text: '1' } }],
+  ['other headers', { details: { dedupKey: 'k', headers: { 'x-topic': 'paid' } } }],
+])('a request with %s gets no claim, because the first content would be saved in its name', (_name, change) => {
+  expect(saveOf({}, key('other', { ...ITEM, ...change }), key('equal', { ...ITEM })).tokens()).toEqual(['t0', 'equal']);
+});
+
+test('an idempotency key that a full store could not record is not acknowledged', () => {
+  const { commit, answers } = saveOf(key('a'), key('b'), {});
+  commit({ ...KNOWN, unrecorded: ['a'] });
+  expect(answers).toEqual(['storage-full', 'duplicate', 'duplicate']);
+});
+
+test('an item whose content has expired is a duplicate', () => {
+  const { commit, answers } = saveOf({}, { token: '' });
+  commit({ ...KNOWN, item: null, source: '', token: '' });
+  expect(answers).toEqual(['duplicate', 'duplicate']);
+});
+
+test('an item with the token that an earlier release gave this request is a replay', () => {
+  const { commit, answers } = saveOf({ tokenKind: 'batch', formerToken: 'old' }, { tokenKind: 'batch' });
+  commit(KNOWN);
+  expect(answers).toEqual(['replayed', 'duplicate']);
+});
+
+test('a locked item is in progress after the longest wait, counted from the first commit that found it', () => {
+  const { commit, answers } = saveOf({});
+  const steps = [5_000, 5_000 + MAX_BUSY_MS - 1, 5_000 + MAX_BUSY_MS].map((atMs) => commit({ kind: 'busy' }, atMs));
+  expect([steps, answers]).toEqual([['busy', 'busy', null], ['busy']]);
+});
+
+test('the trace of each request shows that it joined, and why it waits', () => {
+  const steps: string[] = [];
+  const trace = { enter: (step: string) => void steps.push(step) };
+  const { commit } = saveOf({}, { trace });
+  commit({ kind: 'busy' });
+  commit({ kind: 'unknown', failure: 'not-replicated', detail: '' });
+  expect(steps).toEqual(['join', 'busy', 'retry']);
+});

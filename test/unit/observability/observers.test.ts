@@ -1,0 +1,55 @@
+// What the store and the save queue report becomes the series and log lines that alerts and operators rely on.
+import { expect, test } from 'vitest';
+import { observeSaves, observeStore } from '../../../src/observability/metrics.ts';
+import { recordedReporting } from '../../support/reporting.ts';
+
+test('connections are counted while they are up', async () => {
+  const { metrics, logger, series, lines } = recordedReporting();
+  const store = observeStore(metrics, logger);
+  for (const shard of ['a', 'b', 'c']) store.up('commit', shard);
+  store.down('commit', 'b');
+  store.reconnecting('commit');
+  store.failed('commit', new Error('ECONNREFUSED'), 'b');
+  store.masterChanged('10.0.0.2:6379', 'b');
+  expect(await series('redis_')).toMatchObject({
+    'redis_connection_up{connection="commit"}': 2,
+    'redis_connection_up{connection="command"}': 0,
+    'redis_reconnects_total{connection="commit"}': 1,
+    'redis_master_changes_total{shard="b"}': 1,
+  });
+  expect(lines.slice(2)).toMatchObject([
+    { level: 'info', connection: 'commit', shard: 'c' },
+    { level: 'warn', connection: 'commit', shard: 'b' },
+    { level: 'warn', reason: 'ECONNREFUSED' },
+    { level: 'warn', master: '10.0.0.2:6379', shard: 'b' },
+  ]);
+});
+
+test('commits, confirmations and locks are measured in seconds', async () => {
+  const { metrics, logger, series } = recordedReporting({ pendingSaves: () => 7 });
+  const [saves, store] = [observeSaves(metrics), observeStore(metrics, logger)];
+  saves.joined();
+  saves.committed(20, 250);
+  store.acknowledged(0.5);
+  store.unconfirmed('timeout');
+  store.lockAttempted('busy', 0.125);
+  store.lockLost();
+  expect(await series('')).toMatchObject({
+    item_saves_pending: 7,
+    item_saves_joined_total: 1,
+    commit_batch_size_sum: 20,
+    commit_duration_seconds_sum: 0.25,
+    replication_ack_seconds_sum: 0.5,
+    'replication_ack_failures_total{reason="timeout"}': 1,
+    'content_lock_acquire_seconds_sum{outcome="busy"}': 0.125,
+    content_lock_lost_total: 1,
+  });
+});
+
+test('problems of the setup are counted by kind, until they are gone', async () => {
+  let problems = [{ kind: 'eviction' }, { kind: 'eviction' }];
+  const { series } = recordedReporting({ setup: { kinds: ['eviction', 'version'], problems: () => problems } });
+  expect(Object.values(await series('setup_problems'))).toEqual([2, 0]);
+  problems = [{ kind: 'version' }];
+  expect(Object.values(await series('setup_problems'))).toEqual([0, 1]);
+});

@@ -1,0 +1,67 @@
+// The sources file while it changes, and the series of its sources.
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import { openSources } from '../../../src/process/open-sources.ts';
+import { atEnd } from '../../support/ending.ts';
+import { type Env, load, SENTINELS } from '../../support/load-config.ts';
+import { recordedReporting } from '../../support/reporting.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+let path = '';
+beforeEach(() => {
+  path = join(temporaryFolder('sources'), 'sources.json');
+});
+
+const write = (sources: object): void => writeFileSync(path, JSON.stringify({ sources }));
+
+function open(env: Env = {}, areKeysRequired = false) {
+  const reporting = recordedReporting();
+  const opened = openSources(load({ ...SENTINELS, SOURCES_FILE: path, ...env }), () => areKeysRequired, reporting);
+  atEnd(opened.stop);
+  return { ...reporting, names: () => [...opened.entries().keys()] };
+}
+
+test('series begin at 0 with their source, and end with it', async () => {
+  write({ gone: { verify: 'none', expectEvery: '1h' }, kept: { verify: 'none', expectEvery: '1m' } });
+  const { series, metrics, names } = open();
+  expect(await series('source="gone"')).toMatchObject({
+    'source_deliveries_total{source="gone",outcome="failed"}': 0,
+    'source_keys_missing_total{source="gone"}': 0,
+    'source_expected_interval_seconds{source="gone"}': 3_600,
+    'source_last_delivery_timestamp_seconds{source="gone"}': expect.closeTo(Date.now() / 1_000, -4) as number,
+  });
+  metrics.sourceDeliveries.inc({ source: 'kept', outcome: 'saved' });
+  metrics.sourceLastDelivery.set({ source: 'kept' }, 5);
+
+  write({ kept: { verify: 'none' } });
+  await expect.poll(names).toEqual(['kept']);
+  expect([await series('source="gone"'), await series('source_expected')]).toEqual([{}, {}]);
+  // A change of the file must not hide that a source is silent.
+  expect(await series('source="kept"')).toMatchObject({
+    'source_deliveries_total{source="kept",outcome="saved"}': 1,
+    'source_last_delivery_timestamp_seconds{source="kept"}': 5,
+  });
+});
+
+test('the file can appear later, and its sources stay if it disappears', async () => {
+  const { names, series } = open();
+  expect(names()).toEqual([]);
+  write({ shop: { verify: 'none' } });
+  await expect.poll(names).toEqual(['shop']);
+  rmSync(path);
+  await expect.poll(() => series('SOURCES_FILE')).toEqual({ 'file_invalid{file="SOURCES_FILE"}': 1 });
+  expect(names()).toEqual(['shop']);
+});
+
+test('an invalid file prevents the start', () => {
+  writeFileSync(path, '{');
+  expect(() => open()).toThrow(/^SOURCES_FILE: /);
+});
+
+test('a source must say how it is verified if other machines can post without an API key', () => {
+  write({ shop: {} });
+  const published = { AUTH: 'off', PUBLISH: '0.0.0.0' };
+  expect(() => open(published)).toThrow(/verify/);
+  expect([open(published, true).names(), open().names()]).toEqual([['shop'], ['shop']]);
+});
