@@ -81,6 +81,8 @@ export function installResponseShare(app: FastifyInstance): void {
     try {
       answers.hold(payload.length, reply.raw);
     } catch (error) {
+      // They describe the response that is not sent. With its ETag, a client could get 304 and keep the problem.
+      void reply.removeHeader('etag').removeHeader('link');
       return done(error as Error);
     }
     const timer = setTimeout(() => reply.raw.destroy(), RESPONSE_TIMEOUT_MS).unref();

@@ -164,3 +164,46 @@ test.each([
   await run(redis, ruleWith(), ScriptWhenFull);
   expect(redis.sent.filter(([name]) => name === 'EVALSHA').map((command) => command.slice(4))).toEqual(expected);
 });
+
+test('a second replica that is connected must have it on disk too, and is waited for', async () => {
+  const both = [
+    'master',
+    100,
+    [
+      ['10.0.0.2', '6379', '100'],
+      ['10.0.0.3', '6379', '100'],
+    ],
+  ];
+  const redis = new StubRedis({
+    ROLE: [both, both, both],
+    WAITAOF: [
+      [1, 1],
+      [1, 2],
+    ],
+  });
+  const patient = everyReplicaRule(
+    () => viewOf(MASTER),
+    500,
+    true,
+    () => 0,
+  );
+  expect((await run(redis, patient)).result.kind).toBe('confirmed');
+  expect(redis.sent.filter(([name]) => name === 'WAITAOF').map((command) => command[2])).toEqual(['1', '2']);
+});
+
+test('a write that is on disk is still unknown if the master was replaced', async () => {
+  const { result } = await run(new StubRedis(), ruleWith([viewOf(MASTER), viewOf(REPLICA)], true));
+  expect(result).toMatchObject({ kind: 'unknown', reason: 'other_master' });
+});
+
+test('waiting for a late replica ends when the view is gone', async () => {
+  const views = [viewOf(MASTER), viewOf(MASTER)];
+  const patient = everyReplicaRule(
+    () => views.shift() ?? null,
+    500,
+    false,
+    () => 0,
+  );
+  const { result } = await run(new StubRedis({ ROLE: [roleWith(0), roleWith(99)] }), patient);
+  expect(result).toEqual({ kind: 'unknown', reason: 'no_view', mayHaveRun: true });
+});

@@ -123,3 +123,12 @@ test('readers at the same place share one read', async () => {
   await Promise.all([tails.read(0, null), tails.read(0, null)]);
   expect(redis.reads).toBe(1);
 });
+
+test('a shard has one poll at a time, which wakes the readers and counts from its start', async () => {
+  let isAwake = false;
+  const waiting = tails.change(600_000).then(() => (isAwake = true));
+  await Promise.all([poll(), poll()]);
+  await setImmediate();
+  expect([redis.confirmations, isAwake, tails.areCheckedSince(performance.now())]).toEqual([1, true, false]);
+  await waiting;
+});

@@ -1,0 +1,109 @@
+// Small limits and checks of the server that no test of a route reaches.
+import { EventEmitter } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { gzipSync } from 'node:zlib';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { contentCodingOf } from '../../../../src/http/server/content-coding.ts';
+import { cursorsFor } from '../../../../src/http/server/cursors.ts';
+import { toProblem } from '../../../../src/http/server/error-handler.ts';
+import { limitBodies, MemoryShare } from '../../../../src/http/server/memory-share.ts';
+import { preferenceApplied, readPreferences } from '../../../../src/http/server/prefer.ts';
+import { originForm } from '../../../../src/http/server/request-headers.ts';
+import { parseBody } from '../../../../src/http/server/validation.ts';
+import { problemOf } from '../../../support/problem-of.ts';
+import { createTestApp, keysFor } from '../../../support/test-app.ts';
+
+const responseThat = (destroyed: boolean) => Object.assign(new EventEmitter(), { destroyed }) as ServerResponse;
+
+test('until it is known whether API keys are required, only probes are served', async () => {
+  const keys = { ...keysFor({}), areRequired: () => false, isUndecided: () => true };
+  await using service = await createTestApp({ keys });
+  for (const headers of [{}, { authorization: 'Bearer any' }]) {
+    problemOf(await service.save('any', headers), 503, 'store-unavailable');
+    expect((await service.get('/livez', headers)).statusCode).toBe(200);
+  }
+});
+
+test('a key does no harm while none is required', async () => {
+  await using service = await createTestApp({ keys: { ...keysFor({}), areRequired: () => false } });
+  expect((await service.save('any', { authorization: 'Bearer any' })).statusCode).toBe(201);
+});
+
+test('while unread responses fill their share, no page is read and no large response is sent', async () => {
+  await using service = await createTestApp();
+  const { id } = (await service.save('\n'.repeat(60_000))).json<{ id: string }>();
+  const unread = responseThat(false);
+  service.app.responseShare.hold(134_217_728, unread);
+  let reads = 0;
+  service.items.onRead = async () => void reads++;
+  problemOf(await service.get('/v1/items'), 503, 'overloaded');
+  expect(reads).toBe(0);
+  problemOf(await service.get(`/v1/items/${id}`), 503, 'overloaded');
+  expect((await service.get('/v1/stats')).statusCode).toBe(200);
+  unread.emit('close');
+  expect((await service.get(`/v1/items/${id}`)).statusCode).toBe(200);
+});
+
+test('a client that has left holds no memory', () => {
+  const share = new MemoryShare(10);
+  share.hold(10, responseThat(true));
+  expect(() => share.rejectWhenFull(10)).not.toThrow();
+});
+
+test('a small compressed body counts with its unpacked size', () => {
+  const headers = { 'content-encoding': 'gzip', 'content-length': String(gzipSync('x').length) };
+  const request = {
+    headers,
+    routeOptions: { config: { bodyShareOf: () => new MemoryShare(10) } },
+  } as unknown as FastifyRequest;
+  limitBodies()(request, { raw: responseThat(false) } as FastifyReply);
+  expect(() => request.holdMemory?.(11)).toThrow('too much memory');
+});
+
+test('a cursor of a space keeps every position, and no other text is one', async () => {
+  const { encode, decode } = await cursorsFor(
+    'acme',
+    () => 2,
+    async () => Buffer.alloc(32, 1),
+  );
+  const cursor = { order: 'desc', positions: [null, { ms: 1_800_000_000_000, seq: 7 }] } as const;
+  expect(decode(encode(cursor))).toEqual(cursor);
+  expect(['', 'abc', encode({ ...cursor, positions: [null] })].map(decode)).toEqual([null, null, null]);
+});
+
+test.each([
+  [399, 'internal-error'],
+  [400, 'bad-request'],
+  [499, 'bad-request'],
+  [500, 'internal-error'],
+])('an unknown error with the status %i is %s', (statusCode, code) => {
+  expect(toProblem(Object.assign(new Error('any'), { statusCode })).code).toBe(code);
+});
+
+test('a body has one coding at most, and `identity` is none', () => {
+  expect(contentCodingOf({ headers: { 'content-encoding': 'identity' } })).toBeNull();
+  expect(() => contentCodingOf({ headers: { 'content-encoding': 'gzip, br' } })).toThrow('must be one of');
+});
+
+test('preferences are read in any case, and only applied ones are named', () => {
+  expect(preferenceApplied(readPreferences({ prefer: 'Return=Minimal' }))).toBe('return=minimal');
+  expect(preferenceApplied({ lenient: true, each: true })).toBe('handling=lenient, results=each');
+});
+
+test('the host of an absolute address replaces the Host header', () => {
+  const request = { url: 'http://other.example/v1/items?limit=1', headers: { host: 'localhost' } };
+  expect([originForm(request), request.headers.host]).toEqual(['/v1/items?limit=1', 'other.example']);
+});
+
+test('a problem names 20 mistakes at most, with short names', () => {
+  const body = Object.fromEntries(Array.from({ length: 50 }, (_, n) => [`${n}`.padStart(200, 'x'), 1]));
+  let thrown: unknown;
+  try {
+    parseBody(z.strictObject({}), body);
+  } catch (error) {
+    thrown = error;
+  }
+  expect(JSON.stringify(thrown).match(/"\/x+"/g)).toEqual(Array.from({ length: 20 }, () => `"/${'x'.repeat(100)}"`));
+});
