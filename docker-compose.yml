@@ -319,6 +319,7 @@ services:
       - secret-nginx:/secrets/nginx
       - secret-service:/secrets/service
       - secret-push:/secrets/push
+      - secret-archiver:/secrets/archiver
       - secret-keeper:/secrets/keeper
       - secret-replication:/secrets/replication
       - secret-sentinel:/secrets/sentinel
@@ -496,6 +497,7 @@ volumes:
   secret-nginx:
   secret-service:
   secret-push:
+  secret-archiver:
   secret-keeper:
   secret-replication:
   secret-sentinel:

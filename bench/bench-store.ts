@@ -56,6 +56,7 @@ export async function openBenchStore(
       lockAttempted: nothing,
       lockLost: nothing,
       expiryFailed: nothing,
+      archiveFailed: nothing,
       dataNoticed: nothing,
     },
   );

@@ -10,7 +10,16 @@ const CLIENT = join(ROOT, 'client');
 const DIST = join(ROOT, 'dist');
 
 /** Programs of the service, without `.ts`. */
-const PROGRAMS = ['src/main', 'src/access/main', 'src/keeper/main', 'src/push/main', 'src/reshard/main', 'stack/up'];
+const PROGRAMS = [
+  'src/main',
+  'src/access/main',
+  'src/archiver/main',
+  'src/archiver/command',
+  'src/keeper/main',
+  'src/push/main',
+  'src/reshard/main',
+  'stack/up',
+];
 
 /** What the service reads besides JavaScript. */
 const FILES = ['ops', 'nginx.conf', 'docs/openapi.json', 'stack/bootstrap.sh', 'stack/watchdog.sh'];

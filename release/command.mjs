@@ -12,6 +12,7 @@ const HELP = `item-integration COMMAND [options]
 
   up         starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data
   key        creates, lists and revokes API keys
+  archive    verifies, copies and repairs the archive, and rebuilds Redis from it
   shards     moves items between Redis masters
   start      starts one instance of the service, with the settings in its environment
 
@@ -21,6 +22,7 @@ const HELP = `item-integration COMMAND [options]
 const COMMANDS = {
   up: ['stack/up.js', '--keep', 'items-data'],
   key: ['src/access/main.js'],
+  archive: ['src/archiver/command.js'],
   shards: ['src/reshard/main.js'],
   start: ['src/main.js'],
 };

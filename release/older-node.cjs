@@ -1,6 +1,7 @@
 // What the service uses of Node 24, for the package on Node 20 and 22.
 // oxlint-disable import/no-unassigned-import -- they only add what is missing
 if (typeof AsyncDisposableStack === 'undefined') {
+  require('core-js/actual/array/from-async');
   require('core-js/actual/async-disposable-stack');
   require('core-js/actual/iterator');
   require('core-js/actual/map/group-by');

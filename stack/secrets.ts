@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 const SCRIPT = fileURLToPath(new URL('../ops/redis/make-secrets.sh', import.meta.url));
 
-export type Role = 'service' | 'keeper' | 'replication' | 'sentinel' | 'exporter' | 'operator';
+export type Role = 'service' | 'archiver' | 'keeper' | 'replication' | 'sentinel' | 'exporter' | 'operator';
 /** A user of the Redis nodes and Sentinels; see ops/redis/users.acl. */
 export type Login = { readonly username: Role; readonly password: string };
 

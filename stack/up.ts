@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
+import { parsePlace } from '../src/archive/place.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
 import { PartError } from './part.ts';
@@ -56,7 +57,13 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     const keyFile = resolve(settings['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
     const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keyFile);
     const keys = hasKeys ? { API_KEYS_FILE: keyFile } : {};
-    const env = { SHUTDOWN_GRACE_MS: '5000', ...demoFiles(dir, folder), ...settings, ...keys };
+    const env = {
+      SHUTDOWN_GRACE_MS: '5000',
+      ...demoFiles(dir, folder),
+      ...settings,
+      ...keys,
+      ...archiveFolder(settings),
+    };
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
     const options = {
       dir,
@@ -72,6 +79,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       signal: stop.signal,
     };
     await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
+    saveArchiverSettings(dir, stack.archivers[0]?.settings ?? {});
     const masters = await masterNames(stack.redis);
     const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
@@ -100,6 +108,20 @@ function demoFiles(dir: string, folder: string): Record<string, string> {
     SOURCES_FILE: create('sources', { verify: 'none' }),
     SUBSCRIPTIONS_FILE: create('subscriptions', { from: 'beginning' }),
   };
+}
+
+/** The programs run in another directory, so a folder needs its whole path. */
+function archiveFolder({ ARCHIVE_URL: url }: Readonly<Record<string, string>>): Record<string, string> {
+  const place = url === undefined ? null : parsePlace(url);
+  return place?.kind === 'folder' ? { ARCHIVE_URL: resolve(place.path) } : {};
+}
+
+/** For `npm run archive -- --data DIR`. Passwords are only named by their files. */
+function saveArchiverSettings(dir: string, settings: Readonly<Record<string, string>>): void {
+  const needed = Object.entries(settings).filter(([name]) =>
+    /^(REDIS_|SENTINEL_|ARCHIVE_(URL|REGION)$|DURABILITY$)/.test(name),
+  );
+  writeFileSync(join(dir, 'archiver.json'), `${JSON.stringify(Object.fromEntries(needed), null, 2)}\n`);
 }
 
 /** The instances were started without a key file, so they do not notice a new one. */

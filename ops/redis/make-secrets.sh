@@ -51,7 +51,7 @@ create() {
 }
 
 users=
-for role in service keeper replication sentinel exporter operator; do
+for role in service archiver keeper replication sentinel exporter operator; do
   mkdir -p "$dir/$role"
   file=$dir/$role/password
   create "$role" "$file"

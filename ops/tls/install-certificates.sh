@@ -28,7 +28,7 @@ install() {
 
 if [ -n "${TLS:-}" ]; then
   for role in replication sentinel; do install "$role" ca.crt redis.crt redis.key; done
-  for role in keeper exporter operator; do install "$role" ca.crt; done
+  for role in archiver keeper exporter operator; do install "$role" ca.crt; done
   # The instances report when they expire.
   install service ca.crt redis.crt nginx.crt
   install nginx nginx.crt nginx.key
@@ -36,5 +36,5 @@ else
   for file in "$from"/*.crt "$from"/*.pem; do
     [ ! -e "$file" ] || fail "${file##*/} is there, but TLS would stay off; $advice and turns TLS on"
   done
-  for role in replication sentinel service keeper exporter operator nginx; do install "$role"; done
+  for role in replication sentinel service archiver keeper exporter operator nginx; do install "$role"; done
 fi

@@ -39,6 +39,8 @@ export type Verdict =
       readonly reused: readonly string[];
       /** Claims with a new idempotency key that a full store cannot remember. They get an error. */
       readonly unrecorded: readonly string[];
+      /** The verdict that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
+      readonly later?: Promise<Verdict | Error>;
     }
   /** All claims used their idempotency key for another item. Nothing was saved. */
   | { readonly kind: 'key_reused' }

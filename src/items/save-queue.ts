@@ -160,6 +160,7 @@ export class SaveQueue {
   }
 
   readonly #settled = (save: PendingSave, result: Verdict | Error, sentMs: number): void => {
+    if ('later' in result) return void result.later.then((final) => this.#settled(save, final, sentMs));
     const { clock, random } = this.#deps;
     const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
     if (next === null) return this.#end(save);

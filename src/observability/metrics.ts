@@ -139,6 +139,10 @@ export function createMetrics(labels: MetricLabels) {
     contentLockAcquire: set.histogram('content_lock_acquire_seconds', 'Time to acquire the locks of a commit.', {
       outcome: labels.lockOutcomes,
     }),
+    archiveReadFailures: set.counter(
+      'archive_read_failures_total',
+      'Failed reads of the archive. Their requests got 503.',
+    ),
     contentLockLost: set.counter('content_lock_lost_total', 'Locks that another instance took over during a save.'),
   };
 }
@@ -152,6 +156,19 @@ export const observeSaves = (metrics: Metrics) => ({
   },
 });
 
+/** Readers retry, so only one failure is logged in this time. */
+const FAILURE_LOG_MS = 10_000;
+
+function observeArchiveFailures(metrics: Metrics, logger: Logger): (error: Error) => void {
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  return ({ message, cause }) => {
+    metrics.archiveReadFailures.inc();
+    if (performance.now() - loggedMs < FAILURE_LOG_MS) return;
+    loggedMs = performance.now();
+    logger.error({ reason: message, cause: (cause as Error | undefined)?.message }, 'the archive cannot be read');
+  };
+}
+
 /** What the store reports. */
 export const observeStore = (metrics: Metrics, logger: Logger) => ({
   ...observeConnections(metrics, logger),
@@ -160,5 +177,6 @@ export const observeStore = (metrics: Metrics, logger: Logger) => ({
   lockAttempted: (outcome: string, seconds: number) => metrics.contentLockAcquire.observe({ outcome }, seconds),
   lockLost: () => metrics.contentLockLost.inc(),
   expiryFailed: (error: Error) => logger.error({ reason: error.message }, 'expired contents cannot be removed'),
+  archiveFailed: observeArchiveFailures(metrics, logger),
   dataNoticed: (level: 'info' | 'warn' | 'error', text: string) => logger[level](text),
 });

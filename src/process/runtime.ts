@@ -20,6 +20,7 @@ import { createMetrics, type Metrics, observeSaves, observeStore } from '../obse
 import { Readiness } from '../observability/readiness.ts';
 import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
+import { openArchiveFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
 import { openKeys } from './open-keys.ts';
 import { openSources, watchSources } from './open-sources.ts';
@@ -99,7 +100,9 @@ export async function start(
     logger.warn('CORS_ORIGINS has a pattern, which matches no origin: list each origin');
   const auditLog = openAudit(config, metrics, logger);
   undo.defer(async () => auditLog?.close());
-  const store = openStore(storeSettings(config), observeStore(metrics, logger), hooks);
+  const archive = config.ARCHIVE_URL && (await openArchiveFiles(config.ARCHIVE_URL, config));
+  undo.defer(() => archive?.close());
+  const store = openStore({ ...storeSettings(config), archive }, observeStore(metrics, logger), hooks);
   undo.defer(() => store.close(REDIS_GRACE_MS));
   addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);

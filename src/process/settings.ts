@@ -1,6 +1,7 @@
 // The settings: one schema with defaults, types, units and documentation.
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
+import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
 import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
 
@@ -52,6 +53,12 @@ const origin = z.string().refine((text) => /^https?:/.test(text) && URL.parse(te
 const redisUrl = z
   .url({ protocol: /^rediss?$/, error: 'must be a redis:// or rediss:// URL', abort: true })
   .refine(isOneNode, 'must have the form redis://user:password@host:port/database, encoded like any URL');
+
+const place = z.string().transform((text, context) => {
+  const parsed = parsePlace(text);
+  if (parsed === null) context.addIssue(`must be ${PLACE_FORMS}`);
+  return parsed ?? z.NEVER;
+});
 
 const SAMPLERS = [
   'always_on',
@@ -133,6 +140,12 @@ export const settingsSchema = z.object({
     .describe(
       'How long contents are kept, such as `30d` or `36h`, at least `1d`. Their duplicates are still recognised. Unset: for ever.',
     ),
+  ARCHIVE_URL: place
+    .optional()
+    .describe('The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/archive.md.'),
+  ARCHIVE_REGION: nonEmpty.max(64).default('us-east-1').describe('Region of the bucket.'),
+  ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
+  ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
     'Limit of feed consumers of an instance. One client gets three quarters.',
   ),
@@ -204,6 +217,8 @@ export const SECRET_SETTINGS = [
   'REDIS_URL',
   'REDIS_TLS_CA',
   'PUSH_KEY',
+  'ARCHIVE_ACCESS_KEY_ID',
+  'ARCHIVE_SECRET_ACCESS_KEY',
 ] as const;
 
 function isOneNode(text: string): boolean {

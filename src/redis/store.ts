@@ -1,7 +1,10 @@
 // Opens and closes everything that uses Redis.
+import type { FileStore } from '../archive/file-store.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { StoreReports } from '../status/board.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
+import type { ArchiveObserver } from './archive/archived-items.ts';
+import { openArchive } from './archive/open-archive.ts';
 import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import { type EarlierRelease, findObstacles } from './data/going-back.ts';
@@ -31,10 +34,13 @@ export type StoreSettings = Omit<TopologySettings, 'space'> & {
   readonly deadlineMs: number;
   /** How long contents are kept. Undefined: for ever. */
   readonly contentRetentionMs?: number | undefined;
+  /** Where items are that have left Redis. */
+  readonly archive?: FileStore | undefined;
 };
 
 export type StoreObservers = TopologyObserver &
   AckObserver &
+  ArchiveObserver &
   LockObserver & {
     /** Expired contents cannot be removed, and a retry will not help. */
     expiryFailed(error: Error): void;
@@ -73,19 +79,21 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     kind,
     notice: (level, text) => observers.dataNoticed(level, text),
   });
-  const saves = new RedisSaveStore({ shards, data, observer: observers, ...hooks });
-  const feed = new RedisItemFeed(new FeedTails(shards), deadlineMs);
+  const archive = openArchive(shards, settings.archive ?? null, observers);
+  const { logs, trimmedKeys } = archive;
+  const saves = archive.withOriginals(new RedisSaveStore({ shards, data, observer: observers, ...hooks }));
+  const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
-  const items = new RedisItemStore(shards, deadlineMs);
-  const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs });
+  const items = new RedisItemStore(shards, logs, deadlineMs);
+  const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs });
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers) : null;
   const expiry =
     contentRetentionMs === undefined
       ? null
-      : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error));
+      : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error), trimmedKeys);
   return {
-    setup,
+    setup: archive.watch.addedTo(setup),
     saves: {
       shardOf: (identity) => saves.shardOf(identity),
       async commit(commands) {
@@ -126,11 +134,13 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       // A rejected write is no obstacle to the next one.
       if (!setup.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
       if (space.layout !== null) return data.check();
+      if (await archive.watch.isRedisOlder()) throw new Error('Redis is older than the archive');
       try {
         const mismatch = await data.check();
         if (mismatch !== null) return mismatch;
         setup.hasLayout(null);
         expiry?.run();
+        archive.watch.run();
         return null;
       } catch (error) {
         setup.hasLayout(error as Error);
@@ -141,6 +151,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       feed.close();
       deliveries.close();
       expiry?.close();
+      archive.watch.close();
       tally.close();
       await topology.close(graceMs);
     },

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
 import { Identity, identityOfEvent } from '../items/content.ts';
 import {
+  archiveKeys,
   countsKey,
   feedMarkKey,
   indexKey,
@@ -20,7 +21,7 @@ import {
 } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
 import { savedItem, sourceIn, type StreamEntry } from '../redis/data/stream-entry.ts';
-import { readLog, wholeEntry } from '../redis/read/read-log.ts';
+import { redisLogs, wholeEntry } from '../redis/read/read-log.ts';
 import { type Command, keysLike, sendAll, sendImported } from './node-connection.ts';
 
 const ENTRIES_PER_READ = 500;
@@ -114,7 +115,8 @@ export class PartitionCopy {
 
   /** Copies the next items, and returns how many. With `indexed`: only up to this id, and without their index entries. */
   async #copyItems(indexed?: string): Promise<number> {
-    const { entries } = await readLog(this.#source, this.#space, {
+    const logs = redisLogs(this.#space);
+    const { entries } = await logs.part(this.#source, {
       partition: this.#partition,
       order: 'asc',
       first: this.#next,
@@ -122,9 +124,7 @@ export class PartitionCopy {
       count: ENTRIES_PER_READ,
       maxBytes: BYTES_PER_READ,
     });
-    const whole = await Promise.all(
-      entries.map((read) => wholeEntry(this.#source, this.#space, this.#partition, read)),
-    );
+    const whole = await Promise.all(entries.map((read) => wholeEntry(logs, this.#source, this.#partition, read)));
     const items = whole.filter((entry) => entry !== null);
     const additions = items.map(([id, fields]): Command => ['XADD', this.#items, id, ...fields]);
     await sendImported(this.#target, additions);
@@ -172,7 +172,7 @@ export class PartitionCopy {
     await sendImported(this.#target, commands);
   }
 
-  /** Removes expired items, and makes new ids begin after all that were ever used. */
+  /** Removes expired and trimmed items, and makes new ids begin after all that were ever used. */
   async #finishLog(): Promise<void> {
     if ((await this.#source.exists(this.#items)) === 0) return;
     const stream = (await this.#source.call('XINFO', 'STREAM', this.#items)) as unknown[];
@@ -228,6 +228,7 @@ const smallKeys = (space: Keyspace, partition: number): string[] => [
   metaKey(space, partition),
   feedMarkKey(space, partition),
   repeatsKey(space, partition),
+  ...Object.values(archiveKeys(space, partition)),
 ];
 
 const indexKeys = (space: Keyspace, partition: number): string[] =>

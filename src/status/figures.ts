@@ -44,7 +44,8 @@ const EXPIRED_ITEM_BYTES = 50;
 
 /** Seconds until Redis is full if items are saved at this rate. Null if there is no limit, no rate or too little data. */
 export function secondsUntilFull(storage: StorageReport, savedPerSecond: number): number | null {
-  const { items, expired, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
+  const { archived = 0, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
+  const [items, expired] = [storage.items - archived, storage.expired + archived];
   if (limitBytes === null || savedPerSecond === 0 || items < MIN_ITEMS) return null;
   const freeBytes = limitBytes - usedBytes;
   const itemBytes = (dataBytes - expired * EXPIRED_ITEM_BYTES) / items;

@@ -91,6 +91,8 @@ export type SetReport = {
 export type StorageReport = {
   /** Items that still have their content. */
   readonly items: number;
+  /** Those of them whose content is only in the archive. Instances of 0.3.0 do not report it. */
+  readonly archived?: number;
   /** Items whose content has expired. */
   readonly expired: number;
   readonly usedBytes: number;

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../ops/redis/make-secrets.sh');
-const ROLES = ['service', 'keeper', 'replication', 'sentinel', 'exporter', 'operator'];
+const ROLES = ['service', 'archiver', 'keeper', 'replication', 'sentinel', 'exporter', 'operator'];
 
 function seeded(seed: string) {
   const dir = temporaryFolder('secrets');

@@ -19,6 +19,7 @@ const KINDS = {
   meta: 'test-meta:{0}',
   new: 'test-new-keys:{0}',
   sub: 'test-sub:{0}:a',
+  archive: 'test-archive:{0}:catalog',
   formerMark: 'test-feed-mark',
   formerMeta: 'test-meta',
   status: 'test-status',
@@ -37,10 +38,16 @@ const AT_NODES: Partial<Record<Role, string>> = {
     `client|setinfo client|setname cluster|nodes del(lock,sub) eval(${OF_SCRIPTS}) evalsha(${OF_SCRIPTS}) exists(lock) ` +
     'get(lock,record,sub) hdel(index,sub) hget(index,counts,sub) hgetall(meta,formerMeta) hincrby(counts,sub) hkeys(index,sub) ' +
     'hmget(counts,sub) hset(index,counts,sub) hsetnx(meta,formerMeta) hvals(index) info mget(lock) ping publish(status) role rpushx(new) ' +
-    'sadd(sub) script|load set(lock,record,mark,sub,formerMark) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
+    'sadd(sub,archive) script|load set(lock,record,mark,sub,formerMark) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
     'xdel(items,sub) xlen(items) xrange(items,sub) xread(items) xrevrange(items,sub) xtrim(items) zadd(sub) zcard(sub) ' +
-    'zcount(sub) zrange(sub) zrangebylex(sub) zrangebyscore(sub) zrem(sub) zremrangebylex(sub) zrevrangebyscore(sub) ' +
+    'zcount(sub) zrange(sub) zrangebylex(sub,archive) zrangebyscore(sub) zrem(sub) zremrangebylex(sub) zrevrangebyscore(sub) ' +
     'zscan(sub) zscore(sub)',
+  archiver:
+    'client|setinfo client|setname cluster|nodes del(sub) eval(index) evalsha(index) exists(items,lock,meta) hdel(index,counts) ' +
+    'hget(index,counts) hgetall(index,meta,sub) hincrby(counts) hmget(counts) hset(counts,meta,sub) hsetnx(index,counts) info ' +
+    'mget(lock) ping role sadd(sub,archive) scard(archive) script|load smembers(sub) smove(archive) srandmember(archive) ' +
+    'srem(archive) time type(sub) wait waitaof xadd(items) xdel(items) xinfo|stream(items) xlen(items) xrange(items) xtrim(items) ' +
+    'zadd(sub,archive) zrange(sub,archive) zrangebylex(archive) zrem(archive) zscore(archive)',
   keeper:
     'client|setinfo client|setname cluster|failover cluster|nodes cluster|replicate config|get config|set exec info multi ping replicaof role',
   replication: `cluster|failover cluster|nodes ${COMMAND} dbsize exec hset(meta) info multi ping psync replconf replicaof`,
@@ -51,6 +58,7 @@ const AT_NODES: Partial<Record<Role, string>> = {
 const NAMED = 'sentinel|master sentinel|replicas';
 const AT_SENTINELS: Partial<Record<Role, string>> = {
   service: `client|setinfo client|setname info ping sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
+  archiver: `client|setinfo client|setname info ping sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
   keeper: `client|setinfo client|setname info ping sentinel|debug sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
   replication: `${COMMAND} sentinel|get-master-addr-by-name sentinel|master sentinel|myid sentinel|replicas`,
   sentinel: 'client|setinfo client|setname ping publish(hello) sentinel|ckquorum sentinel|is-master-down-by-addr',

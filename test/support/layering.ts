@@ -15,18 +15,19 @@ type Rule = {
 // them but items, and imports none.
 const RULES: Readonly<Record<string, Rule>> = {
   items: { ours: [], packages: [] },
+  archive: { ours: [], packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'] },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
-  redis: { ours: ['items', 'status', 'subscriptions'], packages: ['ioredis', 'p-limit', 'redlock'] },
+  redis: { ours: ['archive', 'items', 'status', 'subscriptions'], packages: ['ioredis', 'p-limit', 'redlock'] },
   http: {
     ours: ['access', 'items', 'observability', 'sources', 'status', 'subscriptions'],
     packages: ['fastify', 'ipaddr.js', 'p-limit', 'zod', '@fastify/cors'],
   },
   process: {
-    ours: ['access', 'http', 'items', 'observability', 'redis', 'sources', 'status', 'subscriptions'],
+    ours: ['access', 'archive', 'http', 'items', 'observability', 'redis', 'sources', 'status', 'subscriptions'],
     packages: ['close-with-grace', 'zod'],
   },
   // Most of its files decide only, and import nothing but types from these folders.
@@ -36,13 +37,22 @@ const RULES: Readonly<Record<string, Rule>> = {
     ours: ['access', 'http', 'items', 'observability', 'process', 'subscriptions'],
     packages: ['client', 'ipaddr.js', 'zod'],
   },
+  archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
   reshard: { ours: ['items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },
   'poll-loop': { ours: [], packages: [] },
 };
 
 /** The rooms of redis, from the bottom. Each may only know rooms before its own; even types count, because readers follow them. */
-const ROOMS = [['connection'], ['masters'], ['confirm'], ['data'], ['save', 'read', 'deliver', 'setup'], ['topology']];
+const ROOMS = [
+  ['connection'],
+  ['masters'],
+  ['confirm'],
+  ['data'],
+  ['save', 'read', 'deliver', 'setup'],
+  ['archive'],
+  ['topology'],
+];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));
 
 /** `npm run key` reads the environment to find the file of the service. */

@@ -163,6 +163,7 @@ export function recordingObservers(seen: string[]): StoreObservers {
     lockAttempted: (outcome) => seen.push(`lock ${outcome}`),
     lockLost: () => seen.push('lock lost'),
     expiryFailed: (error) => seen.push(`expiry failed: ${error.message}`),
+    archiveFailed: (error) => seen.push(`archive failed: ${error.message}`),
     dataNoticed: (level, text) => seen.push(`data ${level}: ${text}`),
   };
 }

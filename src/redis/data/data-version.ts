@@ -8,6 +8,9 @@ const DATA_VERSION = 5;
  * that old instances can work beside new ones.
  */
 const FORMER_VERSION = 2;
+/** Format 5 with entries that are only in the archive, which earlier releases would skip. The first trim sets it. */
+const TRIMMED_VERSION = 6;
+const VERSIONS = [FORMER_VERSION, DATA_VERSION, TRIMMED_VERSION];
 
 /** The fields of a hash that describes the data, as stored. */
 export type Meta = Readonly<Record<string, string>>;
@@ -19,8 +22,10 @@ export const metaOf = ({ partitions, buckets, records }: Layout): Meta => ({
   ...(records === undefined ? {} : { records }),
 });
 
-export const isMetaOf = (layout: Layout, meta: Meta): boolean =>
-  Object.entries(metaOf(layout)).every(([name, value]) => meta[name] === value);
+export function isMetaOf(layout: Layout, meta: Meta): boolean {
+  const untrimmed: Meta = meta['version'] === `${TRIMMED_VERSION}` ? { ...meta, version: `${DATA_VERSION}` } : meta;
+  return Object.entries(metaOf(layout)).every(([name, value]) => untrimmed[name] === value);
+}
 
 export const describe = ({ partitions, buckets }: Layout): string => `${partitions} partitions and ${buckets} buckets`;
 
@@ -31,7 +36,7 @@ export const describe = ({ partitions, buckets }: Layout): string => `${partitio
 export function decideLayout(metas: readonly Meta[], former: Meta): Layout | string | null {
   const formerLayout = layoutsIn([former])[0] ?? null;
   const versions = [...metas, former].flatMap(({ version }) => (version === undefined ? [] : [Number(version)]));
-  const unknown = versions.find((version) => version !== DATA_VERSION && version !== FORMER_VERSION);
+  const unknown = versions.find((version) => !VERSIONS.includes(version));
   if (unknown !== undefined) return unknownVersion(unknown);
   const [layout = null, other] = layoutsIn(metas);
   if (layout === null) return formerLayout && { ...formerLayout, records: 'k' };
@@ -43,7 +48,7 @@ export function decideLayout(metas: readonly Meta[], former: Meta): Layout | str
 }
 
 function unknownVersion(version: number): string {
-  const text = `the data in Redis has format ${version}, and this version of the service can use formats ${FORMER_VERSION} and ${DATA_VERSION}`;
+  const text = `the data in Redis has format ${version}, and this version of the service can use formats ${VERSIONS.join(', ')}`;
   return version > DATA_VERSION
     ? `${text}: start the newer version that was used last, or restore a backup from before its first start`
     : `${text}: export the items with the version that saved them, and import them into an empty Redis`;

@@ -126,7 +126,7 @@ export const partitionKeys = (space: Keyspace, partition: number): string[] => [
 /** Whether the service has such a key in this partition. Others can use the same slot with another prefix. */
 export const isKeyOf = (space: Keyspace, partition: number, name: string): boolean =>
   name.startsWith(space.prefix) &&
-  new RegExp(`^(items|index|counts|lock|key|new-keys|feed-mark|meta|sub):\\{${partition}\\}`).test(
+  new RegExp(`^(items|index|counts|lock|key|new-keys|feed-mark|meta|sub|archive):\\{${partition}\\}`).test(
     name.slice(space.prefix.length),
   );
 
@@ -168,3 +168,10 @@ export const keysOfSubscription = (space: Keyspace, partition: number, name: str
 /** String with TTL: what this instance was handed out last, see `deliver/run.lua`. */
 export const givenKey = (space: Keyspace, partition: number, instance: string): string =>
   `${subscriptionsKey(space, partition)}given:${instance}`;
+
+/** The keys of the archive in a partition, see `archive/common.lua`. */
+export const archiveKeys = ({ prefix }: Keyspace, partition: number) => ({
+  catalog: `${prefix}archive:{${partition}}:catalog`,
+  erased: `${prefix}archive:{${partition}}:erased`,
+  sweep: `${prefix}archive:{${partition}}:sweep`,
+});

@@ -7,20 +7,27 @@
 -- ARGV for each partition, because KEYS must be in one slot of a Redis Cluster:
 --   1 mark    string  without meaning
 --   2 items   stream  the log
---   3 counts  hash    saved, expired
+--   3 counts  hash    saved, expired, trimmed
 --
 -- Returns one array for each partition:
---   {saved, id}  the number of items that were ever saved, and the last entry, even if it has expired; else 0-0
+--   {saved, id}  the number of items that were ever saved, and the last entry, even if it has left the log; else 0-0
 --   {}           the partition is on another master, or on its way there
 
 local EACH = 3
 local isMarked = false
 
+local function sortable(id) return string.format('%015.0f-%015.0f', (id or '0-0'):match('(%d+)-(%d+)')) end
+
+local function lastRemoved(counts)
+  local expired, trimmed = unpack(redis.call('HMGET', counts, 'expired', 'trimmed'))
+  return sortable(trimmed) > sortable(expired) and trimmed or expired or '0-0'
+end
+
 local function tailOf(mark, items, counts)
   if not isMarked then redis.call('SET', mark, '1') end
   isMarked = true
   local last = redis.call('XREVRANGE', items, '+', '-', 'COUNT', 1)[1]
-  local id = last and last[1] or redis.call('HGET', counts, 'expired') or '0-0'
+  local id = last and last[1] or lastRemoved(counts)
   return { redis.call('HGET', counts, 'saved') or '0', id }
 end
 

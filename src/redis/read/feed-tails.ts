@@ -8,7 +8,7 @@ import { ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { countsKey, feedMarkKey, itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { positionOf, readExpired, readExpiredOf, type StreamEntry } from '../data/stream-entry.ts';
-import { readLog, wholeEntry } from './read-log.ts';
+import { type Logs, redisLogs, wholeEntry } from './read-log.ts';
 
 const TAIL_SCRIPT = readFileSync(new URL('feed-tail.lua', import.meta.url), 'utf8');
 // Without metrics: this runs 20 times a second and would hide failed commits.
@@ -37,6 +37,7 @@ type Known = { readonly saved: string; readonly tail: StreamPosition; readonly c
 /** Confirms new items like a save, and reads them on the same connection. */
 export class FeedTails {
   readonly #shards: Shards;
+  readonly #logs: Logs;
   readonly #script = new ConfirmedScript(TAIL_SCRIPT, UNOBSERVED);
   readonly #turns = pLimit(READS_AT_ONCE);
   readonly #reading = new Map<string, Promise<FeedPart | null>>();
@@ -49,7 +50,8 @@ export class FeedTails {
   #polls: PollLoop | undefined;
   #isClosed = false;
 
-  constructor(shards: Shards) {
+  constructor(shards: Shards, logs = redisLogs(shards.space)) {
+    this.#logs = logs;
     this.#shards = shards;
   }
 
@@ -159,10 +161,11 @@ export class FeedTails {
       const { redis } = this.#shards.shardOf(partition).feeds;
       if (redis.stream !== known.connection) return null;
       // The log first: if entries are missing there, the mark that is read afterwards shows that they have expired.
-      const [part, expired] = await Promise.all([readLog(redis, space, range), readExpiredOf(redis, space, partition)]);
+      const part = await this.#logs.part(redis, range);
+      const expired = await readExpiredOf(redis, space, partition);
       const entries: StreamEntry[] = [];
       for (const read of part.entries) {
-        const entry = await wholeEntry(redis, space, partition, read);
+        const entry = await wholeEntry(this.#logs, redis, partition, read);
         if (entry !== null) entries.push(entry);
       }
       return redis.stream === known.connection ? { entries, isLast: part.isLast, tail, expired } : null;

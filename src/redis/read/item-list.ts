@@ -4,7 +4,7 @@ import type { ItemPage, ListCursor, ListOptions, ListOrder, StreamPosition } fro
 import { spaceOf } from '../../items/space.ts';
 import { itemOf, positionOf, sourceIn, isBefore, readExpired } from '../data/stream-entry.ts';
 import { readEach, type Shards } from '../data/shards.ts';
-import { type ReadEntry, readLog, wholeEntry } from './read-log.ts';
+import { type Logs, type ReadEntry, wholeEntry } from './read-log.ts';
 
 // Read a little more than an even share of each partition, to avoid a second round trip.
 const MIN_CHUNK = 4;
@@ -32,6 +32,7 @@ type PartitionLog = {
  */
 export async function listItems(
   shards: Shards,
+  reader: Logs,
   from: ListCursor | ListOrder,
   limit: number,
   { space: ofSpace = '', source }: ListOptions = {},
@@ -50,7 +51,7 @@ export async function listItems(
   for (let entries = 0; entries < MAX_READ; entries++) {
     // A full page reads on only to find out whether there is a next one.
     const isFull = items.length >= limit || bytes >= PAGE_BYTES;
-    await refill(shards, logs, order, isFull ? 1 : chunk);
+    await refill(shards, reader, logs, order, isFull ? 1 : chunk);
     const log = logWithNextEntry(logs, order);
     hasMore = log !== null;
     if (log === null) break;
@@ -58,7 +59,7 @@ export async function listItems(
     const [read] = log.entries as [ReadEntry];
     // A large entry counts as visible: reading it only for its space would cost too much.
     if (isFull && read.length === 1 && ofSpace === '') break;
-    const entry = await wholeEntry(shards.shardOf(partition).pages, space, partition, read);
+    const entry = await wholeEntry(reader, shards.shardOf(partition).pages, partition, read);
     const isVisible = entry !== null && spaceOf(sourceIn(entry[1])) === ofSpace;
     if (isFull && isVisible) break;
     log.entries.shift();
@@ -84,7 +85,13 @@ async function findGap(shards: Shards, positions: ListCursor['positions']): Prom
 }
 
 /** Reads more of each log that has no entries left. The merge needs the next entry of every log. */
-async function refill(shards: Shards, logs: readonly PartitionLog[], order: ListOrder, count: number): Promise<void> {
+async function refill(
+  shards: Shards,
+  reader: Logs,
+  logs: readonly PartitionLog[],
+  order: ListOrder,
+  count: number,
+): Promise<void> {
   const empty = logs.filter(({ entries, exhausted }) => entries.length === 0 && !exhausted);
   if (empty.length === 0) return;
   const [start, end] = order === 'asc' ? ['-', '+'] : ['+', '-'];
@@ -93,7 +100,7 @@ async function refill(shards: Shards, logs: readonly PartitionLog[], order: List
   await readEach(shards, 'pages', partitions, async (redis, partition) => {
     const log = logs[partition] as PartitionLog;
     const first = log.read === null ? start : `(${log.read.ms}-${log.read.seq}`;
-    const part = await readLog(redis, shards.space, { partition, order, first, last: end, count, maxBytes });
+    const part = await reader.part(redis, { partition, order, first, last: end, count, maxBytes });
     log.entries.push(...part.entries);
     log.exhausted = part.isLast;
     const last = part.entries.at(-1);

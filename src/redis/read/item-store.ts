@@ -9,11 +9,12 @@ import { retryUntil } from '../../items/retry.ts';
 import type { StorageReport } from '../../status/report.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
-import { isBefore, readExpiredOf, type StreamEntry, itemOf, positionOf, sourceIn } from '../data/stream-entry.ts';
+import { isBefore, readExpiredOf, itemOf, positionOf, sourceIn } from '../data/stream-entry.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../data/keys.ts';
 import { spaceOf } from '../../items/space.ts';
 import { allPartitions, readEach, type Shards } from '../data/shards.ts';
 import { listItems } from './item-list.ts';
+import type { Logs } from './read-log.ts';
 
 /** A page takes up to 16 MiB while it is read. */
 const MAX_LISTINGS = 4;
@@ -21,11 +22,13 @@ const MAX_WAITING_LISTINGS = 200;
 
 export class RedisItemStore implements ItemStore {
   readonly #shards: Shards;
+  readonly #logs: Logs;
   readonly #retryForMs: number;
   readonly #listings = pLimit(MAX_LISTINGS);
 
   /** `retryForMs`: how long to retry, such as during a failover. */
-  constructor(shards: Shards, retryForMs: number) {
+  constructor(shards: Shards, logs: Logs, retryForMs: number) {
+    this.#logs = logs;
     this.#shards = shards;
     this.#retryForMs = retryForMs;
   }
@@ -33,12 +36,8 @@ export class RedisItemStore implements ItemStore {
   async find(position: ItemPosition, space?: string): Promise<Item | ExpiredItem | null> {
     const { partition, ms, seq } = position;
     if (partition >= this.#shards.space.partitions) return null;
-    const id = `${ms}-${seq}`;
-    const entries = await this.#readIn(partition, (redis) =>
-      redis.xrange(itemsKey(this.#shards.space, partition), id, id),
-    );
-    const [entry] = entries as StreamEntry[];
-    const isVisible = entry !== undefined && (space === undefined || spaceOf(sourceIn(entry[1])) === space);
+    const entry = await this.#readIn(partition, (redis) => this.#logs.at(redis, { partition, id: `${ms}-${seq}` }));
+    const isVisible = entry !== null && (space === undefined || spaceOf(sourceIn(entry[1])) === space);
     if (isVisible) return itemOf(entry, partition);
     // Also for items of other spaces, so that both take the same time.
     const expired = await this.#readIn(partition, (redis) => readExpiredOf(redis, this.#shards.space, partition));
@@ -68,12 +67,13 @@ export class RedisItemStore implements ItemStore {
     const deadlineMs = performance.now() + this.#retryForMs;
     return this.#listings(async () => {
       if (options.isWanted?.() === false) return { items: [], next: null };
-      return this.#read(() => listItems(this.#shards, from, limit, options), deadlineMs);
+      return this.#read(() => listItems(this.#shards, this.#logs, from, limit, options), deadlineMs);
     });
   }
 
   async counts(): Promise<ItemCounts> {
-    return this.#read(() => readCounts(this.#shards));
+    const { archived: _, ...counts } = await this.#read(() => readCounts(this.#shards));
+    return counts;
   }
 
   #readIn<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {
@@ -84,23 +84,26 @@ export class RedisItemStore implements ItemStore {
     try {
       return await retryUntil(deadlineMs, attempt, (error) => reasonOf(error) !== 'other');
     } catch (error) {
+      if (error instanceof ServiceFailure) throw error;
       throw new ServiceFailure('store-unavailable', `cannot read: ${reasonOf(error as Error)}`, { cause: error });
     }
   }
 }
 
-/** Adds up the counts of all partitions. Throws the errors of ioredis. */
-async function readCounts(shards: Shards): Promise<ItemCounts> {
+/** Adds up the counts of all partitions. `archived` are stored, but not in Redis. Throws the errors of ioredis. */
+async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archived: number }> {
   const { space } = shards;
   const replies = await readEach(shards, 'commands', allPartitions(space), (redis, partition) =>
     Promise.all([
-      redis.hmget(countsKey(space, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'expired'),
+      redis.hmget(countsKey(space, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired'),
       redis.xlen(itemsKey(space, partition)),
     ]),
   );
-  const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, expired: 0 };
-  for (const [counts, stored] of replies) {
-    const [saved = 0, duplicates = 0, replayed = 0, deleted = 0] = counts.map(Number);
+  const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, archived: 0, expired: 0 };
+  for (const [counts, inRedis] of replies) {
+    const [saved = 0, duplicates = 0, replayed = 0, deleted = 0, archived = 0] = counts.map(Number);
+    const stored = inRedis + archived;
+    total.archived += archived;
     total.saved += saved;
     total.duplicates += duplicates;
     total.replayed += replayed;
@@ -114,7 +117,7 @@ async function readCounts(shards: Shards): Promise<ItemCounts> {
 
 /** The memory use of all masters. Throws the errors of ioredis. */
 export async function readStorage(shards: Shards, retentionMs: number | null): Promise<StorageReport> {
-  const [{ stored, expired }, ...infos] = await Promise.all([
+  const [{ stored, archived, expired }, ...infos] = await Promise.all([
     readCounts(shards),
     ...shards.all.map(({ commands }) => commands.info('memory')),
   ]);
@@ -122,6 +125,7 @@ export async function readStorage(shards: Shards, retentionMs: number | null): P
   const sum = (name: string): number => fields.reduce((bytes, each) => bytes + Number(each.get(name) ?? 0), 0);
   return {
     items: stored,
+    archived,
     expired,
     usedBytes: sum('used_memory'),
     dataBytes: sum('used_memory_dataset'),

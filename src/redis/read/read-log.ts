@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import type { ListOrder } from '../../items/ports.ts';
 import { itemsKey, type Keyspace } from '../data/keys.ts';
+import type { LogPosition } from '../data/log-reader.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
 
 const SCRIPT = readFileSync(new URL('read-log.lua', import.meta.url), 'utf8');
@@ -20,12 +21,34 @@ export type LogRange = {
 /** An entry, or only its id if it is too large; see `wholeEntry`. */
 export type ReadEntry = StreamEntry | readonly [id: string];
 
+/** `isLast`: the range has no further entry. Otherwise there is at least one entry. */
+export type LogPart = { readonly entries: readonly ReadEntry[]; readonly isLast: boolean };
+
+/**
+ * Where single items, pages and the feed get their entries. Both methods throw the errors of ioredis, or a `ServiceFailure` if
+ * an entry exists and cannot be read.
+ */
+export type Logs = {
+  part(redis: Redis, range: LogRange): Promise<LogPart>;
+  /** Null only if the item was erased, or its content has expired. */
+  at(redis: Redis, position: LogPosition): Promise<StreamEntry | null>;
+};
+
+/** Reads what is in Redis. */
+export const redisLogs = (space: Keyspace): Logs => ({
+  part: (redis, range) => readLog(redis, space, range),
+  async at(redis, { partition, id }) {
+    const [entry = null] = (await redis.xrange(itemsKey(space, partition), id, id)) as StreamEntry[];
+    return entry;
+  },
+});
+
 /** Reads a part of a range. Throws the errors of ioredis. */
-export async function readLog(
+async function readLog(
   redis: Redis,
   space: Keyspace,
   { partition, order, first, last, count, maxBytes }: LogRange,
-): Promise<{ readonly entries: readonly ReadEntry[]; readonly isLast: boolean }> {
+): Promise<LogPart> {
   const reply = await redis.eval(SCRIPT, 1, itemsKey(space, partition), order, first, last, count, maxBytes);
   const [isLast, ...entries] = reply as [number, ...ReadEntry[]];
   return { entries, isLast: isLast === 1 };
@@ -33,12 +56,10 @@ export async function readLog(
 
 /** Reads the fields of a large entry. Returns null if it was erased. */
 export async function wholeEntry(
+  logs: Logs,
   redis: Redis,
-  space: Keyspace,
   partition: number,
   entry: ReadEntry,
 ): Promise<StreamEntry | null> {
-  if (entry.length === 2) return entry;
-  const [whole] = (await redis.xrange(itemsKey(space, partition), entry[0], entry[0])) as StreamEntry[];
-  return whole ?? null;
+  return entry.length === 2 ? entry : logs.at(redis, { partition, id: entry[0] });
 }

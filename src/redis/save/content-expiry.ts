@@ -1,14 +1,21 @@
 // Removes contents after CONTENT_RETENTION, in the background. Their duplicates are still recognised.
 import { readFileSync } from 'node:fs';
+import type { Redis } from 'ioredis';
+import { idBefore, NO_ID } from '../../archive/ids.ts';
+import { ServiceFailure } from '../../items/errors.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { countsKey, itemsKey, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
+import type { TrimmedKeys } from '../data/trimmed-keys.ts';
 
 const SCRIPT = readFileSync(new URL('expire-contents.lua', import.meta.url), 'utf8');
 /** While there is more to remove. One instance then removes up to 50,000 contents a second. */
 const BUSY_PAUSE_MS = 50;
 const IDLE_PAUSE_MS = 30_000;
+const TRIMMED_PER_STEP = 1_000;
+/** The script rejects items that are not due by the clock of Redis, which it reads in whole seconds. */
+const CLOCK_MARGIN_MS = 2_000;
 
 /**
  * The wall-clock time without forward jumps, so that contents are not removed too soon. After a corrected clock or a suspended
@@ -21,11 +28,18 @@ export class ContentExpiry {
   readonly #shards: Shards;
   readonly #retentionMs: number;
   readonly #failed: (error: Error) => void;
+  readonly #trimmedKeys: TrimmedKeys;
   #runs: PollLoop | null = null;
   #isClosed = false;
 
   /** `failed` is called with errors that a retry will not fix. */
-  constructor(shards: Shards, retentionMs: number, failed: (error: Error) => void = () => {}) {
+  constructor(
+    shards: Shards,
+    retentionMs: number,
+    failed: (error: Error) => void = () => {},
+    trimmedKeys: TrimmedKeys = async () => [],
+  ) {
+    this.#trimmedKeys = trimmedKeys;
     this.#shards = shards;
     this.#retentionMs = retentionMs;
     this.#failed = failed;
@@ -56,7 +70,8 @@ export class ContentExpiry {
       const keys = [itemsKey, countsKey, partitionLockKey].map((key) => key(this.#shards.space, partition));
       try {
         const { commands } = this.#shards.shardOf(partition);
-        const reply = await commands.eval(SCRIPT, keys.length, ...keys, this.#retentionMs, steadyNowMs());
+        const trimmed = await this.#dueInArchive(commands, partition);
+        const reply = await commands.eval(SCRIPT, keys.length, ...keys, this.#retentionMs, steadyNowMs(), ...trimmed);
         isMoreLeft ||= reply === 1;
       } catch (error) {
         // Other partitions may be on another master.
@@ -65,6 +80,16 @@ export class ContentExpiry {
     }
     if (failure !== null) throw failure;
     return isMoreLeft;
+  }
+
+  /** First id, last id and number of the next ones. While the archive is away, contents in Redis still expire. */
+  async #dueInArchive(redis: Redis, partition: number): Promise<[string, string, number]> {
+    const firstKeptMs = Math.max(0, steadyNowMs() - this.#retentionMs - CLOCK_MARGIN_MS);
+    const due = { after: NO_ID, last: idBefore(`${firstKeptMs}-0`) };
+    const keys = await this.#trimmedKeys(redis, partition, due, TRIMMED_PER_STEP).catch((error: Error) =>
+      error instanceof ServiceFailure ? [] : Promise.reject(error),
+    );
+    return [keys[0]?.id ?? '', keys.at(-1)?.id ?? '', keys.length];
   }
 
   close(): void {

@@ -14,6 +14,7 @@
 -- ARGV:
 --   1 id      the entry to erase
 --   2 digest  20 bytes, binary: of its content as the caller read it, or what find-expired.lua found; empty without either
+--   3 erased  set     ids that the archiver removes from its files. No KEY, because the users.acl of 0.3.0 does not allow it
 --
 -- Returns one of:
 --   'erased'    the item is erased
@@ -21,7 +22,17 @@
 --   'disagree'  the log has the item, but the index has another one or none for this digest; nothing was erased
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local id, digest = ARGV[1], ARGV[2]
+local id, digest, erased = ARGV[1], ARGV[2], ARGV[3]
+
+local function sortable(one) return string.format('%015.0f-%015.0f', (one or '0-0'):match('(%d+)-(%d+)')) end
+
+-- See archive/common.lua for these fields.
+local function tellArchiver(wasInLog)
+  local archive, expired = unpack(redis.call('HMGET', counts, 'archive', 'expired'))
+  if not archive then return end
+  if not wasInLog and sortable(id) > sortable(expired) then redis.call('HINCRBY', counts, 'archived', -1) end
+  if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
+end
 
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 if redis.call('HGET', index, digest) ~= id then
@@ -33,7 +44,7 @@ if redis.call('HGET', index, digest) ~= id then
   return 'disagree'
 end
 redis.call('HDEL', index, digest)
-redis.call('XDEL', items, id)
+tellArchiver(redis.call('XDEL', items, id) == 1)
 if redis.call('HGET', counts, 'moving') then redis.call('HSET', counts, 'erased ' .. id, digest) end
 redis.call('HINCRBY', counts, 'deleted', 1)
 return 'erased'

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
+import { idBefore } from '../../archive/ids.ts';
 import { Identity, identityOf, identityOfEvent } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { formatItemId, type ItemPosition } from '../../items/item.ts';
@@ -9,7 +10,8 @@ import type { EraseOutcome } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
-import { countsKey, indexKey, itemsKey, partitionKeys, partitionLockKey, placeOf } from '../data/keys.ts';
+import type { TrimmedKeys } from '../data/trimmed-keys.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, partitionKeys, partitionLockKey, placeOf } from '../data/keys.ts';
 import { isBefore, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
 import type { Shards } from '../data/shards.ts';
@@ -34,6 +36,7 @@ type ItemErasureDeps = {
   readonly observer: AckObserver;
   /** How long an erasure is repeated while it cannot be confirmed. */
   readonly deadlineMs: number;
+  readonly trimmedKeys: TrimmedKeys;
 };
 
 /** `foreign`: the item is in another space. */
@@ -83,7 +86,7 @@ export class RedisItemErasure {
     const erasable = isForeign ? null : identity;
     const index = indexKey(space, partition, erasable === null ? 0 : placeOf(space, erasable).bucket);
     const keys = [itemsKey(space, partition), index, countsKey(space, partition), partitionLockKey(space, partition)];
-    const args = [isForeign ? NO_ITEM : `${ms}-${seq}`, erasable?.digest ?? ''];
+    const args = [isForeign ? NO_ITEM : `${ms}-${seq}`, erasable?.digest ?? '', archiveKeys(space, partition).erased];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {
       history.mayBeErased ||= result.mayHaveRun && erasable !== null;
@@ -103,7 +106,7 @@ export class RedisItemErasure {
     const id = `${ms}-${seq}`;
     const [entry] = (await at.redis.xrange(itemsKey(shards.space, partition), id, id)) as StreamEntry[];
     if (entry === undefined) {
-      const identity = await this.#findExpired(at.redis, position);
+      const identity = await this.#findRemoved(at.redis, position);
       return { at, identity, isForeign: identity !== null && !isMarkedFor(identity.hex, ofSpace) };
     }
     const identity = await this.#identityIn(at.redis, position, entry);
@@ -120,11 +123,25 @@ export class RedisItemErasure {
     return (await redis.hget(index, asEvent.digest)) === id ? asEvent : identityOf(item, source);
   }
 
-  /** The identity of an item whose content has expired, or null. Reads up to the whole index of its partition. */
-  async #findExpired(redis: Redis, position: ItemPosition): Promise<Identity | null> {
-    const { space } = this.#deps.shards;
+  /** The identity of an item whose entry has left the log, or null. An erasure also works while the archive is away. */
+  async #findRemoved(redis: Redis, position: ItemPosition): Promise<Identity | null> {
+    const { shards, trimmedKeys } = this.#deps;
     const { partition, ms, seq } = position;
-    if (isBefore(await readExpiredOf(redis, space, partition), position)) return null;
+    const id = `${ms}-${seq}`;
+    try {
+      const [key] = await trimmedKeys(redis, partition, { after: idBefore(id), last: id }, 1);
+      if (key !== undefined) return new Identity(key.digest);
+    } catch (error) {
+      if (!(error instanceof ServiceFailure)) throw error;
+      return this.#findInIndex(redis, position);
+    }
+    const hasExpired = !isBefore(await readExpiredOf(redis, shards.space, partition), position);
+    return hasExpired ? this.#findInIndex(redis, position) : null;
+  }
+
+  /** Reads up to the whole index of the partition. */
+  async #findInIndex(redis: Redis, { partition, ms, seq }: ItemPosition): Promise<Identity | null> {
+    const { space } = this.#deps.shards;
     const [, , index = ''] = partitionKeys(space, partition);
     for (let first = 0; first < space.buckets; first += BUCKETS_PER_READ) {
       const last = Math.min(first + BUCKETS_PER_READ, space.buckets) - 1;

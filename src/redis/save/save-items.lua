@@ -59,7 +59,7 @@ local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 B'
 local CLAIM = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
--- Replaces the log entry of an item whose content has expired: its own kind, no source and no token.
+-- Replaces an entry that has left the log: its own kind, no source and no token.
 local EXPIRED = { 'c', '', 'm', 'x  ' }
 -- Bytes of stored contents in one reply, because Redis closes a connection at 256 MB. The next call decides the rest.
 local MAX_RETURNED = 33554432
@@ -131,14 +131,15 @@ local function isReused(record, digest)
   return false
 end
 
--- Whether the content of this item has expired. Those of one millisecond expire together.
-local function hasExpired(id, counts)
-  local newest = redis.call('HGET', counts, 'expired')
-  return newest and tonumber(id:match('%d+')) <= tonumber(newest:match('%d+'))
+-- Whether the entry of this item may have left the log: it has expired, or is stored elsewhere.
+local function hasLeft(id, counts)
+  for _, newest in ipairs(redis.call('HMGET', counts, 'expired', 'trimmed')) do
+    if newest and tonumber(id:match('%d+')) <= tonumber(newest:match('%d+')) then return true end
+  end
 end
 
 -- The digest and id of an event that is not saved under its own digest. Earlier versions know only the shared one, so it is
--- used unless an item of another source has it. After a content has expired, its source is unknown.
+-- used unless an item of another source has it. Without its entry, the caller checks the source.
 local function findShared(items, index, own, shared)
   local id = redis.call('HGET', index, shared)
   local entry = id and redis.call('XRANGE', items, id, id)[1]
@@ -168,7 +169,7 @@ local function decideNext(content, request)
   local creator, source, original
   if id then
     local entry = redis.call('XRANGE', items, id, id)[1]
-    if not entry and hasExpired(id, counts) then entry = { id, EXPIRED } end
+    if not entry and hasLeft(id, counts) then entry = { id, EXPIRED } end
     if not entry then return undecided(claims, 'damaged', id) end
     local fields = entry[2]
     local savedKind

@@ -21,6 +21,7 @@ export const SETUP_PROBLEMS = [
   'memory',
   'version',
   'clock',
+  'archive',
   'refused',
   'durability',
   'data_lost',

@@ -43,6 +43,11 @@ test('every setting of the service is set by the compose file or taken from .env
     // tls/compose.env sets it.
     'REDIS_TLS_CA',
     'TLS',
+    // Compose has no archiver.
+    'ARCHIVE_URL',
+    'ARCHIVE_REGION',
+    'ARCHIVE_ACCESS_KEY_ID',
+    'ARCHIVE_SECRET_ACCESS_KEY',
     // Needs a volume of its own, see docs/runbook.md.
     'AUDIT_LOG',
     // Belongs to stop_grace_period.

@@ -1,0 +1,39 @@
+// Why the archive cannot be used.
+
+/** `refused`: the files are readable, but using them with this Redis or this version could lose items. */
+export type ArchiveErrorCode = 'missing' | 'damaged' | 'unavailable' | 'refused';
+
+export class ArchiveError extends Error {
+  override readonly name = 'ArchiveError';
+  readonly code: ArchiveErrorCode;
+
+  constructor(code: ArchiveErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+export const missing = (name: string): ArchiveError => new ArchiveError('missing', `${name} is missing in the archive`);
+
+export const damaged = (name: string, cause?: unknown): ArchiveError =>
+  new ArchiveError('damaged', `${name} in the archive is damaged`, { cause });
+
+export const isMissing = (error: unknown): boolean => error instanceof ArchiveError && error.code === 'missing';
+
+/** Whether a file is missing or damaged, so that reading it again will not help. */
+export const isLost = (error: unknown): boolean =>
+  isMissing(error) || (error instanceof ArchiveError && error.code === 'damaged');
+
+/** Null if the file is missing or damaged. */
+export async function unlessLost<T>(read: Promise<T>): Promise<T | null> {
+  try {
+    return await read;
+  } catch (error) {
+    if (isLost(error)) return null;
+    throw error;
+  }
+}
+
+/** The message of an error with that of its cause, for operators. */
+export const explain = ({ message, cause }: Error): string =>
+  cause instanceof Error ? `${message}: ${cause.message || cause.name}` : message;

@@ -1,0 +1,119 @@
+// Reads the parts of a file. Each is checked before it is used, so the result is what was written, or an `ArchiveError`.
+import { ArchiveError, damaged } from './errors.ts';
+import type { FileStore, StoredFile } from './file-store.ts';
+import { type ItemKey, keysIn, type Line, splitLines } from './line.ts';
+import { hasChecksumOf, type Segment } from './names.ts';
+import {
+  type AboutSegment,
+  type Block,
+  FOOTER_BYTES,
+  FORMAT,
+  type Frame,
+  MAX_FRAME_BYTES,
+  type Table,
+} from './table.ts';
+import { checksum, decompress, SKIPPABLE_HEADER_BYTES } from './zstd.ts';
+
+/** Most tables are within so many bytes of the end, so that one read gets them. */
+const TAIL_BYTES = 4_096;
+const END_BYTES = SKIPPABLE_HEADER_BYTES + FOOTER_BYTES;
+/** Far more than any file that we write. */
+const MAX_FILE_BYTES = 256 * 1024 * 1024;
+
+type ReadPart = (at: number, length: number) => Promise<Buffer>;
+
+export class FileReader<About = unknown> {
+  readonly table: Table<About>;
+  readonly #name: string;
+  readonly #read: ReadPart;
+
+  constructor(name: string, table: Table<About>, read: ReadPart) {
+    this.table = table;
+    this.#name = name;
+    this.#read = read;
+  }
+
+  async lines(block: Block): Promise<Line[]> {
+    return splitLines(await this.#frame(block));
+  }
+
+  async *allLines(): AsyncGenerator<Line> {
+    for (const block of this.table.blocks) yield* await this.lines(block);
+  }
+
+  /** In the order of the lines, after those of items without a line. */
+  async keys(): Promise<ItemKey[]> {
+    return keysIn((await this.#frame(this.table.sections.keys)).toString());
+  }
+
+  async #frame(frame: Frame): Promise<Buffer> {
+    return unpack(this.#name, await this.#read(frame.at, frame.length), frame);
+  }
+}
+
+/** `whole` reads all of the file at once and checks every byte. `parts` reads only what is asked for. */
+export type ReadMode = 'whole' | 'parts';
+
+export async function openFile<About>(files: FileStore, file: StoredFile, mode: ReadMode): Promise<FileReader<About>> {
+  const { name } = file;
+  let read: ReadPart = (at, length) => files.read(name, at, length);
+  if (mode === 'whole') {
+    const bytes = await readWhole(files, file);
+    read = async (at, length) => bytes.subarray(at, at + length);
+  }
+  return new FileReader(name, await readTable<About>(file, read), read);
+}
+
+export async function openSegment(
+  files: FileStore,
+  segment: Segment,
+  mode: ReadMode,
+): Promise<FileReader<AboutSegment>> {
+  const reader = await openFile<AboutSegment | null>(files, segment, mode);
+  const { about } = reader.table;
+  const isSame = about?.partition === segment.partition && about.after === segment.after && about.last === segment.last;
+  if (!isSame) throw damaged(segment.name, new Error('it has the contents of another file'));
+  return reader as FileReader<AboutSegment>;
+}
+
+/** The bytes of a file, checked against its name. */
+export async function readWhole(files: FileStore, { name, size }: StoredFile): Promise<Buffer> {
+  if (size > MAX_FILE_BYTES) throw damaged(name);
+  const bytes = await files.read(name, 0, size + 1);
+  if (!hasChecksumOf(name, bytes)) throw damaged(name);
+  return bytes;
+}
+
+async function readTable<About>({ name, size: fileSize }: StoredFile, read: ReadPart): Promise<Table<About>> {
+  if (fileSize < END_BYTES) throw damaged(name);
+  const tailAt = Math.max(0, fileSize - TAIL_BYTES);
+  const tail = await read(tailAt, fileSize - tailAt);
+  if (tail.length !== fileSize - tailAt) throw damaged(name);
+  const footer = tail.subarray(-FOOTER_BYTES);
+  const length = footer.readUInt32LE(0);
+  const frame = {
+    at: fileSize - END_BYTES - length,
+    length,
+    size: footer.readUInt32LE(4),
+    crc: footer.readUInt32LE(8),
+  };
+  if (frame.at < 0 || length === 0 || length > MAX_FRAME_BYTES) throw damaged(name);
+  const stored = frame.at >= tailAt ? tail.subarray(frame.at - tailAt, -END_BYTES) : await read(frame.at, length);
+  const table = JSON.parse(unpack(name, stored, frame).toString()) as Table<About>;
+  if (table.format !== FORMAT) throw newerFormat(name, table.format);
+  return table;
+}
+
+export const newerFormat = (name: string, format: number): ArchiveError =>
+  new ArchiveError('refused', `${name} in the archive has format ${format}: start the newer version that wrote it`);
+
+function unpack(name: string, stored: Buffer, { length, size, crc }: Frame): Buffer {
+  if (stored.length !== length || size > MAX_FRAME_BYTES || checksum(stored) !== crc) throw damaged(name);
+  try {
+    const bytes = decompress(stored, size);
+    if (bytes.length !== size) throw new Error('a frame has another size');
+    return bytes;
+  } catch (error) {
+    throw damaged(name, error);
+  }
+}

@@ -1,0 +1,31 @@
+// What the archive needs of a folder or a bucket. Redis decides between writers, so there are no locks or conditional writes.
+import { ArchiveError, unlessLost } from './errors.ts';
+
+/** `name` is a path from the top of the archive. */
+export type StoredFile = { readonly name: string; readonly size: number };
+
+/** All methods throw `ArchiveError`. */
+export interface FileStore {
+  /** The folder or URL, for messages. */
+  readonly place: string;
+  /** Resolves when the file would survive a power cut. Readers see all of it or nothing. */
+  write(name: string, bytes: Buffer): Promise<void>;
+  /** Returns fewer bytes if the file ends earlier. */
+  read(name: string, at: number, length: number): Promise<Buffer>;
+  /** The files in a folder, ordered by name. With `after`, only those with a later name. */
+  list(folder: string, after?: string): AsyncIterable<StoredFile>;
+  /** A missing file is no error. */
+  remove(name: string): Promise<void>;
+  /** Null for a bucket. */
+  diskSpace(): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | null>;
+  close(): void;
+}
+
+/** Writes a file and reads it back, because stores have confirmed uploads that they kept only in part. */
+export async function writeVerified(files: FileStore, name: string, bytes: Buffer): Promise<void> {
+  await files.write(name, bytes);
+  const stored = await unlessLost(files.read(name, 0, bytes.length + 1));
+  if (stored?.equals(bytes) === true) return;
+  await files.remove(name);
+  throw new ArchiveError('unavailable', `${name} was written to the archive, and came back changed`);
+}

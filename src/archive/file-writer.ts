@@ -1,0 +1,105 @@
+// Builds a file: blocks of lines, then the keys and the table in frames that other readers skip.
+import { type FileStore, writeVerified } from './file-store.ts';
+import { type ArchivedItem, type ItemKey, keyText, lineOf } from './line.ts';
+import { newSegment, type Segment } from './names.ts';
+import {
+  type AboutSegment,
+  type Block,
+  FOOTER_BYTES,
+  FORMAT,
+  type Frame,
+  MAX_FRAME_BYTES,
+  type Table,
+} from './table.ts';
+import { checksum, compress, skippableHeader } from './zstd.ts';
+
+/** Larger blocks compress better, but reading one item decompresses its whole block. */
+const BLOCK_BYTES = 256 * 1024;
+
+export class FileWriter {
+  readonly #blockBytes: number;
+  readonly #parts: Buffer[] = [];
+  #length = 0;
+  readonly #blocks: Block[] = [];
+  readonly #keys: string[] = [];
+  /** The block that is being filled. */
+  #open = { lines: [] as Buffer[], bytes: 0, last: '' };
+  /** Of all lines, before compression. */
+  lineBytes = 0;
+
+  constructor(blockBytes = BLOCK_BYTES) {
+    this.#blockBytes = blockBytes;
+  }
+
+  get items(): number {
+    return this.#keys.length;
+  }
+
+  add(item: ArchivedItem): void {
+    this.addLine(item, lineOf(item));
+  }
+
+  addLine(key: ItemKey, line: Buffer): void {
+    this.addKey(key);
+    this.#open.lines.push(line);
+    this.#open.bytes += line.length;
+    this.#open.last = `${key.id}-${key.partition}`;
+    this.lineBytes += line.length;
+    if (this.#open.bytes >= this.#blockBytes) this.#closeBlock();
+  }
+
+  /** Adds an item without its content. */
+  addKey(key: ItemKey): void {
+    this.#keys.push(keyText(key));
+  }
+
+  finish(about: unknown): Buffer {
+    if (this.#open.bytes > 0) this.#closeBlock();
+    // Some readers reject a file that begins with a skippable frame.
+    if (this.#blocks.length === 0) this.#append(compress(Buffer.alloc(0)));
+    const keys = this.#addSkipped(Buffer.from(this.#keys.join('')));
+    const table: Table = { format: FORMAT, about, blocks: this.#blocks, sections: { keys } };
+    const { length, size, crc } = this.#addSkipped(Buffer.from(JSON.stringify(table)));
+    const footer = Buffer.alloc(FOOTER_BYTES);
+    [length, size, crc].forEach((number, i) => footer.writeUInt32LE(number, 4 * i));
+    return Buffer.concat([...this.#parts, skippableHeader(FOOTER_BYTES), footer]);
+  }
+
+  #closeBlock(): void {
+    const { lines, last } = this.#open;
+    const text = Buffer.concat(lines);
+    this.#blocks.push({ last, ...this.#addFrame(compress(text), text.length) });
+    this.#open = { lines: [], bytes: 0, last: '' };
+  }
+
+  #addSkipped(text: Buffer): Frame {
+    const frame = compress(text);
+    this.#append(skippableHeader(frame.length));
+    return this.#addFrame(frame, text.length);
+  }
+
+  #addFrame(frame: Buffer, size: number): Frame {
+    if (size > MAX_FRAME_BYTES) throw new Error(`a part of a file would have ${size} bytes, which no reader accepts`);
+    const at = this.#length;
+    this.#append(frame);
+    return { at, length: frame.length, size, crc: checksum(frame) };
+  }
+
+  #append(bytes: Buffer): void {
+    this.#parts.push(bytes);
+    this.#length += bytes.length;
+  }
+}
+
+/** Finishes a segment, stores it and reads it back. */
+export async function storeSegment(
+  files: FileStore,
+  writer: FileWriter,
+  { partition, after, last, expired }: AboutSegment,
+  version: number,
+): Promise<Segment> {
+  const bytes = writer.finish({ partition, after, last, expired });
+  const segment = newSegment({ partition, after, last, version, items: writer.items }, bytes);
+  await writeVerified(files, segment.name, bytes);
+  return segment;
+}

@@ -1,0 +1,116 @@
+// The archive in a folder.
+import { randomUUID } from 'node:crypto';
+import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { ArchiveError, missing } from './errors.ts';
+import type { FileStore, StoredFile } from './file-store.ts';
+import { UNFINISHED } from './names.ts';
+
+const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
+
+export class FolderStore implements FileStore {
+  readonly place: string;
+
+  constructor(path: string) {
+    this.place = resolve(path);
+  }
+
+  async write(name: string, bytes: Buffer): Promise<void> {
+    const path = join(this.place, name);
+    const unfinished = join(this.place, UNFINISHED, randomUUID());
+    try {
+      await makeFolder(dirname(unfinished));
+      await makeFolder(dirname(path));
+      await writeToDisk(unfinished, bytes);
+      await rename(unfinished, path);
+      await syncFolder(dirname(path));
+    } catch (error) {
+      // On a full disk, each attempt would otherwise leave a file.
+      await rm(unfinished, { force: true }).catch(() => {});
+      throw unavailable(`write ${name}`, error);
+    }
+  }
+
+  async read(name: string, at: number, length: number): Promise<Buffer> {
+    try {
+      return await readPart(join(this.place, name), at, length);
+    } catch (error) {
+      throw isAbsent(error) ? missing(name) : unavailable(`read ${name}`, error);
+    }
+  }
+
+  async *list(folder: string, after = ''): AsyncGenerator<StoredFile> {
+    const unlessAbsent = (error: unknown): null => {
+      if (isAbsent(error)) return null;
+      throw unavailable(`list ${folder}`, error);
+    };
+    const entries = (await readdir(join(this.place, folder)).catch(unlessAbsent)) ?? [];
+    for (const name of entries.map((entry) => `${folder}/${entry}`).toSorted()) {
+      if (name <= after) continue;
+      const found = await stat(join(this.place, name)).catch(unlessAbsent);
+      if (found?.isFile() === true) yield { name, size: found.size };
+    }
+  }
+
+  async remove(name: string): Promise<void> {
+    await rm(join(this.place, name), { force: true }).catch((error: unknown) => {
+      throw unavailable(`remove ${name}`, error);
+    });
+  }
+
+  async diskSpace(): ReturnType<FileStore['diskSpace']> {
+    const { bavail, blocks, bsize } = await statfs(this.place).catch((error: unknown) => {
+      throw unavailable('measure the disk', error);
+    });
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  }
+
+  close(): void {}
+}
+
+const unavailable = (action: string, cause: unknown): ArchiveError =>
+  new ArchiveError('unavailable', `the archive cannot ${action}`, { cause });
+
+async function readPart(path: string, at: number, length: number): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    const bytes = Buffer.allocUnsafe(length);
+    let filled = 0;
+    while (filled < length) {
+      const { bytesRead } = await file.read(bytes, filled, length - filled, at + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
+    }
+    return bytes.subarray(0, filled);
+  } finally {
+    await file.close();
+  }
+}
+
+async function writeToDisk(path: string, bytes: Buffer): Promise<void> {
+  const file = await open(path, 'wx');
+  try {
+    await file.writeFile(bytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** A new name survives a power cut only when the folder that contains it is on disk. */
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path);
+  try {
+    await folder.sync();
+  } finally {
+    await folder.close();
+  }
+}
+
+async function makeFolder(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true });
+  if (first === undefined) return;
+  for (let created = path; created.length >= first.length; created = dirname(created)) {
+    await syncFolder(dirname(created));
+  }
+}

@@ -1,0 +1,57 @@
+// Journal files: the newest items of all partitions, and the rest of what a rebuild needs.
+import { unlessLost } from './errors.ts';
+import { openFile } from './file-reader.ts';
+import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import type { FileWriter } from './file-writer.ts';
+import type { IdRange } from './ids.ts';
+import { JOURNAL, listOurs, newJournalName } from './names.ts';
+
+/** One key of a subscription: its fields and values, or its members and scores, in turns. */
+export type SavedKey = { readonly type: 'hash' | 'zset' | 'set'; readonly values: readonly string[] };
+/** By the name of the subscription, and then by the kind of key. */
+export type SavedSubscriptions = Readonly<Record<string, Readonly<Record<string, SavedKey>>>>;
+
+export type Counts = {
+  readonly deleted: number;
+  readonly duplicates: number;
+  readonly replayed: number;
+  /** Items whose content has expired. */
+  readonly expired: number;
+};
+
+/** The file has all items of the partition in this range. The rest describes the partition at that time. */
+export type JournalPart = IdRange & {
+  readonly partition: number;
+  /** Redis counts the steps of the archivers. A Redis with a lower number is older than the archive. */
+  readonly round: number;
+  /** Segments have all items up to this id. */
+  readonly sealed: string;
+  /** Contents have expired up to this id. */
+  readonly expired: string;
+  readonly counts: Counts;
+  /** The layout of the data, and what else the service has noted about itself. */
+  readonly meta: Readonly<Record<string, string>>;
+  readonly subscriptions: SavedSubscriptions;
+};
+
+export type AboutJournal = { readonly parts: readonly JournalPart[] };
+
+export async function storeJournal(files: FileStore, writer: FileWriter, about: AboutJournal): Promise<void> {
+  const bytes = writer.finish(about);
+  const rounds = about.parts.reduce((sum, { round }) => sum + round, 0);
+  await writeVerified(files, newJournalName(rounds, bytes), bytes);
+}
+
+export async function readJournalParts(files: FileStore, file: StoredFile): Promise<readonly JournalPart[]> {
+  const { table } = await openFile<AboutJournal>(files, file, 'parts');
+  return table.about.parts;
+}
+
+/** The parts of the newest readable journal file; none in an archive without items. */
+export async function readNewestParts(files: FileStore): Promise<readonly JournalPart[]> {
+  for (const file of (await listOurs(files, JOURNAL)).toReversed()) {
+    const parts = await unlessLost(readJournalParts(files, file));
+    if (parts !== null) return parts;
+  }
+  return [];
+}

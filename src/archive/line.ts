@@ -1,0 +1,74 @@
+// An item as a line of JSON. All lines have the same members, and none is an object, so that DuckDB finds one schema.
+import { msOf, splitItemId } from './ids.ts';
+
+/** What the index needs of an item. `source` is empty if the content expired before the item was archived. */
+export type ItemKey = {
+  readonly partition: number;
+  /** Within the partition. */
+  readonly id: string;
+  /** In hexadecimal. */
+  readonly digest: string;
+  readonly source: string;
+};
+
+export type ArchivedItem = ItemKey & {
+  readonly kind: 'json' | 'string';
+  /** Of the request that saved it. */
+  readonly token: string;
+  /** JSON text. */
+  readonly details: string | null;
+  /** JSON text: the request of a webhook. */
+  readonly original: string | null;
+  readonly content: string;
+};
+
+/** A line as it is stored, with its line feed. Only wanted lines need to be parsed. */
+export type Line = Pick<ItemKey, 'partition' | 'id'> & { readonly bytes: Buffer };
+
+const LINE_FEED = 0x0a;
+const QUOTE = 0x22;
+const ID_AT = '{"id":"'.length;
+
+export function lineOf({
+  partition,
+  id,
+  source,
+  kind,
+  digest,
+  token,
+  details,
+  original,
+  content,
+}: ArchivedItem): Buffer {
+  const createdAt = new Date(msOf(id)).toISOString();
+  const members = { id: `${id}-${partition}`, createdAt, source, kind, content, details, original, digest, token };
+  return Buffer.from(`${JSON.stringify(members)}\n`);
+}
+
+export function itemIn({ partition, id, bytes }: Line): ArchivedItem {
+  const { source, kind, digest, token, details, original, content } = JSON.parse(bytes.toString()) as ArchivedItem;
+  return { partition, id, source, kind, digest, token, details, original, content };
+}
+
+export function splitLines(block: Buffer): Line[] {
+  const lines: Line[] = [];
+  for (let at = 0, end = 0; (end = block.indexOf(LINE_FEED, at) + 1) > 0; at = end) {
+    const itemId = block.toString('latin1', at + ID_AT, block.indexOf(QUOTE, at + ID_AT));
+    lines.push({ ...splitItemId(itemId), bytes: block.subarray(at, end) });
+  }
+  return lines;
+}
+
+/** Names of sources contain no space. */
+export const keyText = ({ partition, id, digest, source }: ItemKey): string =>
+  `${id}-${partition} ${digest} ${source}\n`;
+
+export function keysIn(text: string): ItemKey[] {
+  return text
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => {
+      const [itemId = '', digest = '', source = ''] = line.split(' ');
+      return { ...splitItemId(itemId), digest, source };
+    });
+}

@@ -1,0 +1,69 @@
+// The names of files. Each contains a checksum and a random part, so no name is ever used for other bytes or by two writers.
+import { hash, randomBytes } from 'node:crypto';
+import type { FileStore, StoredFile } from './file-store.ts';
+import { fromSortable, type IdRange, sortable } from './ids.ts';
+
+export const LABEL = 'archive.json';
+export const JOURNAL = 'journal';
+export const ERASED = 'erased';
+/** Files that a folder store is writing. */
+export const UNFINISHED = 'unfinished';
+export const segmentFolder = (partition: number): string => `items/${String(partition).padStart(3, '0')}`;
+
+const EXTENSION = '.ndjson.zst';
+const ENDING = /_([0-9a-f]{16})_[0-9a-f]{8}\.ndjson\.zst$/;
+const SEGMENT = /^items\/(\d{3})\/(\d{15}-\d{15})_(\d{15}-\d{15})_v(\d+)_(\d+)_/;
+
+/** The items of one partition in a range of ids. */
+export type Segment = StoredFile &
+  IdRange & {
+    readonly partition: number;
+    /** Grows when the segment is written again, as after an erasure. */
+    readonly version: number;
+    /** With those whose content has expired. */
+    readonly items: number;
+  };
+
+const checksumOf = (bytes: Buffer): string => hash('sha256', bytes).slice(0, 16);
+const endingFor = (bytes: Buffer): string => `_${checksumOf(bytes)}_${randomBytes(4).toString('hex')}${EXTENSION}`;
+
+export const hasChecksumOf = (name: string, bytes: Buffer): boolean => ENDING.exec(name)?.[1] === checksumOf(bytes);
+
+export function newSegment(about: Omit<Segment, keyof StoredFile>, bytes: Buffer): Segment {
+  const { partition, after, last, version, items } = about;
+  const name = `${segmentFolder(partition)}/${sortable(last)}_${sortable(after)}_v${version}_${items}${endingFor(bytes)}`;
+  return { name, size: bytes.length, partition, after, last, version, items };
+}
+
+/** Null if it is not the name of a segment. */
+export function segmentIn({ name, size }: StoredFile): Segment | null {
+  const [, partition, last, after, version, items] = SEGMENT.exec(name) ?? [];
+  if (last === undefined || after === undefined || !ENDING.test(name)) return null;
+  const range = { after: fromSortable(after), last: fromSortable(last) };
+  return { name, size, partition: Number(partition), ...range, version: Number(version), items: Number(items) };
+}
+
+/** `20270131T235959Z`. */
+const timeText = (): string => new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
+
+/** Journal files sort by `number`, which does not depend on a clock. */
+export const newJournalName = (number: number, bytes: Buffer): string =>
+  `${JOURNAL}/${String(number).padStart(15, '0')}_${timeText()}${endingFor(bytes)}`;
+
+export const newErasedName = (bytes: Buffer): string => `${ERASED}/${timeText()}${endingFor(bytes)}`;
+
+/** The files of the archive in a folder, without those that other programs have left there. */
+export async function listOurs(files: FileStore, folder: string): Promise<StoredFile[]> {
+  const found: StoredFile[] = [];
+  for await (const file of files.list(folder)) if (ENDING.test(file.name)) found.push(file);
+  return found;
+}
+
+/** The segments of a partition, ordered by their last id. With `after`, only those that end after this id. */
+export async function* listSegments(files: FileStore, partition: number, after?: string): AsyncGenerator<Segment> {
+  const folder = segmentFolder(partition);
+  for await (const file of files.list(folder, after && `${folder}/${sortable(after)}~`)) {
+    const segment = segmentIn(file);
+    if (segment !== null) yield segment;
+  }
+}

@@ -1,0 +1,134 @@
+// Checks a whole archive, and copies one.
+import { isMissing, isLost } from './errors.ts';
+import { openFile, readWhole } from './file-reader.ts';
+import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { chainOf, describeRange, lostRanges, readJournal } from './inventory.ts';
+import { readNewestParts } from './journal-file.ts';
+import { readLabel, writeLabel } from './label.ts';
+import { itemIn } from './line.ts';
+import { ERASED, JOURNAL, LABEL, listOurs, listSegments, type Segment } from './names.ts';
+
+export type Progress = { readonly files: number; readonly allFiles: number; readonly bytes: number };
+
+export type Verification = {
+  readonly files: number;
+  readonly bytes: number;
+  /** Those in segments; newer ones are only in the journal. */
+  readonly sealedItems: number;
+  readonly journaledItems: number;
+  /** One sentence each. None if a rebuild would find every item. */
+  readonly problems: readonly string[];
+};
+
+/** Reads every byte and every line, and looks for gaps. An archiver may run meanwhile. */
+export async function verifyArchive(files: FileStore, onProgress: (progress: Progress) => void): Promise<Verification> {
+  const problems = (await readLabel(files)) === null ? [`${files.place} has no ${LABEL}`] : [];
+  const all = await listAll(files);
+  const damaged = new Set<string>();
+  let bytes = 0;
+  let journaledItems = 0;
+  for (const [i, file] of all.entries()) {
+    try {
+      const lines = await checkFile(files, file);
+      if (file.name.startsWith(JOURNAL)) journaledItems += lines;
+    } catch (error) {
+      if (!isLost(error)) throw error;
+      // A sweep may have removed it. If it is needed, the search for gaps shows that.
+      if (!isMissing(error)) damaged.add(file.name);
+    }
+    bytes += file.size;
+    onProgress({ files: i + 1, allFiles: all.length, bytes });
+  }
+  for (const name of damaged) problems.push(`${name} is damaged`);
+
+  const { partitions } = await readJournal(files);
+  let sealedItems = 0;
+  for (const partition of await partitionsIn(files)) {
+    const segments = await Array.fromAsync(listSegments(files, partition));
+    const chain = chainOf(segments.filter(({ name }) => !damaged.has(name)));
+    sealedItems += chain.reduce((sum, { items }) => sum + items, 0);
+    const journaled = partitions.get(partition);
+    if (journaled === undefined) {
+      if (segments.length > 0) problems.push(`no journal file describes partition ${partition}`);
+      continue;
+    }
+    const ranges = journaled.ranges.filter(({ file }) => !damaged.has(file.name));
+    const lost = lostRanges(chain, { ...journaled, ranges });
+    problems.push(...lost.map((range) => `no readable file has ${describeRange(partition, range)}`));
+  }
+  return { files: all.length, bytes, sealedItems, journaledItems, problems };
+}
+
+/** Returns the number of its lines. */
+async function checkFile(files: FileStore, file: StoredFile): Promise<number> {
+  const reader = await openFile(files, file, 'whole');
+  await reader.keys();
+  let lines = 0;
+  for await (const line of reader.allLines()) {
+    itemIn(line);
+    lines++;
+  }
+  return lines;
+}
+
+/**
+ * Makes `to` equal to `from`, and checks each file on both sides. Copies only what is missing, so a second run is short. The
+ * label comes last: an archiver accepts no place without one.
+ */
+export async function copyArchive(
+  from: FileStore,
+  to: FileStore,
+  onProgress: (progress: Progress) => void,
+): Promise<{ readonly copied: number }> {
+  const id = await readLabel(from);
+  if (id === null) throw new Error(`${from.place} has no archive`);
+  const present = await listAll(to);
+  if (((await readLabel(to)) ?? id) !== id) throw new Error(`${to.place} has another archive`);
+  const wanted = await listAll(from);
+  if (newestJournalIn(present) > newestJournalIn(wanted)) throw new Error(`${to.place} is newer than ${from.place}`);
+  const sizes = new Map(present.map(({ name, size }) => [name, size]));
+  const todo = wanted.filter(({ name, size }) => sizes.get(name) !== size);
+  let bytes = 0;
+  for (const [i, file] of todo.entries()) {
+    await writeVerified(to, file.name, await readWhole(from, file));
+    bytes += file.size;
+    onProgress({ files: i + 1, allFiles: todo.length, bytes });
+  }
+  // Replaced files can contain erased items. A file that `from` has lost stays, because it may be the last copy.
+  const names = new Set(wanted.map(({ name }) => name));
+  const extra = present.filter(({ name }) => !names.has(name));
+  if (extra.length > 0 && (await hasNoGaps(from))) for (const { name } of extra) await to.remove(name);
+  await writeLabel(to, id);
+  return { copied: todo.length };
+}
+
+async function hasNoGaps(files: FileStore): Promise<boolean> {
+  const { partitions, unreadable } = await readJournal(files);
+  for (const [partition, journaled] of partitions) {
+    const chain = chainOf(await Array.fromAsync(listSegments(files, partition)));
+    if (lostRanges(chain, journaled).length > 0) return false;
+  }
+  return partitions.size > 0 && unreadable.length === 0;
+}
+
+const newestJournalIn = (files: readonly StoredFile[]): string =>
+  files.findLast(({ name }) => name.startsWith(JOURNAL))?.name ?? '';
+
+/** The journal comes first, so that the list has every segment that a listed journal file relies on. */
+async function listAll(files: FileStore): Promise<StoredFile[]> {
+  const journal = await listOurs(files, JOURNAL);
+  const segments: Segment[] = [];
+  for (const partition of await partitionsIn(files)) {
+    for await (const segment of listSegments(files, partition)) segments.push(segment);
+  }
+  return [...segments, ...(await listOurs(files, ERASED)), ...journal];
+}
+
+/** The service has at most so many. */
+const MAX_PARTITIONS = 256;
+
+/** Without a journal, all that could exist. */
+async function partitionsIn(files: FileStore): Promise<number[]> {
+  const [part] = await readNewestParts(files);
+  return Array.from({ length: Number(part?.meta['partitions'] ?? MAX_PARTITIONS) }, (_, partition) => partition);
+}

@@ -1,0 +1,202 @@
+// `npm run archive`: what an operator does with the archive by hand. Archivers may run meanwhile.
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { unlessLost } from '../archive/errors.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { NO_ID } from '../archive/ids.ts';
+import { readLabel, writeLabel } from '../archive/label.ts';
+import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
+import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
+import { retryUntil } from '../items/retry.ts';
+import { ConfigError, type Environment, readSettings } from '../process/config.ts';
+import { openArchiveFiles } from '../process/open-archive-files.ts';
+import { settingsSchema } from '../process/settings.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import { loadArchiverConfig } from './archiver-config.ts';
+import { Archiver } from './archiver.ts';
+import { connectToRedis } from './connect-archiver.ts';
+import { type Context, LIMITS } from './context.ts';
+
+export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
+
+  verify      reads every file, and looks for missing items. Needs only ARCHIVE_URL
+  copy PLACE  copies the archive to a folder or bucket. A second run copies only what has changed. Needs only ARCHIVE_URL
+  rebuild     fills an empty or older Redis from the archive
+  sweep       removes erased items and expired contents from the files now
+  repair      writes damaged and missing files again, where Redis has their items
+
+  --data DIR     take the settings of "up --keep DIR"
+  --accept-loss  for rebuild and repair: give up the items whose only copy is lost
+
+docs/archive.md says when to use which.`;
+
+export type CommandDeps = {
+  readonly env: Environment;
+  readonly readFile: (path: string) => string;
+  readonly say: (line: string) => void;
+};
+
+/** Longer than a failover. */
+const PATIENCE_MS = 30_000;
+const PROGRESS_INTERVAL_MS = 2_000;
+
+const filesSchema = settingsSchema.pick({
+  ARCHIVE_URL: true,
+  ARCHIVE_REGION: true,
+  ARCHIVE_ACCESS_KEY_ID: true,
+  ARCHIVE_SECRET_ACCESS_KEY: true,
+});
+
+const ignore = (): void => {};
+const isInterrupted = (error: Error): boolean => error instanceof Interrupted;
+
+/** Returns the exit code. */
+export async function runArchiveCommand(args: readonly string[], given: CommandDeps): Promise<number> {
+  const options = { data: { type: 'string' }, 'accept-loss': { type: 'boolean' }, help: { type: 'boolean' } } as const;
+  const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
+  const [command = '', place] = positionals;
+  const isKnown =
+    positionals.length === (command === 'copy' ? 2 : 1) && /^(verify|copy|rebuild|sweep|repair)$/.test(command);
+  if (values.help === true || !isKnown) {
+    given.say(ARCHIVE_HELP);
+    return values.help === true ? 0 : 2;
+  }
+  const deps = values.data === undefined ? given : withSettingsOfUp(values.data, given);
+  const settings = readSettings(filesSchema, deps.env, deps.readFile);
+  if (settings.ARCHIVE_URL === undefined) throw new ConfigError('ARCHIVE_URL is unset: name a folder or a bucket');
+  await using undo = new AsyncDisposableStack();
+  const files = undo.adopt(await openArchiveFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
+  if (command === 'verify') return await verify(files, deps);
+  if (command === 'copy') {
+    const to = parsePlace(place ?? '');
+    if (to === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
+    const target = undo.adopt(await openArchiveFiles(to, settings), (opened) => opened.close());
+    const { copied } = await copyArchive(files, target, showProgress(deps));
+    deps.say(`Copied ${copied} files. ${target.place} has the whole archive.`);
+    return 0;
+  }
+
+  const acceptsLoss = values['accept-loss'] === true;
+  const context = await openContext(files, deps, undo);
+  const archiver = new Archiver(context, {
+    rebuilds: command === 'rebuild',
+    acceptsLoss: acceptsLoss && command === 'rebuild',
+  });
+  const run = { rebuild, sweep, repair }[command as 'rebuild' | 'sweep' | 'repair'];
+  return await patiently(() => run(archiver, context, { ...deps, acceptsLoss }));
+}
+
+function withSettingsOfUp(dir: string, deps: CommandDeps): CommandDeps {
+  const saved = JSON.parse(deps.readFile(join(dir, 'archiver.json'))) as Environment;
+  return { ...deps, env: { ...deps.env, ...saved } };
+}
+
+/** Repeats work that a failover or another archiver has interrupted. */
+async function patiently<T>(work: () => Promise<T>): Promise<T> {
+  // The time counts from the first interruption, because the work itself can take hours.
+  return work().catch((error: Error) =>
+    isInterrupted(error) ? retryUntil(performance.now() + PATIENCE_MS, work, isInterrupted) : Promise.reject(error),
+  );
+}
+
+async function openContext(
+  files: FileStore,
+  { env, readFile, say }: CommandDeps,
+  undo: AsyncDisposableStack,
+): Promise<Context> {
+  const quiet = { up: ignore, down: ignore, reconnecting: ignore, failed: ignore, masterChanged: ignore };
+  const redis = connectToRedis(loadArchiverConfig(env, readFile), files, {
+    ...quiet,
+    acknowledged: ignore,
+    unconfirmed: ignore,
+  });
+  undo.defer(() => redis.close());
+  const ledger = await retryUntil(
+    performance.now() + PATIENCE_MS,
+    () => redis.ledger(),
+    () => true,
+  );
+  if (ledger === null) throw new Error(`Neither Redis nor ${files.place} has any data.`);
+  const observer = {
+    journaled: ignore,
+    sealed: ignore,
+    trimmed: ignore,
+    rewritten: ({ name }: { readonly name: string }) => say(`Wrote ${name}`),
+    caughtUp: (items: number) => say(`Redis got ${items} items from the archive.`),
+    noticed: (_level: string, text: string) => say(text),
+  };
+  return { files, ledger, limits: LIMITS, observer };
+}
+
+const megabytes = (bytes: number): string => `${(bytes / 1_000_000).toFixed(1)} MB`;
+
+function showProgress({ say }: CommandDeps): (progress: Progress) => void {
+  let shownMs = Number.NEGATIVE_INFINITY;
+  return ({ files, allFiles, bytes }) => {
+    if (performance.now() - shownMs < PROGRESS_INTERVAL_MS && files < allFiles) return;
+    shownMs = performance.now();
+    say(`${files} of ${allFiles} files, ${megabytes(bytes)}`);
+  };
+}
+
+async function verify(files: FileStore, deps: CommandDeps): Promise<number> {
+  const { problems, sealedItems, journaledItems } = await verifyArchive(files, showProgress(deps));
+  for (const problem of problems) deps.say(problem);
+  const totals = `Segments have ${sealedItems} items, and the journal has ${journaledItems}.`;
+  deps.say(
+    problems.length === 0
+      ? `The archive is whole. ${totals}`
+      : `The archive has ${problems.length} problems. ${totals}`,
+  );
+  return problems.length === 0 ? 0 : 1;
+}
+
+type Options = CommandDeps & { readonly acceptsLoss: boolean };
+
+async function rebuild({ pairing }: Archiver, { files }: Context, { say }: Options): Promise<number> {
+  if ((await readLabel(files)) === null) throw new Error(`${files.place} has no archive.`);
+  const states = await pairing.allStates();
+  const items = states.reduce((sum, { saved, deleted }) => sum + saved - deleted, 0);
+  say(`Redis has all that the archive has: ${items} items. Start the instances.`);
+  return 0;
+}
+
+async function sweep({ sweeper, damage }: Archiver, _context: Context, { say }: Options): Promise<number> {
+  await sweeper.sweep();
+  if (damage.lost.size > 0) return 1;
+  say('No file has an erased item or an expired content.');
+  return 0;
+}
+
+async function repair(
+  { pairing, damage, sealer, sweeper }: Archiver,
+  context: Context,
+  { say, acceptsLoss }: Options,
+): Promise<number> {
+  await restoreLabel(context);
+  let givenUp = 0;
+  for (const state of await pairing.allStates()) {
+    for await (const segment of new PartitionReader(context.ledger.space, state).catalog.allAfter(NO_ID)) {
+      await damage.check(state, segment);
+      if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
+    }
+    await sealer.sealAll(state);
+  }
+  await sweeper.sweep();
+  if (damage.lost.size > 0) {
+    say(
+      `${damage.lost.size} files are lost, and Redis no longer has their items. Bring them back, or use --accept-loss.`,
+    );
+    return 1;
+  }
+  say(givenUp === 0 ? 'The archive is whole.' : `The archive works again. The contents of ${givenUp} items are lost.`);
+  return 0;
+}
+
+/** A place without a readable label becomes that of the archive which Redis names. */
+async function restoreLabel({ files, ledger }: Context): Promise<void> {
+  if ((await unlessLost(readLabel(files))) !== null) return;
+  const [state] = await ledger.states({ archive: null, roundOf: () => 0 });
+  if (state?.archive) await writeLabel(files, state.archive);
+}

@@ -1,0 +1,124 @@
+// Composition root of the archiver: opens its parts, connects them, and closes them in reverse order.
+import { explain } from '../archive/errors.ts';
+import { buildOpsApp, urlOf } from '../http/app.ts';
+import { observeConnections } from '../observability/common-metrics.ts';
+import type { Logger } from '../observability/logger.ts';
+import { Readiness } from '../observability/readiness.ts';
+import { PollLoop } from '../poll-loop.ts';
+import type { Running } from '../process/entry.ts';
+import { openArchiveFiles } from '../process/open-archive-files.ts';
+import { shutDown } from '../process/shutdown.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import type { ArchiverConfig } from './archiver-config.ts';
+import { type ArchiverMetrics, createArchiverMetrics } from './archiver-metrics.ts';
+import { Archiver, type Job } from './archiver.ts';
+import { connectToRedis } from './connect-archiver.ts';
+import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
+
+/** The archiver is ready if it has written its journal within this time. It is longer than a failover. */
+const JOURNAL_TOLERANCE_MS = 45_000;
+const CONNECT_INTERVAL_MS = 200;
+/** Before it, Redis is probably still starting. */
+const REPORT_AFTER_MS = 10_000;
+
+export type ArchiverOptions = Partial<Pick<Context, 'limits' | 'probe'>> & {
+  /** See `PairingOptions`. */
+  readonly rebuilds: boolean;
+};
+
+/** Starts the archiver, and resolves when its port listens. */
+export async function startArchiver(
+  config: ArchiverConfig,
+  version: string,
+  logger: Logger,
+  options: ArchiverOptions,
+): Promise<Running> {
+  await using undo = new AsyncDisposableStack();
+  const files = await openArchiveFiles(config.ARCHIVE_URL, config);
+  undo.defer(() => files.close());
+  let archiver: Archiver | null = null;
+  const buildInfo = { version, node: process.version };
+  const metrics = createArchiverMetrics({ connections: ['feed', 'command'], buildInfo }, files, () => archiver);
+  const readiness = new Readiness(JOURNAL_TOLERANCE_MS);
+  const unobserved = { acknowledged: () => {}, unconfirmed: () => {} };
+  const redis = connectToRedis(config, files, { ...observeConnections(metrics, logger), ...unobserved });
+  undo.defer(() => redis.close());
+
+  /** The last reason for each job, so that a lasting failure is logged once. */
+  const logged = new Map<string, string>();
+  const report = (task: string, error: Error | null): void => {
+    const reason = error === null ? '' : explain(error);
+    if ((logged.get(task) ?? '') === reason) return;
+    logged.set(task, reason);
+    if (error === null) logger.info({ task }, 'the archiver works again');
+    else
+      logger[error instanceof Interrupted ? 'warn' : 'error']({ task, reason }, 'the archiver failed, and tries again');
+  };
+  const onResult = (job: Job, error: Error | null): void => {
+    report(job, error);
+    if (error !== null) metrics.failures.inc({ task: job });
+    if (job === 'journal') readiness.storeResponded(error === null);
+    if (job === 'journal' && error === null) readiness.started();
+    readiness.obstructedBy((archiver?.problems ?? []).map((text) => ({ effect: 'prevents', text })));
+  };
+
+  const startedMs = performance.now();
+  const connecting: PollLoop = new PollLoop(async () => {
+    const ledger = await redis.ledger().catch((error: Error) => {
+      if (performance.now() - startedMs > REPORT_AFTER_MS) report('start', error);
+      readiness.obstructedBy([{ effect: 'prevents', text: explain(error) }]);
+      return null;
+    });
+    if (ledger === null || connecting.isClosed) return;
+    connecting.close();
+    const { limits = LIMITS, probe, rebuilds } = options;
+    archiver = new Archiver({ files, ledger, limits, probe, observer: observeArchiver(metrics, logger) }, { rebuilds });
+    archiver.start(onResult);
+  }, CONNECT_INTERVAL_MS);
+  undo.defer(() => connecting.close());
+
+  const app = await buildOpsApp({ logger, metrics, readiness, isTrustedProxy: () => false });
+  undo.defer(() => app.close());
+  await app.listen({ host: config.HOST, port: config.PORT });
+  const rest = undo.move();
+  return {
+    url: urlOf(app),
+    async close() {
+      readiness.drain();
+      connecting.close();
+      const steps = [
+        [
+          'write the last journal file',
+          async () => archiver?.journal.write().catch((error: Error) => report('journal', error)),
+        ],
+        ['finish jobs', async () => archiver?.close()],
+        ['close the rest', () => rest.disposeAsync()],
+      ] as const;
+      await shutDown(steps, config.SHUTDOWN_GRACE_MS, logger);
+    },
+  };
+}
+
+function observeArchiver(metrics: ArchiverMetrics, logger: Logger): ArchiverObserver {
+  return {
+    journaled: (items) => metrics.journaledItems.inc({}, items),
+    sealed({ name, items, size }) {
+      metrics.segments.inc({ event: 'sealed' });
+      metrics.segmentBytes.inc({}, size);
+      logger.info({ file: name, items }, 'sealed a segment');
+    },
+    trimmed({ name, items }) {
+      metrics.segments.inc({ event: 'trimmed' });
+      logger.info({ file: name, items }, 'trimmed a segment');
+    },
+    rewritten({ name }, why) {
+      metrics.segments.inc({ event: why });
+      logger[why === 'damage' ? 'warn' : 'info']({ file: name, why }, 'wrote a segment again');
+    },
+    caughtUp(items) {
+      metrics.restoredItems.inc({}, items);
+      logger.warn({ items }, 'Redis has caught up with the archive');
+    },
+    noticed: (level, text) => logger[level](text),
+  };
+}

@@ -1,0 +1,141 @@
+// Runs the jobs of the archiver. They are as independent as two archivers are, so a long sweep delays no journal and no trim.
+//
+//   journal  every 10 s       one file with the new items of all partitions; only a rebuild reads it
+//   seal     16 MB or 12 h    a segment with items of one partition, which gets into the catalog in Redis
+//   trim     memory is short  the entries of the oldest segment leave Redis
+//   sweep    every hour       erased items and expired contents leave the files; needless files are deleted
+import { explain } from '../archive/errors.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { PollLoop } from '../poll-loop.ts';
+import type { Context } from './context.ts';
+import { Damage } from './damage.ts';
+import { Journal } from './journal.ts';
+import { Pairing, type PairingOptions } from './pairing.ts';
+import { ItemSize, Sealer } from './seal.ts';
+import { hasErasures, Sweeper } from './sweep.ts';
+import { Trimmer } from './trim.ts';
+
+export const JOBS = ['journal', 'seal', 'trim', 'sweep'] as const;
+export type Job = (typeof JOBS)[number];
+
+/** A burst fills half of a small Redis in two seconds. */
+const MEMORY_INTERVAL_MS = 200;
+const RETRY_MS = 1_000;
+/** Each attempt lists files, and a bucket charges for that. */
+const SWEEP_RETRY_MS = 30_000;
+
+export class Archiver {
+  readonly pairing: Pairing;
+  readonly journal: Journal;
+  readonly sealer: Sealer;
+  readonly trimmer: Trimmer;
+  readonly sweeper: Sweeper;
+  readonly damage: Damage;
+  /** When the archive last had all items of all partitions, since 1970; at first, when this process began. */
+  completeAtMs = Date.now();
+  /** When the last sweep began that ended well. */
+  sweptAtMs = Date.now();
+  /** The last states of the journal. */
+  states: readonly PartitionState[] = [];
+  readonly #context: Context;
+  /** Why each job has failed the last time. */
+  readonly #failures = new Map<Job, string>();
+  readonly #loops: PollLoop[] = [];
+  readonly #running = new Set<Promise<unknown>>();
+  /** Monotonic. */
+  #sweepDueMs: number;
+  /** A sweep for an erasure seals small segments, so only one in `sweepMs` comes early. */
+  #earlySweepMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context, options: PairingOptions) {
+    const itemSize = new ItemSize();
+    this.#context = context;
+    this.pairing = new Pairing(context, options);
+    this.journal = new Journal(context, this.pairing, itemSize);
+    this.sealer = new Sealer(context, itemSize);
+    this.damage = new Damage(context);
+    this.trimmer = new Trimmer(context, this);
+    this.sweeper = new Sweeper(context, this);
+    // Soon, because an archiver that is often restarted would never sweep.
+    this.#sweepDueMs = performance.now() + Math.min(context.limits.sweepMs, 3 * context.limits.erasureDelayMs);
+  }
+
+  /** What keeps the archive from working, one sentence each. */
+  get problems(): readonly string[] {
+    const lost = [...this.damage.lost.keys()].slice(0, 3).map((name) => `${name} is damaged or missing`);
+    const all = [...this.#failures.values(), this.pairing.problem, this.trimmer.obstacle, ...lost];
+    return [...new Set(all.filter((text) => text !== null))];
+  }
+
+  /** Runs until closed. `onResult` gets the outcome of each run; `error` is null if it ended well. */
+  start(onResult: (job: Job, error: Error | null) => void): void {
+    const repeat = (job: Job, run: () => Promise<number>): void => {
+      const poll = async (): Promise<number> => {
+        const running = run();
+        this.#running.add(running);
+        try {
+          const pauseMs = await running;
+          this.#failures.delete(job);
+          onResult(job, null);
+          return pauseMs;
+        } catch (error) {
+          this.#failures.set(job, explain(error as Error));
+          onResult(job, error as Error);
+          return Math.min(this.#context.limits.journalMs * 3, job === 'sweep' ? SWEEP_RETRY_MS : RETRY_MS);
+        } finally {
+          this.#running.delete(running);
+        }
+      };
+      this.#loops.push(new PollLoop(poll, RETRY_MS));
+    };
+    repeat('journal', () => this.#journalOnce());
+    repeat('seal', () => this.#sealOnce());
+    repeat('trim', async () => ((await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS));
+    repeat('sweep', () => this.#sweepIfDue());
+  }
+
+  /** Begins no further job, and resolves when the running ones have ended. */
+  async close(): Promise<void> {
+    for (const loop of this.#loops) loop.close();
+    await Promise.allSettled(this.#running);
+  }
+
+  async #journalOnce(): Promise<number> {
+    const { ledger, limits } = this.#context;
+    const startedAtMs = Date.now();
+    const { states, isComplete } = await this.journal.write();
+    this.states = states;
+    const hasAll = states.length === ledger.space.partitions;
+    if (isComplete && hasAll) this.completeAtMs = startedAtMs;
+    if (states.some(hasErasures) && performance.now() - this.#earlySweepMs > limits.sweepMs) {
+      this.#earlySweepMs = performance.now();
+      this.#sweepDueMs = Math.min(this.#sweepDueMs, performance.now() + limits.erasureDelayMs);
+    }
+    if (!isComplete) return 0;
+    return hasAll ? limits.journalMs : Math.min(limits.journalMs, 2 * RETRY_MS);
+  }
+
+  async #sealOnce(): Promise<number> {
+    const states = await this.pairing.states();
+    await this.damage.checkLost(states);
+    const due = states.filter((state) => this.sealer.isDue(state));
+    for (const state of due) await this.sealer.seal(state);
+    return due.length > 0 ? 0 : this.#context.limits.journalMs;
+  }
+
+  async #sweepIfDue(): Promise<number> {
+    const { limits } = this.#context;
+    const dueMs = this.#sweepDueMs;
+    if (performance.now() >= dueMs) {
+      const startedAtMs = Date.now();
+      // An erasure during the sweep can move it forward.
+      this.#sweepDueMs = performance.now() + limits.sweepMs;
+      await this.sweeper.sweep().catch((error: unknown) => {
+        this.#sweepDueMs = dueMs;
+        throw error;
+      });
+      this.sweptAtMs = startedAtMs;
+    }
+    return Math.min(RETRY_MS, limits.journalMs);
+  }
+}

@@ -1,0 +1,210 @@
+// Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
+import { readErased } from '../archive/erased-file.ts';
+import { ArchiveError, unlessLost } from '../archive/errors.ts';
+import { openSegment } from '../archive/file-reader.ts';
+import { isAfter, latest, NO_ID } from '../archive/ids.ts';
+import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
+import type { ItemKey } from '../archive/line.ts';
+import { ERASED, listOurs, type Segment } from '../archive/names.ts';
+import { memberOf } from '../redis/archive/catalog.ts';
+import { bucketOf } from '../redis/archive/index-entries.ts';
+import type { IndexEntry } from '../redis/archive/ledger.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { chunksOf, type Context } from './context.ts';
+import { ChainPlan } from './whole-chain.ts';
+
+const KEYS_PER_STEP = 1_000;
+
+const lossRefused = (losses: readonly string[]): ArchiveError =>
+  new ArchiveError(
+    'refused',
+    `the archive lacks ${losses.join('; ')}. Bring the files back, or run "rebuild --accept-loss"`,
+  );
+
+/** Throws before it changes Redis if files are lost, unless `acceptsLoss`. It can be repeated after any failure. */
+export async function catchUp(
+  context: Context,
+  archive: string,
+  states: readonly PartitionState[],
+  acceptsLoss: boolean,
+): Promise<void> {
+  const { files, observer } = context;
+  observer.noticed('warn', `Redis is older than the archive in ${states.length} partitions, and catches up`);
+  const journal = await readJournal(files);
+  for (const name of journal.unreadable) observer.noticed('warn', `${name} is damaged`);
+  const { erased, losses } = await readAllErased(context);
+  const partitions: PartitionCatchUp[] = [];
+  for (const state of states) {
+    const journaled = journal.partitions.get(state.partition);
+    if (journaled === undefined)
+      throw new ArchiveError('refused', `no journal file describes partition ${state.partition}`);
+    checkLayout(context, journaled);
+    const plan = await ChainPlan.make(context, state, journaled);
+    losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
+    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased }));
+  }
+  if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
+  for (const loss of losses) observer.noticed('warn', `lost: ${loss}`);
+
+  let added = 0;
+  for (const [i, partition] of partitions.entries()) {
+    added += await partition.restore();
+    observer.noticed(
+      'info',
+      `${i + 1} of ${partitions.length} partitions are read, with ${added} items that Redis lacked`,
+    );
+  }
+  const newest = latest(...partitions.map(({ last }) => last));
+  for (const partition of partitions) await partition.finish(archive, newest);
+  observer.caughtUp(added);
+}
+
+/** Instances that could not read the archive at their start may have given an empty Redis another layout. */
+function checkLayout({ ledger: { space } }: Context, { newest: { meta } }: Journaled): void {
+  if (Number(meta['partitions']) === space.partitions && Number(meta['buckets']) === space.buckets) return;
+  const layout = `PARTITIONS=${meta['partitions']} and INDEX_BUCKETS=${meta['buckets']}`;
+  throw new ArchiveError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
+}
+
+async function readAllErased({ files }: Context): Promise<{ erased: ReadonlySet<string>; losses: string[] }> {
+  const erased = new Set<string>();
+  const losses: string[] = [];
+  for (const file of await listOurs(files, ERASED)) {
+    const ids = await unlessLost(readErased(files, file));
+    if (ids === null) losses.push(`the list of erased items ${file.name}`);
+    for (const id of ids ?? []) erased.add(id);
+  }
+  return { erased, losses };
+}
+
+type Found = {
+  readonly state: PartitionState;
+  readonly journaled: Journaled;
+  readonly plan: ChainPlan;
+  /** Item ids. */
+  readonly erased: ReadonlySet<string>;
+};
+
+class PartitionCatchUp {
+  /** The last id that the archive has. */
+  last = NO_ID;
+  readonly #context: Context;
+  readonly #found: Found;
+  readonly #reader: PartitionReader;
+  /** The round that the partition has afterwards. */
+  readonly #round: number;
+  #expired: string;
+
+  constructor(context: Context, found: Found) {
+    const { state, journaled } = found;
+    this.#context = context;
+    this.#found = found;
+    this.#reader = new PartitionReader(context.ledger.space, state);
+    this.#round = Math.max(state.round, journaled.newest.round) + 1;
+    this.#expired = journaled.newest.expired;
+  }
+
+  /** Returns how many items Redis lacked. */
+  async restore(): Promise<number> {
+    const { state, plan, erased } = this.#found;
+    // First, because an erased item may have been saved again.
+    if (erased.size > 0 && state.tail !== NO_ID) {
+      for await (const keys of this.#reader.index()) await this.#erase(keys);
+    }
+    const chain = await plan.complete();
+    this.last = chain.at(-1)?.last ?? NO_ID;
+    await this.#writeCatalog(chain);
+    let added = 0;
+    for (const segment of chain) if (isAfter(segment.last, state.sealed)) added += await this.#index(segment);
+    await this.#restoreSubscriptions();
+    return added;
+  }
+
+  /** `newest` is the last id of all partitions, for the clock in partition 0. */
+  async finish(archive: string, newest: string): Promise<void> {
+    const { state, journaled } = this.#found;
+    const { counts, meta } = journaled.newest;
+    const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
+    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), version: versionOf(state.meta, meta) };
+    const clock = state.partition === 0 ? newest : NO_ID;
+    const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
+    await this.#context.ledger.catchUp(state, this.#round, 'finish', args);
+  }
+
+  /** Otherwise it only lacks its catalog. */
+  get #isOlder(): boolean {
+    return this.#found.state.round < this.#found.journaled.newest.round;
+  }
+
+  async #writeCatalog(chain: readonly Segment[]): Promise<void> {
+    const { ledger } = this.#context;
+    const { state } = this.#found;
+    const present = new Set((await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID))).map(memberOf));
+    const wanted = new Set(chain.map(memberOf));
+    for (const added of chunksOf([...wanted.difference(present)], KEYS_PER_STEP)) {
+      await ledger.catchUp(state, this.#round, 'catalog', { added, removed: [] });
+    }
+    for (const removed of chunksOf([...present.difference(wanted)], KEYS_PER_STEP)) {
+      await ledger.catchUp(state, this.#round, 'catalog', { added: [], removed });
+    }
+  }
+
+  async #index(segment: Segment): Promise<number> {
+    const { files, ledger } = this.#context;
+    const { state } = this.#found;
+    const file = await openSegment(files, segment, 'parts');
+    const keys = await file.keys();
+    this.#expired = latest(this.#expired, file.table.about.expired);
+    await this.#checkLogIsIn(segment, keys);
+    await this.#erase(keys);
+    let added = 0;
+    for (const some of chunksOf(
+      keys.filter((key) => !this.#isErased(key)),
+      KEYS_PER_STEP,
+    )) {
+      added += await ledger.catchUp(state, this.#round, 'index', {
+        items: some.map(this.#entryOf),
+        last: segment.last,
+      });
+    }
+    return added;
+  }
+
+  /** The entries in the range of a segment may leave the log, so it must have all of them. */
+  async #checkLogIsIn(segment: Segment, keys: readonly ItemKey[]): Promise<void> {
+    const ids = new Set(keys.map(({ id }) => id));
+    for await (const { items } of this.#reader.items(segment)) {
+      const extra = items.find(({ id }) => !ids.has(id));
+      if (extra === undefined) continue;
+      const text = `Redis has the item ${extra.id}-${extra.partition}, and ${segment.name} has others in its place`;
+      throw new ArchiveError('refused', `${text}: this Redis and this archive have different histories`);
+    }
+  }
+
+  async #erase(keys: readonly ItemKey[]): Promise<void> {
+    for (const some of chunksOf(keys.filter(this.#isErased), KEYS_PER_STEP)) {
+      await this.#context.ledger.catchUp(this.#found.state, this.#round, 'erase', { items: some.map(this.#entryOf) });
+    }
+  }
+
+  /** Even if consumers have gone on meanwhile: they may get items twice, but none that has returned is skipped. */
+  async #restoreSubscriptions(): Promise<void> {
+    const { state, journaled } = this.#found;
+    if (!this.#isOlder) return;
+    for (const [name, saved] of Object.entries(journaled.newest.subscriptions)) {
+      await this.#context.ledger.catchUp(state, this.#round, 'subscription', { name, saved });
+    }
+  }
+
+  readonly #isErased = ({ id, partition }: ItemKey): boolean => this.#found.erased.has(`${id}-${partition}`);
+
+  readonly #entryOf = ({ digest, id }: ItemKey): IndexEntry => [
+    `${bucketOf(this.#context.ledger.space, digest)}`,
+    digest,
+    id,
+  ];
+}
+
+const versionOf = (...metas: readonly PartitionState['meta'][]): string =>
+  String(Math.max(...metas.map((meta) => Number(meta['version'] ?? 0))));

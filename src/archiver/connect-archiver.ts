@@ -1,0 +1,44 @@
+// Opens Redis and the files for the archiver and for its command.
+import type { FileStore } from '../archive/file-store.ts';
+import { readNewestParts } from '../archive/journal-file.ts';
+import { accessOf } from '../process/config.ts';
+import type { Ledger } from '../redis/archive/ledger.ts';
+import { openLedger } from '../redis/archive/open-ledger.ts';
+import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
+import { StoredKeyspace } from '../redis/data/keys.ts';
+import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
+import { openMigration } from '../redis/topology/open-migration.ts';
+import type { ArchiverConfig } from './archiver-config.ts';
+
+const REDIS_GRACE_MS = 250;
+
+export type RedisConnection = {
+  /** Null while neither Redis nor the archive has data. Throws while Redis cannot confirm steps. */
+  ledger(): Promise<Ledger | null>;
+  close(): Promise<void>;
+};
+
+/** Returns at once, even if Redis is unreachable. */
+export function connectToRedis(
+  config: ArchiverConfig,
+  files: FileStore,
+  observer: TopologyObserver & AckObserver,
+): RedisConnection {
+  const access = accessOf(config);
+  const space = new StoredKeyspace(config.REDIS_KEY_PREFIX);
+  const { ACKS: acks, ACK_TIMEOUT_MS: ackTimeoutMs, REPLICA_GRACE_MS: replicaGraceMs, DURABILITY } = config;
+  const open = access.target.kind === 'migrating' ? openMigration : openMasters;
+  const topology = open(
+    { access, space, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk' },
+    observer,
+  );
+  const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
+  return {
+    async ledger() {
+      const { obstacles } = topology.setup;
+      if (obstacles?.length !== 0) throw new Error(obstacles?.[0]?.text ?? 'Redis has not responded yet');
+      return openLedger(topology, space, observer, metaInArchive);
+    },
+    close: () => topology.close(REDIS_GRACE_MS),
+  };
+}

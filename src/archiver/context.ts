@@ -1,0 +1,60 @@
+// What the jobs of the archiver share.
+import type { FileStore } from '../archive/file-store.ts';
+import type { Segment } from '../archive/names.ts';
+import type { Ledger } from '../redis/archive/ledger.ts';
+
+export type Limits = {
+  /** How often new items go into the journal. A lost Redis costs the items of this time. */
+  readonly journalMs: number;
+  /** A segment is written when a partition has so many bytes, or when its oldest item has waited for `sealAfterMs`. */
+  readonly segmentBytes: number;
+  readonly sealAfterMs: number;
+  readonly sweepMs: number;
+  /** How long a sweep waits after an erasure, because erasures often come together. */
+  readonly erasureDelayMs: number;
+  /** Above this share of `maxmemory`, contents leave Redis. */
+  readonly memoryShare: number;
+};
+
+export const LIMITS: Limits = {
+  journalMs: 10_000,
+  segmentBytes: 16 * 1024 * 1024,
+  // Less than the shortest CONTENT_RETENTION, so that items are sealed before they expire.
+  sealAfterMs: 12 * 3_600_000,
+  sweepMs: 3_600_000,
+  erasureDelayMs: 20_000,
+  memoryShare: 0.5,
+};
+
+/** Points between two steps where a test can pause or end the archiver. */
+export const FAULT_POINTS = [
+  'journal-written',
+  'segment-written',
+  'sealed',
+  'before-trim',
+  'rewritten',
+  'before-removal',
+] as const;
+export type FaultPoint = (typeof FAULT_POINTS)[number];
+
+export type ArchiverObserver = {
+  journaled(items: number): void;
+  sealed(segment: Segment): void;
+  trimmed(segment: Segment): void;
+  rewritten(segment: Segment, why: 'erasure' | 'expiry' | 'damage'): void;
+  /** Redis was older than the archive, and got so many items back. */
+  caughtUp(items: number): void;
+  noticed(level: 'info' | 'warn', text: string): void;
+};
+
+export type Context = {
+  readonly files: FileStore;
+  readonly ledger: Ledger;
+  readonly limits: Limits;
+  readonly observer: ArchiverObserver;
+  /** Only tests use it. */
+  readonly probe?: ((point: FaultPoint) => Promise<void> | void) | undefined;
+};
+
+export const chunksOf = <T>(list: readonly T[], size: number): T[][] =>
+  Array.from({ length: Math.ceil(list.length / size) }, (_, i) => list.slice(i * size, (i + 1) * size));

@@ -1,0 +1,103 @@
+// Finds damaged and missing segments, and writes them again where Redis still has their items.
+import { unlessLost } from '../archive/errors.ts';
+import { openSegment, readWhole } from '../archive/file-reader.ts';
+import { earliest, idBefore, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
+import type { Line } from '../archive/line.ts';
+import type { Segment } from '../archive/names.ts';
+import { memberOf } from '../redis/archive/catalog.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import type { Context } from './context.ts';
+import { copyFromRedis } from './seal.ts';
+
+/** Of each partition in a sweep, so that in time all are read again. */
+const SAMPLED_SEGMENTS = 2;
+
+/** Whether the segment has the only copy of some contents. */
+const isOnlyCopy = (segment: Segment, { expired, trimmed }: PartitionState): boolean =>
+  !isEmpty({ after: latest(segment.after, expired), last: earliest(segment.last, trimmed) });
+
+export class Damage {
+  /** The segments that only a person can bring back, by name. While there are any, nothing is trimmed. */
+  readonly lost = new Map<string, Segment>();
+  readonly #context: Context;
+  /** For each partition, where the samples go on. */
+  readonly #sampled = new Map<number, string>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Reads all of a segment, and returns whether it is right. */
+  async check(state: PartitionState, segment: Segment): Promise<boolean> {
+    const isRight = (await unlessLost(readWhole(this.#context.files, segment))) !== null;
+    if (isRight) this.lost.delete(segment.name);
+    else await this.found(state, segment);
+    return isRight;
+  }
+
+  /** Call it with a segment that cannot be read. Returns whether it has written it again. */
+  async found(state: PartitionState, segment: Segment): Promise<boolean> {
+    const { ledger, observer } = this.#context;
+    const current = await new PartitionReader(ledger.space, state).catalog.continuing(idBefore(segment.last));
+    if (current.name !== segment.name) {
+      this.lost.delete(segment.name);
+    } else if (!isOnlyCopy(segment, state)) {
+      await this.#replace(state, segment);
+      return true;
+    } else if (!this.lost.has(segment.name)) {
+      this.lost.set(segment.name, segment);
+      observer.noticed('warn', `${segment.name} is damaged or missing, and nothing is trimmed until it is back`);
+    }
+    return false;
+  }
+
+  /** Notices when a person has brought the files back. */
+  async checkLost(states: readonly PartitionState[]): Promise<void> {
+    for (const segment of this.lost.values()) {
+      const state = states.find(({ partition }) => partition === segment.partition);
+      // One at a time is enough to keep the alert, and there may be many.
+      if (state !== undefined && !(await this.check(state, segment)) && this.lost.has(segment.name)) return;
+    }
+  }
+
+  async checkSome(state: PartitionState): Promise<void> {
+    const { catalog } = new PartitionReader(this.#context.ledger.space, state);
+    const segments = await catalog.after(this.#sampled.get(state.partition) ?? NO_ID, SAMPLED_SEGMENTS);
+    for (const segment of segments) await this.check(state, segment);
+    this.#sampled.set(state.partition, segments.at(SAMPLED_SEGMENTS - 1)?.last ?? NO_ID);
+  }
+
+  /** Replaces a lost segment by what is still readable of it. The other items keep only their keys. Returns how many those are. */
+  async giveUp(state: PartitionState, segment: Segment): Promise<number> {
+    const lines = await this.#readableLines(segment);
+    const replacement = await this.#replace(state, segment, lines);
+    const reader = await openSegment(this.#context.files, replacement, 'whole');
+    const kept = new Set((await Array.fromAsync(reader.allLines())).map(({ id }) => id));
+    return (await reader.keys()).filter(({ id }) => isAfter(id, state.expired) && !kept.has(id)).length;
+  }
+
+  async #replace(
+    state: PartitionState,
+    segment: Segment,
+    lines: ReadonlyMap<string, Line> = new Map(),
+  ): Promise<Segment> {
+    const { ledger, observer } = this.#context;
+    const copy = await copyFromRedis(this.#context, state, segment, { version: segment.version + 1, lines });
+    const isReplaced = await ledger.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
+    if (!isReplaced) throw new Interrupted('another archiver has replaced the segment');
+    observer.rewritten(copy.segment, 'damage');
+    this.lost.delete(segment.name);
+    return copy.segment;
+  }
+
+  async #readableLines(segment: Segment): Promise<Map<string, Line>> {
+    const lines = new Map<string, Line>();
+    const reader = await unlessLost(openSegment(this.#context.files, segment, 'parts'));
+    for (const block of reader?.table.blocks ?? []) {
+      for (const line of (await unlessLost(reader!.lines(block))) ?? []) lines.set(line.id, line);
+    }
+    return lines;
+  }
+}

@@ -1,0 +1,114 @@
+// Writes one file with the new items of all partitions, and with what else a rebuild needs. An idle service writes none.
+import pLimit from 'p-limit';
+import { storeErased } from '../archive/erased-file.ts';
+import { FileWriter } from '../archive/file-writer.ts';
+import { earliest, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
+import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import type { Context } from './context.ts';
+import type { Pairing } from './pairing.ts';
+import type { ItemSize } from './seal.ts';
+
+/** Only a rebuild reads these files, and it reads all of them. */
+const BLOCK_BYTES = 1024 * 1024;
+/** Before compression. The rest goes into the next file. */
+const MAX_FILE_BYTES = 32 * 1024 * 1024;
+
+export type Journaling = {
+  /** As they were before the file was written. */
+  readonly states: readonly PartitionState[];
+  /** Whether the archive has all items of these states. */
+  readonly isComplete: boolean;
+};
+
+/** Without what changes even while the service is idle. */
+const textOf = (one: JournalPart | undefined): string => JSON.stringify({ ...one, round: 0, after: '' });
+
+export class Journal {
+  readonly #context: Context;
+  readonly #pairing: Pairing;
+  readonly #itemSize: ItemSize;
+  readonly #turns = pLimit(1);
+
+  constructor(context: Context, pairing: Pairing, itemSize: ItemSize) {
+    this.#context = context;
+    this.#pairing = pairing;
+    this.#itemSize = itemSize;
+  }
+
+  write(): Promise<Journaling> {
+    return this.#turns(async () => this.#write(await this.#pairing.states(true), false));
+  }
+
+  /** Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. */
+  checkpoint(): Promise<Journaling> {
+    return this.#turns(async () => this.#write(await this.#pairing.allStates(true), true));
+  }
+
+  async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling> {
+    const { files, ledger, observer, probe } = this.#context;
+    await this.#pairing.checkLabel();
+    await this.#listErasures(states);
+    const writer = new FileWriter(BLOCK_BYTES);
+    const parts: JournalPart[] = [];
+    for (const state of states) parts.push(await this.#addPart(writer, state));
+    const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
+    // An archive without items demands nothing of the next Redis.
+    const hasItems = this.#pairing.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
+    if (!hasItems || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
+
+    await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
+    this.#pairing.remember(parts);
+    await probe?.('journal-written');
+    const marks = states.flatMap((state, i) => {
+      const last = parts[i]?.last ?? NO_ID;
+      return last === state.journaled ? [] : [ledger.step(state, 'journaled', { last })];
+    });
+    await Promise.all(marks);
+    this.#itemSize.measured(writer);
+    observer.journaled(writer.items);
+    return { states, isComplete };
+  }
+
+  /** Before the items: one that was erased and saved again must not meet its former self in a rebuild. */
+  async #listErasures(states: readonly PartitionState[]): Promise<void> {
+    const { files, ledger } = this.#context;
+    const erasing = states.filter(({ unlistedErasures }) => unlistedErasures.length > 0);
+    if (erasing.length === 0) return;
+    await storeErased(
+      files,
+      erasing.flatMap(({ partition, unlistedErasures }) => unlistedErasures.map((id) => `${id}-${partition}`)),
+    );
+    for (const state of erasing) await ledger.step(state, 'listed', { ids: state.unlistedErasures });
+  }
+
+  async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
+    const { partition, round, sealed, expired, counts, meta, subscriptions, tail } = state;
+    let after = latest(state.journaled, sealed, state.left);
+    let last = after;
+    if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
+      const reader = new PartitionReader(this.#context.ledger.space, state);
+      for await (const read of reader.items({ after, last: tail })) {
+        for (const item of read.items) writer.add(item);
+        last = read.last;
+        if (writer.lineBytes >= MAX_FILE_BYTES) break;
+      }
+      // Entries may have left the log meanwhile. The file must not claim to have them.
+      after = earliest(last, latest(after, await reader.left()));
+    }
+    return { partition, round, after, last, sealed, expired, counts, meta, subscriptions };
+  }
+
+  #isNew(part: JournalPart): boolean {
+    return !isEmpty(part) || textOf(part) !== textOf(this.#pairing.journaled.get(part.partition));
+  }
+
+  /** The last known state of the partitions that are not available, so that the newest file describes all. */
+  #othersThan(parts: readonly JournalPart[]): JournalPart[] {
+    const others = [...this.#pairing.journaled.values()].filter(
+      (known) => !parts.some(({ partition }) => partition === known.partition),
+    );
+    return others.map((known) => ({ ...known, after: known.last }));
+  }
+}

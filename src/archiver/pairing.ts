@@ -1,0 +1,121 @@
+// Makes sure that this Redis and this archive belong together, and that Redis is not the older one, before any job works.
+import { randomUUID } from 'node:crypto';
+import pLimit from 'p-limit';
+import { ArchiveError } from '../archive/errors.ts';
+import { latest, NO_ID } from '../archive/ids.ts';
+import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
+import { readLabel, writeLabel } from '../archive/label.ts';
+import { LABEL } from '../archive/names.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { catchUp } from './catch-up.ts';
+import type { Context } from './context.ts';
+
+export type PairingOptions = {
+  /** Whether to fill a Redis that has never had this archive. It could be that of another installation, so a person decides. */
+  readonly rebuilds: boolean;
+  /** Whether to catch up although some files are lost. */
+  readonly acceptsLoss?: boolean;
+};
+
+const refusal = (text: string): ArchiveError => new ArchiveError('refused', text);
+
+export class Pairing {
+  /** The newest journal entry of each partition that this archiver has written or seen. */
+  readonly journaled = new Map<number, JournalPart>();
+  /** Why some partitions are left out, or null. */
+  problem: string | null = null;
+  readonly #context: Context;
+  readonly #options: PairingOptions;
+  /** Connections since whose start the journal was read. After a reconnect, the same address can have older data. */
+  readonly #surveyed = new WeakSet<object>();
+  readonly #turns = pLimit(1);
+  #archive: string | null = null;
+
+  constructor(context: Context, options: PairingOptions) {
+    this.#context = context;
+    this.#options = options;
+  }
+
+  /** The confirmed states of the partitions that can be worked on. An older Redis catches up first. */
+  states(isForJournal = false): Promise<PartitionState[]> {
+    return this.#turns(async () => {
+      let states = await this.#read(isForJournal);
+      const behind = states.filter(
+        (state) => state.status === 'behind' || (this.#options.rebuilds && this.#isLost(state)),
+      );
+      if (behind.length > 0) {
+        await catchUp(this.#context, this.#archive as string, behind, this.#options.acceptsLoss === true);
+        states = await this.#read(isForJournal);
+      }
+      this.problem = this.#problemIn(states);
+      const current = states.filter(({ status }) => status === 'current');
+      const isForeign = states.some(({ status }) => status === 'foreign');
+      if (this.problem !== null && (isForeign || current.length === 0)) throw refusal(this.problem);
+      return current;
+    });
+  }
+
+  /** The same, but throws unless all partitions can be worked on. */
+  async allStates(isForJournal = false): Promise<PartitionState[]> {
+    const states = await this.states(isForJournal);
+    if (states.length === this.#context.ledger.space.partitions) return states;
+    throw this.problem === null ? new Interrupted('some partitions are not available') : refusal(this.problem);
+  }
+
+  /** Throws unless the place still has the archive. A volume can disappear, and leave an empty folder. */
+  async checkLabel(): Promise<void> {
+    const { files } = this.#context;
+    if (this.#archive === null || (await readLabel(files)) === this.#archive) return;
+    this.#archive = null;
+    throw refusal(`${files.place} no longer has the archive`);
+  }
+
+  remember(parts: readonly JournalPart[]): void {
+    for (const part of parts) if (part.round > this.#roundOf(part.partition)) this.journaled.set(part.partition, part);
+  }
+
+  readonly #roundOf = (partition: number): number => this.journaled.get(partition)?.round ?? 0;
+
+  /** Without a journal, an unknown partition only waits for its layout. */
+  readonly #isLost = ({ status, partition }: PartitionState): boolean =>
+    status === 'unknown' && this.#roundOf(partition) > 0;
+
+  async #read(isForJournal: boolean): Promise<PartitionState[]> {
+    const { ledger, files } = this.#context;
+    const archive = (this.#archive ??= (await readLabel(files)) ?? (await this.#begin()));
+    const { connections } = ledger;
+    if (!connections.every((connection) => this.#surveyed.has(connection))) this.remember(await readNewestParts(files));
+    for (const connection of connections) this.#surveyed.add(connection);
+    const states = await ledger.states({ archive, roundOf: this.#roundOf, isForJournal });
+    return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
+  }
+
+  /** Begins an archive in an empty place, unless Redis has written to one. */
+  async #begin(): Promise<string> {
+    const { ledger, files, observer } = this.#context;
+    const look = await ledger.states({ archive: null, roundOf: () => 0 });
+    if (look.length < ledger.space.partitions) throw new Interrupted('some partitions are not available');
+    if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
+      throw refusal(
+        `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "The archive is lost" in docs/archive.md`,
+      );
+    }
+    if ((await readNewestParts(files)).length > 0)
+      throw refusal(`${files.place} has files of an archive, but no ${LABEL}`);
+    // Redis chooses between archivers that begin at the same time.
+    const archive = await ledger.chooseArchive(look.find((state) => state.archive !== null)?.archive ?? randomUUID());
+    await writeLabel(files, archive);
+    observer.noticed('info', `a new archive begins in ${files.place}`);
+    return archive;
+  }
+
+  #problemIn(states: readonly PartitionState[]): string | null {
+    const { place } = this.#context.files;
+    const isForeign = states.some(({ status }) => status === 'foreign');
+    if (isForeign) return `Redis belongs to another archive than that in ${place}: correct ARCHIVE_URL`;
+    return states.some(this.#isLost)
+      ? `${place} has items that Redis does not know: see "Rebuild Redis" in docs/archive.md`
+      : null;
+  }
+}

@@ -1,0 +1,126 @@
+// Writes segments. Their items are read from Redis again, so journal files are never merged, only deleted.
+import pLimit from 'p-limit';
+import { FileWriter, storeSegment } from '../archive/file-writer.ts';
+import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../archive/ids.ts';
+import { itemIn, type Line } from '../archive/line.ts';
+import type { Segment } from '../archive/names.ts';
+import { memberOf } from '../redis/archive/catalog.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import type { Context } from './context.ts';
+
+/** Of items whose content expired before they were archived, in one segment. */
+const MAX_KEYS = 100_000;
+/** Of a typical webhook. */
+const FIRST_ITEM_BYTES = 8_192;
+/** So many items outweigh what was measured before. */
+const ITEMS_FOR_AVERAGE = 100;
+
+/** The average size of recent items, to estimate how much a partition has without reading it. */
+export class ItemSize {
+  bytes = FIRST_ITEM_BYTES;
+
+  measured({ items, lineBytes }: FileWriter): void {
+    if (lineBytes > 0) this.bytes += Math.min(1, items / ITEMS_FOR_AVERAGE) * (lineBytes / items - this.bytes);
+  }
+}
+
+export class Sealer {
+  readonly #context: Context;
+  readonly #itemSize: ItemSize;
+  readonly #turns = pLimit(1);
+
+  constructor(context: Context, itemSize: ItemSize) {
+    this.#context = context;
+    this.#itemSize = itemSize;
+  }
+
+  unsealedBytes({ saved, sealedItems, oldestUnsealed }: PartitionState): number {
+    return oldestUnsealed === null ? 0 : Math.max(1, saved - sealedItems) * this.#itemSize.bytes;
+  }
+
+  isDue(state: PartitionState): boolean {
+    const { segmentBytes, sealAfterMs } = this.#context.limits;
+    // Only the index knows items that have expired before they were sealed.
+    if (isAfter(state.left, state.sealed)) return true;
+    if (state.oldestUnsealed === null) return false;
+    return this.unsealedBytes(state) >= segmentBytes || Date.now() - msOf(state.oldestUnsealed) >= sealAfterMs;
+  }
+
+  /** Seals the next items of a partition. Returns null if another archiver was faster; a sweep removes the file. */
+  seal(state: PartitionState): Promise<Segment | null> {
+    return this.#turns(async () => {
+      const { ledger, limits, observer, probe } = this.#context;
+      const range = { after: state.sealed, last: state.tail };
+      const { segment, writer } = await copyFromRedis(this.#context, state, range, {
+        version: 0,
+        maxBytes: limits.segmentBytes,
+      });
+      this.#itemSize.measured(writer);
+      await probe?.('segment-written');
+      const { after, last, items } = segment;
+      const sealedItems = last === state.tail ? state.saved : state.sealedItems + items;
+      if (!(await ledger.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;
+      await probe?.('sealed');
+      observer.sealed(segment);
+      return segment;
+    });
+  }
+
+  /** Seals all items of this state. */
+  async sealAll(first: PartitionState): Promise<void> {
+    for (let state = first; isAfter(state.tail, state.sealed);) {
+      const segment = await this.seal(state);
+      if (segment === null) throw new Interrupted('another archiver is sealing');
+      state = { ...state, sealed: segment.last, sealedItems: state.sealedItems + segment.items };
+    }
+  }
+}
+
+type CopyOptions = {
+  readonly version: number;
+  /** With it, the segment can end before the range does. */
+  readonly maxBytes?: number;
+  /** Lines for items that have left the log, by their id. */
+  readonly lines?: ReadonlyMap<string, Line>;
+};
+
+/** Stores a segment with what Redis has in a range: items from the log, and only keys for those that have left it. */
+export async function copyFromRedis(
+  { files, ledger }: Context,
+  state: PartitionState,
+  range: IdRange,
+  { version, maxBytes, lines }: CopyOptions,
+): Promise<{ readonly segment: Segment; readonly writer: FileWriter }> {
+  const reader = new PartitionReader(ledger.space, state);
+  const writer = new FileWriter();
+  const { partition } = state;
+  const { after } = range;
+  const store = async (last: string) => {
+    const expired = isAfter(state.expired, after) ? earliest(state.expired, last) : NO_ID;
+    return { segment: await storeSegment(files, writer, { partition, after, last, expired }, version), writer };
+  };
+
+  let last = earliest(range.last, latest(after, state.left));
+  if (isAfter(last, after)) {
+    const keys = await reader.indexedKeys({ after, last }, maxBytes === undefined ? undefined : MAX_KEYS);
+    for (const key of keys) {
+      const line = isAfter(key.id, state.expired) ? lines?.get(key.id) : undefined;
+      if (line === undefined) writer.addKey(key);
+      else writer.add(itemIn(line));
+    }
+    // Alone, because the next contents may expire while the index is read.
+    if (maxBytes !== undefined) return store(keys.at(MAX_KEYS - 1)?.id ?? last);
+  }
+
+  const first = last;
+  for await (const read of reader.items({ after: first, last: range.last })) {
+    for (const item of read.items) writer.add(item);
+    last = read.last;
+    if (maxBytes !== undefined && writer.lineBytes >= maxBytes) break;
+  }
+  if (last !== first && isAfter(await reader.left(), first))
+    throw new Interrupted('entries left the log while it was read');
+  return store(last);
+}

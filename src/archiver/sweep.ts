@@ -1,0 +1,241 @@
+// Removes erased items and expired contents from the files, and deletes the files that nobody can need any more.
+import { unlessLost } from '../archive/errors.ts';
+import { openFile, openSegment } from '../archive/file-reader.ts';
+import type { StoredFile } from '../archive/file-store.ts';
+import { FileWriter, storeSegment } from '../archive/file-writer.ts';
+import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../archive/ids.ts';
+import { readJournalParts } from '../archive/journal-file.ts';
+import type { ItemKey } from '../archive/line.ts';
+import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
+import { memberOf } from '../redis/archive/catalog.ts';
+import { Interrupted } from '../redis/archive/ledger.ts';
+import { PartitionReader } from '../redis/archive/partition-reader.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { chunksOf, type Context } from './context.ts';
+import type { Damage } from './damage.ts';
+import type { Journal } from './journal.ts';
+import type { Pairing } from './pairing.ts';
+import type { Sealer } from './seal.ts';
+
+/** Of one partition in one pass. */
+const MAX_ERASURES = 10_000;
+const IDS_PER_STEP = 1_000;
+
+type SweeperDeps = {
+  readonly pairing: Pairing;
+  readonly journal: Journal;
+  readonly sealer: Sealer;
+  readonly damage: Damage;
+};
+type JournalRanges = readonly (IdRange & { readonly partition: number })[];
+
+/** What a sweep has done in a partition. It counts once the former files are deleted. */
+type Cleaned = {
+  readonly state: PartitionState;
+  readonly erased: readonly string[];
+  readonly cleared: string;
+  readonly needless: readonly StoredFile[];
+};
+
+export const hasErasures = ({ erasures, deleted, noted }: PartitionState): boolean => erasures > 0 || deleted > noted;
+
+export class Sweeper {
+  readonly #context: Context;
+  readonly #deps: SweeperDeps;
+  /** By the name of the journal file. */
+  #journalRanges = new Map<string, JournalRanges>();
+  /** For each partition, the id up to which its folder has no needless files. A bucket charges for listings. */
+  readonly #tidied = new Map<number, string>();
+
+  constructor(context: Context, deps: SweeperDeps) {
+    this.#context = context;
+    this.#deps = deps;
+  }
+
+  /** Afterwards no file has an item that was erased before the call, unless a segment is lost. */
+  async sweep(): Promise<void> {
+    while (await this.#pass());
+  }
+
+  /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
+  async #pass(): Promise<boolean> {
+    const { files, ledger, probe } = this.#context;
+    const { pairing, journal, sealer, damage } = this.#deps;
+    const unfinished = await Array.fromAsync(files.list(UNFINISHED));
+    for (const state of await pairing.allStates()) await this.#noteFormerErasures(state);
+    const { states: first } = await journal.write();
+    const erased = new Map<number, string[]>();
+    for (const state of first) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
+
+    const journalFiles = await this.#readJournal();
+    const hasErased = [...erased.values()].some(({ length }) => length > 0);
+    const before = await pairing.allStates();
+    // Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed.
+    if (hasErased || !this.#isJournalWhole(journalFiles, first))
+      for (const state of before) await sealer.sealAll(state);
+
+    const cleaned: Cleaned[] = [];
+    for (const state of await pairing.allStates()) {
+      await damage.checkSome(state);
+      cleaned.push(await this.#clean(state, erased.get(state.partition) ?? []));
+    }
+    const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
+      ...journalFiles.slice(0, hasErased ? undefined : -1).filter((file) => this.#isSealed(file, states)),
+      ...cleaned.flatMap(({ needless }) => needless),
+    ];
+    if (journalFiles.length === 0 || needlessOf(cleaned.map(({ state }) => state)).length > 0) {
+      // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
+      const { states } = await journal.checkpoint();
+      if (cleaned.some(({ state }, i) => state.connection.stream !== states[i]?.connection.stream)) {
+        throw new Interrupted('the connection to Redis has changed');
+      }
+      await probe?.('before-removal');
+      for (const { name } of needlessOf(states)) await files.remove(name);
+    }
+    for (const { name } of unfinished) await files.remove(name);
+    for (const { state, erased: ids, cleared } of cleaned) {
+      if (ids.length > 0 || cleared !== state.cleared) await ledger.step(state, 'swept', { ids, cleared });
+      this.#tidied.set(state.partition, state.sealed);
+    }
+    return cleaned.some(({ erased: { length } }) => length === MAX_ERASURES);
+  }
+
+  /** Rewrites the segments of a partition that have erased items or expired contents. */
+  async #clean(state: PartitionState, erased: readonly string[]): Promise<Cleaned> {
+    const { catalog } = this.#readerOf(state);
+    const expired = earliest(state.expired, state.sealed);
+    const due = new Map<string, Segment>();
+    const add = (segment: Segment): void => void due.set(segment.name, segment);
+    const sealedIds = erased.filter((id) => !isAfter(id, state.sealed));
+    for (const id of sealedIds)
+      if (![...due.values()].some((one) => isIn(id, one))) add(await catalog.continuing(idBefore(id)));
+    if (isAfter(expired, state.cleared)) {
+      for await (const segment of catalog.allAfter(state.cleared)) {
+        if (!isAfter(expired, segment.after)) break;
+        add(segment);
+      }
+    }
+
+    const lost: Segment[] = [];
+    let tidied = this.#tidied.get(state.partition) ?? NO_ID;
+    for (const segment of due.values()) {
+      if (!(await this.#rewrite(state, segment, new Set(sealedIds)))) lost.push(segment);
+      tidied = earliest(tidied, segment.after);
+    }
+    return {
+      state,
+      erased: sealedIds.filter((id) => !lost.some((segment) => isIn(id, segment))),
+      cleared: latest(
+        state.cleared,
+        lost.reduce((id, { after }) => earliest(id, after), expired),
+      ),
+      needless: await this.#needlessSegments(state, tidied),
+    };
+  }
+
+  /** Returns false if the segment cannot be read. */
+  async #rewrite(state: PartitionState, segment: Segment, erased: ReadonlySet<string>): Promise<boolean> {
+    const { files, ledger, observer, probe } = this.#context;
+    const reader = await unlessLost(openSegment(files, segment, 'whole'));
+    if (reader === null) return this.#deps.damage.found(state, segment);
+    const { about } = reader.table;
+    const keys = await reader.keys();
+    const kept = keys.filter(({ id }) => !erased.has(id));
+    const expired = earliest(state.expired, segment.last);
+    const hasExpired = keys.some(({ id }) => isIn(id, { after: about.expired, last: expired }));
+    if (kept.length === keys.length && !hasExpired) return true;
+
+    const writer = new FileWriter();
+    const lines = new Map((await Array.fromAsync(reader.allLines())).map(({ id, bytes }) => [id, bytes]));
+    for (const key of kept) {
+      const line = isAfter(key.id, expired) ? lines.get(key.id) : undefined;
+      if (line === undefined) writer.addKey(key);
+      else writer.addLine(key, line);
+    }
+    const next = await storeSegment(
+      files,
+      writer,
+      { ...about, expired: latest(about.expired, expired) },
+      segment.version + 1,
+    );
+    await probe?.('rewritten');
+    const isReplaced = await ledger.step(state, 'replace', { old: memberOf(segment), member: memberOf(next) });
+    if (!isReplaced) throw new Interrupted('another archiver is sweeping');
+    observer.rewritten(next, kept.length < keys.length ? 'erasure' : 'expiry');
+    return true;
+  }
+
+  /** The files after an id that are not in the catalog, and can never get into it. */
+  async #needlessSegments(state: PartitionState, after: string): Promise<Segment[]> {
+    const listed = await Array.fromAsync(listSegments(this.#context.files, state.partition, after));
+    const current = await Array.fromAsync(this.#readerOf(state).catalog.allAfter(after));
+    const names = new Set(listed.map(({ name }) => name));
+    for (const segment of current) {
+      if (!names.has(segment.name) && !isAfter(segment.last, state.sealed))
+        await this.#deps.damage.check(state, segment);
+    }
+    const sealed = current.at(-1)?.last ?? after;
+    const byRange = new Map(current.map((segment) => [`${segment.after} ${segment.last}`, segment]));
+    // A file beside a lost one may be the last copy of some items.
+    const lost = [...this.#deps.damage.lost.values()].filter(({ partition }) => partition === state.partition);
+    const absent = current.filter(({ name }) => !names.has(name));
+    return listed.filter((file) => {
+      if ([...lost, ...absent].some((one) => isAfter(one.last, file.after) && isAfter(file.last, one.after)))
+        return false;
+      const same = byRange.get(`${file.after} ${file.last}`);
+      return same === undefined ? isAfter(sealed, file.after) : same.name !== file.name && same.version >= file.version;
+    });
+  }
+
+  /** Release 0.3.0 leaves no note when it erases, so its erasures show only as archived items that the index lacks. */
+  async #noteFormerErasures(state: PartitionState): Promise<void> {
+    const unnoted = state.deleted - state.noted;
+    if (unnoted <= 0) return;
+    const { files, ledger } = this.#context;
+    const reader = this.#readerOf(state);
+    const journalFiles = await listOurs(files, JOURNAL);
+    for (const file of [...journalFiles, ...(await Array.fromAsync(reader.catalog.allAfter(NO_ID)))]) {
+      const keys = (await unlessLost(openFile(files, file, 'parts').then((opened) => opened.keys()))) ?? [];
+      const own = keys.filter(({ partition, id }) => partition === state.partition && !isAfter(id, state.tail));
+      const existing = new Set<ItemKey>(await reader.existing(own));
+      const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
+      for (const some of chunksOf(ids, IDS_PER_STEP)) await ledger.step(state, 'note', { ids: some, unnoted: 0 });
+    }
+    await ledger.step(state, 'note', { ids: [], unnoted });
+  }
+
+  async #readJournal(): Promise<StoredFile[]> {
+    const { files } = this.#context;
+    const listed = await listOurs(files, JOURNAL);
+    const known = new Map<string, JournalRanges>();
+    for (const file of listed) {
+      const parts = this.#journalRanges.get(file.name) ?? (await unlessLost(readJournalParts(files, file)));
+      const ranges = parts?.map(({ partition, after, last }) => ({ partition, after, last }));
+      if (ranges !== undefined)
+        known.set(
+          file.name,
+          ranges.filter((range) => !isEmpty(range)),
+        );
+    }
+    this.#journalRanges = known;
+    return listed;
+  }
+
+  /** Whether all files are readable, and have all items that are not sealed. */
+  #isJournalWhole(files: readonly StoredFile[], states: readonly PartitionState[]): boolean {
+    const ranges = Map.groupBy([...this.#journalRanges.values()].flat(), ({ partition }) => partition);
+    const hasGap = ({ partition, sealed, journaled }: PartitionState): boolean =>
+      gapsIn({ after: sealed, last: journaled }, ranges.get(partition) ?? []).length > 0;
+    return files.length === this.#journalRanges.size && !states.some(hasGap);
+  }
+
+  /** An unreadable file counts, because it has caused all items to be sealed. */
+  #isSealed({ name }: StoredFile, states: readonly PartitionState[]): boolean {
+    const ranges = this.#journalRanges.get(name) ?? [];
+    return ranges.every(({ partition, last }) => !isAfter(last, states[partition]?.sealed ?? NO_ID));
+  }
+
+  #readerOf(state: PartitionState): PartitionReader {
+    return new PartitionReader(this.#context.ledger.space, state);
+  }
+}

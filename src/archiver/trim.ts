@@ -1,0 +1,112 @@
+// Keeps the memory of each master below its share: the oldest segment is read once more, and then its entries leave Redis.
+import { compareIds } from '../archive/ids.ts';
+import { memberOf } from '../redis/archive/catalog.ts';
+import { isReadByInstances } from '../redis/archive/archive-watch.ts';
+import type { Memory } from '../redis/archive/ledger.ts';
+import type { PartitionState } from '../redis/archive/partition-state.ts';
+import type { Context } from './context.ts';
+import type { Damage } from './damage.ts';
+import type { Pairing } from './pairing.ts';
+import type { Sealer } from './seal.ts';
+
+/** The first trim needs some seconds of preparation, see steps.lua. Under a burst, it begins this long before. */
+const LOOK_AHEAD_MS = 6_000;
+const MIN_SEGMENT_BYTES = 32 * 1024;
+
+type TrimmerDeps = { readonly pairing: Pairing; readonly sealer: Sealer; readonly damage: Damage };
+
+export class Trimmer {
+  /** Why memory is short and nothing can be trimmed; null otherwise. */
+  obstacle: string | null = null;
+  readonly #context: Context;
+  readonly #deps: TrimmerDeps;
+  /** The memory of each master about a second ago. */
+  readonly #earlier = new Map<string, { readonly usedBytes: number; readonly atMs: number }>();
+  #isRaised = false;
+
+  constructor(context: Context, deps: TrimmerDeps) {
+    this.#context = context;
+    this.#deps = deps;
+  }
+
+  /** Does one step for each master whose memory is short. Returns whether it has done any. */
+  async relieve(): Promise<boolean> {
+    const masters = (await this.#context.ledger.memory()).filter(({ limitBytes }) => limitBytes > 0);
+    const short = masters.filter((memory) => this.#isShort(memory, memory.usedBytes));
+    const willBeShort = masters.filter((memory) => this.#isShort(memory, this.#forecast(memory))).length > 0;
+    if (short.length === 0) this.obstacle = null;
+    if (short.length === 0 && (this.#isRaised || !willBeShort)) return false;
+
+    const states = await this.#deps.pairing.states();
+    this.obstacle = await this.#prepare(states);
+    const steps = short.map((memory) =>
+      this.#relieve(
+        memory,
+        states.filter(({ shard }) => shard === memory.shard),
+      ),
+    );
+    const results = await Promise.allSettled(steps);
+    const failure = results.find((result) => result.status === 'rejected');
+    if (failure !== undefined) throw failure.reason;
+    return results.some((result) => result.status === 'fulfilled' && result.value);
+  }
+
+  #isShort({ limitBytes }: Memory, usedBytes: number): boolean {
+    return usedBytes > limitBytes * this.#context.limits.memoryShare;
+  }
+
+  #forecast({ shard, usedBytes }: Memory): number {
+    const atMs = performance.now();
+    const earlier = this.#earlier.get(shard) ?? { usedBytes, atMs };
+    const elapsedMs = Math.max(1_000, atMs - earlier.atMs);
+    if (elapsedMs > 1_000 || !this.#earlier.has(shard)) this.#earlier.set(shard, { usedBytes, atMs });
+    return usedBytes + ((usedBytes - earlier.usedBytes) / elapsedMs) * LOOK_AHEAD_MS;
+  }
+
+  /** Raises the data version. Returns why nothing may be trimmed, or null. */
+  async #prepare(states: readonly PartitionState[]): Promise<string | null> {
+    const { ledger, observer } = this.#context;
+    const unraised = states.filter(({ raised }) => raised === 0);
+    this.#isRaised = unraised.length === 0;
+    if (this.#deps.damage.lost.size > 0) return 'a file of the archive is damaged or missing';
+    if (this.#isRaised) return null;
+    if (!states.some(({ raised, meta, archive }) => raised > 0 || isReadByInstances(meta, archive))) {
+      return 'no instance has read the archive yet: give the instances the same ARCHIVE_URL';
+    }
+    for (const state of unraised) await ledger.step(state, 'raiseVersion', {});
+    observer.noticed(
+      'info',
+      'contents begin to leave Redis: backups must now include the archive, and 0.3.0 cannot use the data',
+    );
+    return null;
+  }
+
+  async #relieve(memory: Memory, states: readonly PartitionState[]): Promise<boolean> {
+    const [oldest] = states
+      .flatMap((state) => (state.untrimmed === null ? [] : [{ state, segment: state.untrimmed }]))
+      .toSorted((a, b) => compareIds(a.segment.last, b.segment.last));
+    if (oldest === undefined) return this.#sealEarly(memory, states);
+    if (this.obstacle !== null) return false;
+
+    const { ledger, observer, probe } = this.#context;
+    const { state, segment } = oldest;
+    // It may have been sealed weeks ago.
+    if (!(await this.#deps.damage.check(state, segment))) return true;
+    await probe?.('before-trim');
+    // While the first trim waits, the next segments get ready.
+    if (!(await ledger.step(state, 'trim', { member: memberOf(segment), last: segment.last })))
+      return this.#sealEarly(memory, states);
+    observer.trimmed(segment);
+    return true;
+  }
+
+  /** Segments get smaller as the memory fills. So an index that takes half of it causes no flood of tiny files. */
+  async #sealEarly({ usedBytes, limitBytes }: Memory, states: readonly PartitionState[]): Promise<boolean> {
+    const { sealer } = this.#deps;
+    const [fullest] = states.toSorted((a, b) => sealer.unsealedBytes(b) - sealer.unsealedBytes(a));
+    const minBytes = Math.max(MIN_SEGMENT_BYTES, (limitBytes - usedBytes) / (4 * states.length));
+    if (fullest === undefined || sealer.unsealedBytes(fullest) < minBytes) return false;
+    await sealer.seal(fullest);
+    return true;
+  }
+}

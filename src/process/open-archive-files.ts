@@ -1,0 +1,19 @@
+// Opens a folder or bucket with the settings for the archive.
+import type { FileStore } from '../archive/file-store.ts';
+import { openFileStore, type Place } from '../archive/place.ts';
+import { type Config, ConfigError } from './config.ts';
+
+type BucketSettings = Pick<Config, 'ARCHIVE_REGION' | 'ARCHIVE_ACCESS_KEY_ID' | 'ARCHIVE_SECRET_ACCESS_KEY'>;
+
+export async function openArchiveFiles(place: Place, settings: BucketSettings): Promise<FileStore> {
+  const {
+    ARCHIVE_REGION: region,
+    ARCHIVE_ACCESS_KEY_ID: accessKeyId,
+    ARCHIVE_SECRET_ACCESS_KEY: secretAccessKey,
+  } = settings;
+  if (accessKeyId !== undefined && secretAccessKey !== undefined) {
+    return openFileStore(place, { region, credentials: { accessKeyId, secretAccessKey } });
+  }
+  if ((accessKeyId ?? secretAccessKey) === undefined) return openFileStore(place, { region });
+  throw new ConfigError('ARCHIVE_ACCESS_KEY_ID and ARCHIVE_SECRET_ACCESS_KEY belong together: set both or neither');
+}

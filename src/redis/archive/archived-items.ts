@@ -1,0 +1,119 @@
+// Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
+import type { Redis } from 'ioredis';
+import { ArchiveError, isMissing } from '../../archive/errors.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest } from '../../archive/ids.ts';
+import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
+import type { Segment } from '../../archive/names.ts';
+import type { SegmentCache } from '../../archive/segment-cache.ts';
+import { ServiceFailure } from '../../items/errors.ts';
+import type { ListOrder } from '../../items/ports.ts';
+import type { Keyspace } from '../data/keys.ts';
+import { Catalog } from './catalog.ts';
+import { existing } from './index-entries.ts';
+
+export type ArchiveObserver = { archiveFailed(error: ArchiveError): void };
+
+export type ArchiveRead = {
+  readonly partition: number;
+  /** Of ids that are sealed. */
+  readonly range: IdRange;
+  readonly order: ListOrder;
+  readonly count: number;
+  /** The first item may exceed it. */
+  readonly maxBytes: number;
+};
+
+const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
+
+/** All methods throw the errors of ioredis, or `ServiceFailure` if the archive cannot be read. None returns "absent" for that. */
+export class ArchivedItems {
+  readonly #space: Keyspace;
+  readonly #cache: SegmentCache | null;
+  readonly #observer: ArchiveObserver;
+
+  constructor(space: Keyspace, cache: SegmentCache | null, observer: ArchiveObserver) {
+    this.#space = space;
+    this.#cache = cache;
+    this.#observer = observer;
+  }
+
+  /** The first items in a range. It may stop early, but returns none only if the range has none. */
+  read(redis: Redis, { partition, range, order, count, maxBytes }: ArchiveRead): Promise<ArchivedItem[]> {
+    return this.#reading(async (cache) => {
+      for await (const segment of this.#segments(redis, partition, range, order)) {
+        for await (const lines of cache.lines(segment, range, order)) {
+          while (lines.length > 0) {
+            const next = lines.splice(0, countWithin(lines, count, maxBytes));
+            const items = await existing(redis, this.#space, next.map(itemIn));
+            if (items.length > 0) return items;
+          }
+        }
+      }
+      return [];
+    });
+  }
+
+  /** Null if it is erased, or never existed. */
+  async item(redis: Redis, partition: number, id: string): Promise<ArchivedItem | null> {
+    const range = { after: idBefore(id), last: id };
+    const [item = null] = await this.read(redis, { partition, range, order: 'asc', count: 1, maxBytes: 0 });
+    return item;
+  }
+
+  /** The first keys in a range. It may stop early, but returns none only if the range has none. */
+  keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
+    return this.#reading(async (cache) => {
+      for await (const segment of this.#segments(redis, partition, range, 'asc')) {
+        const keys = (await cache.keys(segment)).filter(({ id }) => isIn(id, range));
+        while (keys.length > 0) {
+          const found = await existing(redis, this.#space, keys.splice(0, count));
+          if (found.length > 0) return found;
+        }
+      }
+      return [];
+    });
+  }
+
+  /** How many items the files have in a range that ends with a segment. Erased ones count until the next sweep. */
+  count(redis: Redis, partition: number, range: IdRange): Promise<number> {
+    return this.#reading(async (cache) => {
+      let count = 0;
+      for await (const segment of new Catalog(redis, this.#space, partition).allAfter(range.after)) {
+        if (isAfter(segment.last, range.last)) break;
+        const isWhole = !isAfter(range.after, segment.after);
+        count += isWhole ? segment.items : (await cache.keys(segment)).filter(({ id }) => isIn(id, range)).length;
+      }
+      return count;
+    });
+  }
+
+  async *#segments(redis: Redis, partition: number, range: IdRange, order: ListOrder): AsyncGenerator<Segment> {
+    const catalog = new Catalog(redis, this.#space, partition);
+    for (let { after, last } = range; !isEmpty({ after, last });) {
+      const segment = await catalog.continuing(order === 'asc' ? after : idBefore(last));
+      yield segment;
+      if (order === 'asc') after = latest(after, segment.last);
+      else last = earliest(last, segment.after);
+    }
+  }
+
+  async #reading<T>(read: (cache: SegmentCache) => Promise<T>): Promise<T> {
+    const cache = this.#cache;
+    try {
+      if (cache === null) throw new ArchiveError('unavailable', NOT_SET);
+      // A sweep can replace a segment between the look into the catalog and the read.
+      return await read(cache).catch((error: unknown) => (isMissing(error) ? read(cache) : Promise.reject(error)));
+    } catch (error) {
+      if (!(error instanceof ArchiveError)) throw error;
+      this.#observer.archiveFailed(error);
+      throw new ServiceFailure('store-unavailable', 'cannot read the archive', { cause: error });
+    }
+  }
+}
+
+/** How many of the first lines are within the limits; at least one. */
+function countWithin(lines: readonly Line[], count: number, maxBytes: number): number {
+  let bytes = 0;
+  const tooMuch = lines.findIndex((line, i) => i >= count || (bytes += line.bytes.length) > maxBytes);
+  return tooMuch === -1 ? lines.length : Math.max(1, tooMuch);
+}

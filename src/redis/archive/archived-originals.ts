@@ -1,0 +1,92 @@
+// Completes the verdicts about duplicates whose original has left Redis. The archive is read after the commit, so no other
+// save waits for it.
+import type { Redis } from 'ioredis';
+import { idBefore, isAfter, NO_ID } from '../../archive/ids.ts';
+import type { ItemKey } from '../../archive/line.ts';
+import { Identity } from '../../items/content.ts';
+import { ServiceFailure } from '../../items/errors.ts';
+import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
+import { failureOf, reasonOf } from '../connection/faults.ts';
+import { countsKey } from '../data/keys.ts';
+import type { Shards } from '../data/shards.ts';
+import { savedItem } from '../data/stream-entry.ts';
+import { entryOf } from './archived-entry.ts';
+import type { ArchivedItems } from './archived-items.ts';
+
+type Duplicate = Extract<Verdict, { kind: 'saved' | 'duplicate' }>;
+
+const lacksOriginal = (verdict: Verdict): verdict is Duplicate => verdict.kind === 'duplicate' && verdict.item === null;
+
+/** The commit is repeated. */
+function unknown(error: Error): Verdict {
+  const reason = reasonOf(error);
+  return { kind: 'unknown', failure: failureOf(reason), detail: `the original was not read: ${reason}` };
+}
+
+export class ArchivedOriginals implements SaveStore {
+  readonly #saves: SaveStore;
+  readonly #shards: Shards;
+  readonly #archive: ArchivedItems;
+
+  constructor(saves: SaveStore, shards: Shards, archive: ArchivedItems) {
+    this.#saves = saves;
+    this.#shards = shards;
+    this.#archive = archive;
+  }
+
+  shardOf(identity: Identity): string {
+    return this.#saves.shardOf(identity);
+  }
+
+  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
+    const verdicts = await this.#saves.commit(commands);
+    if (!verdicts.some(lacksOriginal)) return verdicts;
+    const complete = (verdict: Verdict, i: number): Promise<Verdict> =>
+      lacksOriginal(verdict)
+        ? this.#complete(commands[i] as SaveCommand, verdict).catch(unknown)
+        : Promise.resolve(verdict);
+    return Promise.all(verdicts.map(complete));
+  }
+
+  /** Waits only for Redis. */
+  async #complete(command: SaveCommand, verdict: Duplicate): Promise<Verdict> {
+    const { partition, ms, seq } = verdict.position;
+    const id = `${ms}-${seq}`;
+    const redis = this.#shards.shardOf(partition).commands;
+    const [expired, sealed] = await redis.hmget(countsKey(this.#shards.space, partition), 'expired', 'sealed');
+    const hasExpired = !isAfter(id, expired ?? NO_ID);
+    // Of an expired item, the archive knows the source.
+    if (hasExpired && (command.identity.shared === undefined || isAfter(id, sealed ?? NO_ID))) return verdict;
+    const later = hasExpired
+      ? this.#withKey(redis, command, verdict, id)
+      : this.#withOriginal(redis, command, verdict, id);
+    return { ...verdict, later: later.catch((error: Error) => withoutArchive(error, command, verdict)) };
+  }
+
+  async #withOriginal(redis: Redis, command: SaveCommand, verdict: Duplicate, id: string): Promise<Verdict | Error> {
+    const item = await this.#archive.item(redis, verdict.position.partition, id);
+    if (item === null) return unknown(new Error('TRYAGAIN the item was erased meanwhile'));
+    if (isOfOtherSource(item, command)) return this.#saveAsOwn(command);
+    return { ...verdict, item: savedItem(entryOf(item)[1]), source: item.source, token: item.token };
+  }
+
+  async #withKey(redis: Redis, command: SaveCommand, verdict: Duplicate, id: string): Promise<Verdict | Error> {
+    const [key] = await this.#archive.keys(redis, verdict.position.partition, { after: idBefore(id), last: id }, 1);
+    return key !== undefined && isOfOtherSource(key, command) ? this.#saveAsOwn(command) : verdict;
+  }
+
+  /** See `findShared` in save-items.lua, which cannot see the source of such an entry. */
+  async #saveAsOwn(command: SaveCommand): Promise<Verdict | Error> {
+    const [verdict] = (await this.commit([{ ...command, identity: new Identity(command.identity.hex) }])) as [Verdict];
+    return 'later' in verdict ? verdict.later : verdict;
+  }
+}
+
+const isOfOtherSource = ({ digest, source }: ItemKey, { identity, claims }: SaveCommand): boolean =>
+  digest === identity.shared && source !== '' && source !== claims[0]?.source;
+
+/** The sender of a webhook with a key gets only the id. All other responses need the original. */
+function withoutArchive(error: Error, { identity, item }: SaveCommand, verdict: Duplicate): Verdict | Error {
+  if (!(error instanceof ServiceFailure)) return unknown(error);
+  return item.original !== undefined && identity.shared === undefined ? verdict : error;
+}

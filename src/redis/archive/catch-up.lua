@@ -1,0 +1,98 @@
+-- The steps that bring an empty or older Redis up to date. They add items only to the index, and leave their contents in the
+-- archive. All can be repeated, and `finish` comes last.
+
+local function bytesOf(hex) return (hex:gsub('..', function(pair) return string.char(tonumber(pair, 16)) end)) end
+
+function catchUp.catalog(keys, call)
+  for _, member in ipairs(call.added) do redis.call('ZADD', keys.catalog, 0, member) end
+  for _, member in ipairs(call.removed) do redis.call('ZREM', keys.catalog, member) end
+  return 1
+end
+
+-- Each item is bucket, digest and id.
+function catchUp.erase(keys, call)
+  for _, item in ipairs(call.items) do
+    local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
+    if redis.call('HGET', index, digest) == id then
+      redis.call('HDEL', index, digest)
+      redis.call('XDEL', keys.items, id)
+      redis.call('HINCRBY', keys.counts, 'deleted', 1)
+    end
+    redis.call('SADD', keys.sweep, id)
+  end
+  return 1
+end
+
+-- The items are those of the segment that ends at `call.last`. If Redis lacks one, the whole segment counts as trimmed,
+-- because a log cannot get an entry before its last one. Returns how many were added.
+function catchUp.index(keys, call)
+  local added = 0
+  for _, item in ipairs(call.items) do
+    local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
+    if redis.call('HSETNX', index, digest, id) == 1 then
+      added = added + 1
+    elseif redis.call('HGET', index, digest) ~= id then
+      -- It was saved again after Redis had lost it. Only the new one exists.
+      redis.call('SADD', keys.erased, id)
+    end
+  end
+  if added == 0 then return 0 end
+  redis.call('HINCRBY', keys.counts, 'saved', added)
+  if redis.call('EXISTS', keys.meta) == 1 then redis.call('HSET', keys.meta, 'version', TRIMMED_VERSION) end
+  advance(keys, 'trimmed', call.last)
+  removeUpTo(keys, call.last)
+  return added
+end
+
+local WRITE_BY_TYPE = {
+  hash = function(key, values)
+    for i = 1, #values, 2 do redis.call('HSET', key, values[i], values[i + 1]) end
+  end,
+  set = function(key, values)
+    for _, member in ipairs(values) do redis.call('SADD', key, member) end
+  end,
+  zset = function(key, values)
+    for i = 1, #values, 2 do redis.call('ZADD', key, values[i + 1], values[i]) end
+  end,
+}
+
+function catchUp.subscription(keys, call)
+  redis.call('SADD', keys.subscriptions, call.name)
+  for kind, ending in pairs(keys.subscriptionEndings) do
+    local key, saved = keys.subscriptions .. call.name .. ending, call.saved[kind]
+    redis.call('DEL', key)
+    if saved then WRITE_BY_TYPE[saved.type](key, saved.values) end
+  end
+  return 1
+end
+
+local function finishCounts(keys, counts)
+  -- These were saved and erased after the backup.
+  local unseen = math.max(0, counts.deleted - countOf(keys, 'deleted'))
+  for _, name in ipairs({ 'saved', 'deleted' }) do redis.call('HINCRBY', keys.counts, name, unseen) end
+  for _, name in ipairs({ 'duplicates', 'replayed' }) do setCount(keys, name, math.max(countOf(keys, name), counts[name])) end
+  local saved, deleted, stored = countOf(keys, 'saved'), countOf(keys, 'deleted'), redis.call('XLEN', keys.items)
+  local hasArchived = isAfter(markOf(keys, 'trimmed'), markOf(keys, 'expired'))
+  setCount(keys, 'archived', hasArchived and math.max(0, saved - deleted - stored - counts.expired) or 0)
+  setCount(keys, 'sealedItems', saved)
+end
+
+function catchUp.finish(keys, call)
+  -- New ids must come after all that the archive has.
+  if isAfter(call.last, tailOf(keys)) then
+    redis.call('XADD', keys.items, call.last, 'c', '')
+    redis.call('XDEL', keys.items, call.last)
+  end
+  advance(keys, 'clock', call.clock)
+  advance(keys, 'expired', call.expired)
+  removeUpTo(keys, markOf(keys, 'expired'))
+  finishCounts(keys, call.counts)
+  redis.call('HSET', keys.counts, 'archive', call.archive)
+  setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))
+  redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
+  redis.call('HDEL', keys.counts, 'catchingUp')
+  setCount(keys, 'round', call.round)
+  for name, value in pairs(call.meta) do redis.call('HSET', keys.meta, name, value) end
+  if markOf(keys, 'trimmed') ~= NO_ID then steps.raiseVersion(keys) end
+  return 1
+end

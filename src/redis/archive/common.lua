@@ -1,0 +1,65 @@
+#!lua flags=allow-oom,allow-cross-slot-keys
+-- What steps.lua and catch-up.lua share. With run.lua, they are one script. It also runs when Redis is full, because it frees
+-- memory.
+--
+-- ARGV:
+--   1 step   the name of a function in `steps` or `catchUp`
+--   2 calls  JSON: the arguments of the step for each partition, with `keys`; see ledger.ts
+--
+-- The keys of a partition, besides those of save-items.lua:
+--   catalog  sorted set  its segments, in the order of their ids; see catalog.ts
+--   erased   set         ids of erased items that the archive does not list yet
+--   sweep    set         ids of erased items that it lists, and whose bytes may still be in a file
+-- The fields in its counts:
+--   archive      the id of the archive
+--   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
+--   journaled    the last id in the journal
+--   sealed       the last id in a segment; sealedItems: about how many items were saved until then
+--   trimmed      the entries up to this id have left the log; archived: how many of them are still readable
+--   cleared      no segment has an expired content up to this id
+--   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
+--   raised       when the data version was raised, in milliseconds
+
+local step, calls = ARGV[1], ARGV[2]
+local NO_ID = '0-0'
+-- See data-version.ts.
+local TRIMMED_VERSION = '6'
+
+local steps, catchUp = {}, {}
+
+local function numbersOf(id)
+  local ms, seq = id:match('(%d+)-(%d+)')
+  return tonumber(ms), tonumber(seq)
+end
+
+local function sortable(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
+local function isAfter(a, b) return sortable(a) > sortable(b) end
+
+local function markOf(keys, name) return redis.call('HGET', keys.counts, name) or NO_ID end
+local function countOf(keys, name) return tonumber(redis.call('HGET', keys.counts, name) or 0) end
+local function setCount(keys, name, count) redis.call('HSET', keys.counts, name, string.format('%.0f', count)) end
+
+-- Marks only move forward.
+local function advance(keys, name, id)
+  if isAfter(id, markOf(keys, name)) then redis.call('HSET', keys.counts, name, id) end
+end
+
+-- The last id that the log has given, even if its entry is gone.
+local function tailOf(keys)
+  if redis.call('EXISTS', keys.items) == 0 then return NO_ID end
+  local info = redis.call('XINFO', 'STREAM', keys.items)
+  for i = 1, #info, 2 do
+    if info[i] == 'last-generated-id' then return info[i + 1] end
+  end
+end
+
+-- Removes the entries up to this id from the log, and returns how many.
+local function removeUpTo(keys, id)
+  local ms, seq = numbersOf(id)
+  return redis.call('XTRIM', keys.items, 'MINID', string.format('%.0f-%.0f', ms, seq + 1))
+end
+
+local function nowMs()
+  local time = redis.call('TIME')
+  return time[1] * 1000 + math.floor(time[2] / 1000)
+end

@@ -1,0 +1,190 @@
+// The archiver's steps in Redis. Each is confirmed by the replicas like a save: Redis commits, and the files only store.
+import { readFileSync } from 'node:fs';
+import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
+import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
+import { parseInfo } from '../connection/node-info.ts';
+import {
+  archiveKeys,
+  type Keyspace,
+  keysOfSubscription,
+  metaKey,
+  partitionKeys,
+  partitionLockKey,
+  subscriptionsKey,
+} from '../data/keys.ts';
+import type { Shard, Shards } from '../data/shards.ts';
+import { type PartitionState, STATE_FIELDS, stateIn, type StateReply } from './partition-state.ts';
+
+const SOURCE = ['common', 'steps', 'catch-up', 'run']
+  .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
+  .join('\n');
+
+export type IndexEntry = readonly [bucket: string, digest: string, id: string];
+
+/** The arguments of steps.lua. `member` and `old` are members of the catalog. */
+type Steps = {
+  journaled: { last: string };
+  seal: { after: string; last: string; member: string; sealedItems: number };
+  replace: { old: string; member: string };
+  raiseVersion: object;
+  trim: { member: string; last: string };
+  listed: { ids: readonly string[] };
+  swept: { ids: readonly string[]; cleared: string };
+  note: { ids: readonly string[]; unnoted: number };
+};
+
+/** The arguments of catch-up.lua. */
+type CatchUpSteps = {
+  catalog: { added: readonly string[]; removed: readonly string[] };
+  erase: { items: readonly IndexEntry[] };
+  index: { items: readonly IndexEntry[]; last: string };
+  subscription: { name: string; saved: SavedSubscriptions[string] };
+  finish: {
+    archive: string;
+    last: string;
+    clock: string;
+    expired: string;
+    counts: Counts;
+    unnoted: number;
+    meta: object;
+  };
+};
+
+type Reply = ['done', unknown] | ['moved' | 'refused'];
+type Call = { readonly partition: number; readonly round: number };
+
+/** Redis has changed or did not confirm, as in a failover. The work begins again from a new state. */
+export class Interrupted extends Error {
+  override readonly name = 'Interrupted';
+}
+
+export type StateQuery = {
+  /** The id of the archive. A partition that has none gets it. Null only looks. */
+  readonly archive: string | null;
+  /** The last round of a partition that the archive knows; 0 if none. */
+  readonly roundOf: (partition: number) => number;
+  readonly isForJournal?: boolean;
+};
+
+export type Memory = { readonly shard: string; readonly usedBytes: number; readonly limitBytes: number };
+
+export class Ledger {
+  readonly #shards: Shards;
+  readonly #script: ConfirmedScript;
+
+  constructor(shards: Shards, observer: AckObserver) {
+    this.#shards = shards;
+    this.#script = new ConfirmedScript(SOURCE, observer);
+  }
+
+  get space(): Keyspace {
+    return this.#shards.space;
+  }
+
+  /** One object for each current connection to a master. */
+  get connections(): readonly object[] {
+    return this.#shards.all.flatMap(({ feeds }) => feeds.redis.stream ?? []);
+  }
+
+  /** The states of the partitions, without those of a master that fails. Throws if all fail. */
+  async states(query: StateQuery): Promise<PartitionState[]> {
+    const reads = await Promise.allSettled(this.#shards.all.map((shard) => this.#statesAt(shard, query)));
+    const states = reads.flatMap((read) => (read.status === 'fulfilled' ? read.value : []));
+    if (states.length > 0) return states.toSorted((a, b) => a.partition - b.partition);
+    throw reads.find((read) => read.status === 'rejected')?.reason ?? new Interrupted('no partition is available');
+  }
+
+  /** Gives partition 0 this id of an archive, unless it has one. Returns the one that it has. */
+  async chooseArchive(archive: string): Promise<string> {
+    const [state] = await this.#statesAt(this.#shards.shardOf(0), { archive, roundOf: () => 0 }, [0]);
+    if (!state?.archive) throw new Interrupted('partition 0 is not available');
+    return state.archive;
+  }
+
+  /** Returns false if another archiver was faster. */
+  async step<S extends keyof Steps>(state: PartitionState, step: S, args: Steps[S]): Promise<boolean> {
+    return (await this.#runFor(state, step, { ...args, round: state.round })) === 1;
+  }
+
+  /** `round` is the one that the partition has when it has caught up. */
+  async catchUp<S extends keyof CatchUpSteps>(
+    state: PartitionState,
+    round: number,
+    step: S,
+    args: CatchUpSteps[S],
+  ): Promise<number> {
+    return (await this.#runFor(state, step, { ...args, round })) as number;
+  }
+
+  /** Of each master that responds. Without a limit, `limitBytes` is 0. */
+  async memory(): Promise<Memory[]> {
+    const reads = await Promise.allSettled(
+      this.#shards.all.map(async ({ name, commands }): Promise<Memory> => {
+        const info = parseInfo(await commands.info('memory'));
+        const bytesOf = (field: string): number => Number(info.get(field) ?? 0);
+        const usedBytes = bytesOf('used_memory') - bytesOf('mem_not_counted_for_evict');
+        return { shard: name, usedBytes, limitBytes: bytesOf('maxmemory') };
+      }),
+    );
+    return reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : []));
+  }
+
+  async #statesAt(
+    shard: Shard,
+    { archive, roundOf, isForJournal = false }: StateQuery,
+    partitions = this.#shards.partitionsOf(shard),
+  ): Promise<PartitionState[]> {
+    const { redis } = shard.feeds;
+    const connection = { redis, stream: redis.stream };
+    const query = { archive: archive ?? '', fields: STATE_FIELDS, isForJournal };
+    const calls = partitions.map((partition) => ({ ...query, partition, round: roundOf(partition) }));
+    const replies = await this.#run(shard, 'state', calls);
+    checkConnection({ connection });
+    return partitions.flatMap((partition, i) => {
+      const reply = replies[i];
+      return reply?.[0] === 'done'
+        ? [stateIn(reply[1] as StateReply, { partition, shard: shard.name, connection })]
+        : [];
+    });
+  }
+
+  async #runFor(state: PartitionState, step: string, args: Omit<Call, 'partition'>): Promise<unknown> {
+    const { partition } = state;
+    const shard = this.#shards.shardOf(partition);
+    if (shard.feeds.redis.stream !== state.connection.stream) throw new Interrupted('the master has changed');
+    const [reply] = await this.#run(shard, step, [{ ...args, partition }]);
+    if (reply?.[0] !== 'done') throw new Interrupted(`partition ${partition} has changed: ${reply?.[0]}`);
+    return reply[1];
+  }
+
+  async #run({ feeds }: Shard, step: string, calls: readonly Call[]): Promise<Reply[]> {
+    const withKeys = calls.map((call) => ({ ...call, keys: keysOf(this.space, call.partition) }));
+    const result = await this.#script.run(feeds, { keys: [], args: [step, JSON.stringify(withKeys)] });
+    if (result.kind !== 'confirmed') throw new Interrupted(`Redis did not confirm the step ${step}: ${result.reason}`);
+    return result.reply as Reply[];
+  }
+}
+
+/** Throws unless all that was read since the state came from the master that confirmed it. */
+export function checkConnection({ connection }: Pick<PartitionState, 'connection'>): void {
+  if (connection.redis.stream !== connection.stream) throw new Interrupted('the connection to Redis has changed');
+}
+
+function keysOf(space: Keyspace, partition: number) {
+  const [items, counts, index] = partitionKeys(space, partition);
+  const subscriptions = subscriptionsKey(space, partition);
+  const endings = Object.entries(keysOfSubscription(space, partition, '')).map(([kind, key]) => [
+    kind,
+    key.slice(subscriptions.length),
+  ]);
+  return {
+    items,
+    counts,
+    index,
+    lock: partitionLockKey(space, partition),
+    meta: metaKey(space, partition),
+    ...archiveKeys(space, partition),
+    subscriptions,
+    subscriptionEndings: Object.fromEntries(endings) as Record<string, string>,
+  };
+}

@@ -1,0 +1,24 @@
+// Opens what an instance needs of the archive. Also without one: items that have left Redis are then errors, not absent.
+import type { FileStore } from '../../archive/file-store.ts';
+import { SegmentCache } from '../../archive/segment-cache.ts';
+import type { SaveStore } from '../../items/ports.ts';
+import { redisLogReader } from '../data/log-reader.ts';
+import type { Shards } from '../data/shards.ts';
+import { redisLogs } from '../read/read-log.ts';
+import { ArchiveWatch } from './archive-watch.ts';
+import { ArchivedItems, type ArchiveObserver } from './archived-items.ts';
+import { ArchivedOriginals } from './archived-originals.ts';
+import { ReadThrough } from './read-through.ts';
+
+export function openArchive(shards: Shards, files: FileStore | null, observer: ArchiveObserver) {
+  const { space } = shards;
+  const items = new ArchivedItems(space, files && new SegmentCache(files), observer);
+  const through = new ReadThrough(space, items);
+  return {
+    watch: new ArchiveWatch(shards, files),
+    logs: through.logs(redisLogs(space)),
+    logReader: through.reader(redisLogReader(shards)),
+    trimmedKeys: through.keys.bind(through),
+    withOriginals: (saves: SaveStore): SaveStore => new ArchivedOriginals(saves, shards, items),
+  };
+}

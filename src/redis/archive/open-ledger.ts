@@ -1,0 +1,30 @@
+// Opens Redis for the archiver.
+import type { AckObserver } from '../confirm/confirmed-script.ts';
+import { decideLayout, type Meta } from '../data/data-version.ts';
+import { metaKey, type StoredKeyspace } from '../data/keys.ts';
+import type { Shards } from '../data/shards.ts';
+import { Ledger } from './ledger.ts';
+
+type Masters = {
+  readonly shards: Shards;
+  readonly setup: { hasLayout(failure: Error | null): void };
+};
+
+/**
+ * Null while Redis has no data, unless `whenEmpty` returns the description of some. The archiver never chooses a layout: that
+ * is for the instances. Throws the errors of ioredis, or why this version cannot use the data.
+ */
+export async function openLedger(
+  { shards, setup }: Masters,
+  space: StoredKeyspace,
+  observer: AckObserver,
+  whenEmpty: () => Promise<Meta>,
+): Promise<Ledger | null> {
+  const stored = await shards.shardOf(0).commands.hgetall(metaKey(space, 0));
+  const layout = decideLayout([stored], {}) ?? decideLayout([await whenEmpty()], {});
+  if (typeof layout === 'string') throw new Error(layout);
+  if (layout === null) return null;
+  space.layout = layout;
+  setup.hasLayout(null);
+  return new Ledger(shards, observer);
+}

@@ -1,0 +1,100 @@
+// Reads a partition for the archiver, on the connection that confirmed its state. So nothing is archived that a failover removes.
+import type { Redis } from 'ioredis';
+import { compareIds, type IdRange, isAfter, isIn, latest } from '../../archive/ids.ts';
+import type { ArchivedItem, ItemKey } from '../../archive/line.ts';
+import { identityOfEvent } from '../../items/content.ts';
+import { archiveKeys, itemsKey, type Keyspace } from '../data/keys.ts';
+import { savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
+import { archivedItemOf } from './archived-entry.ts';
+import { Catalog } from './catalog.ts';
+import { existing, indexEntries, isIndexed } from './index-entries.ts';
+import { checkConnection } from './ledger.ts';
+import { readArchivedRange } from './marks.ts';
+import type { PartitionState } from './partition-state.ts';
+
+/** Replies count as memory of Redis, so they stay small. */
+const BYTES_PER_READ = 512 * 1024;
+const MAX_ENTRIES_PER_READ = 32;
+const FIRST_ENTRIES_PER_READ = 8;
+
+/** All methods throw the errors of ioredis, or `Interrupted`. */
+export class PartitionReader {
+  readonly catalog: Catalog;
+  readonly #state: PartitionState;
+  readonly #space: Keyspace;
+  readonly #redis: Redis;
+
+  constructor(space: Keyspace, state: PartitionState) {
+    this.#state = state;
+    this.#space = space;
+    this.#redis = state.connection.redis;
+    this.catalog = new Catalog(this.#redis, space, state.partition);
+  }
+
+  /** The items that the log has in a range, a few at a time. `last` is the id up to which it has been read. */
+  async *items({ after, last }: IdRange): AsyncGenerator<{ readonly items: ArchivedItem[]; readonly last: string }> {
+    let count = FIRST_ENTRIES_PER_READ;
+    for (let read = after; isAfter(last, read);) {
+      const entries = (await this.#redis.xrange(this.#log, `(${read}`, last, 'COUNT', count)) as StreamEntry[];
+      const items = await Promise.all(entries.map((entry) => this.#itemOf(entry)));
+      checkConnection(this.#state);
+      read = entries.at(count - 1)?.[0] ?? last;
+      yield { items: items.filter((item) => item !== null), last: read };
+      const largest = Math.max(1, ...entries.map(([, fields]) => fields.reduce((sum, { length }) => sum + length, 0)));
+      count = Math.min(MAX_ENTRIES_PER_READ, Math.ceil(BYTES_PER_READ / largest));
+    }
+  }
+
+  /** The id up to which entries have left the log by now. Read it after the items, to know whether some were missing. */
+  async left(): Promise<string> {
+    const { after, last } = await readArchivedRange(this.#redis, this.#space, this.#state.partition);
+    checkConnection(this.#state);
+    return latest(after, last);
+  }
+
+  /** The first keys that the index has in a range. It reads the whole index of the partition. */
+  async indexedKeys(range: IdRange, maxKeys = Number.POSITIVE_INFINITY): Promise<ItemKey[]> {
+    const firstOf = (keys: ItemKey[]): ItemKey[] => keys.toSorted((a, b) => compareIds(a.id, b.id)).slice(0, maxKeys);
+    let found: ItemKey[] = [];
+    for await (const keys of this.index()) {
+      found.push(...keys.filter(({ id }) => isIn(id, range)));
+      if (found.length > 2 * maxKeys) found = firstOf(found);
+    }
+    return firstOf(found);
+  }
+
+  async *index(): AsyncGenerator<ItemKey[]> {
+    yield* indexEntries(this.#redis, this.#space, this.#state.partition);
+    checkConnection(this.#state);
+  }
+
+  /** Those that are not erased. */
+  async existing(keys: readonly ItemKey[]): Promise<ItemKey[]> {
+    const found = await existing(this.#redis, this.#space, keys);
+    checkConnection(this.#state);
+    return found;
+  }
+
+  /** Ids of erased items that the archive lists, and whose bytes may still be in a file. */
+  async erasuresToSweep(maxIds: number): Promise<string[]> {
+    return this.#redis.srandmember(archiveKeys(this.#space, this.#state.partition).sweep, maxIds);
+  }
+
+  get #log(): string {
+    return itemsKey(this.#space, this.#state.partition);
+  }
+
+  /** Null if the item was erased meanwhile. */
+  async #itemOf(entry: StreamEntry): Promise<ArchivedItem | null> {
+    const { partition } = this.#state;
+    const [id, fields] = entry;
+    // The log does not say which of its two digests an event has, see `Identity.shared`.
+    const { hex, shared } = identityOfEvent(savedItem(fields), sourceIn(fields));
+    for (const digest of shared === undefined ? [hex] : [shared, hex]) {
+      if (await isIndexed(this.#redis, this.#space, { partition, id, digest }))
+        return archivedItemOf(entry, partition, digest);
+    }
+    if ((await this.#redis.xrange(this.#log, id, id)).length === 0) return null;
+    throw new Error(`the index does not name the item ${id}-${partition} that the log has`);
+  }
+}

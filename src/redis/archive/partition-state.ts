@@ -1,0 +1,105 @@
+// What the archiver knows of a partition: the reply of the step `state`, see steps.lua.
+import type { Redis } from 'ioredis';
+import { latest, NO_ID } from '../../archive/ids.ts';
+import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
+import type { Segment } from '../../archive/names.ts';
+import { segmentOf } from './catalog.ts';
+
+/**
+ * `behind`: Redis is older than the archive. `unknown`: Redis has never had this archive, so it is empty, or from a backup
+ * before the archive began. `foreign`: it belongs to another archive.
+ */
+export type Status = 'current' | 'behind' | 'unknown' | 'foreign';
+
+const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared'] as const;
+const NUMBERS = [
+  'round',
+  'saved',
+  'deleted',
+  'duplicates',
+  'replayed',
+  'sealedItems',
+  'archived',
+  'noted',
+  'raised',
+] as const;
+/** The fields of the counts; common.lua describes them. */
+export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS] as const;
+
+type Marks = Record<(typeof MARKS)[number], string>;
+type Numbers = Record<(typeof NUMBERS)[number], number>;
+
+export type PartitionState = Readonly<Marks & Numbers> & {
+  readonly partition: number;
+  readonly status: Status;
+  readonly archive: string | null;
+  readonly shard: string;
+  /** What the state describes is confirmed only on this connection. After a reconnect, it may lead to another master. */
+  readonly connection: { readonly redis: Redis; readonly stream: object };
+  /** The last id that was given. */
+  readonly tail: string;
+  /** The entries up to this id have left the log: they are trimmed or expired. */
+  readonly left: string;
+  readonly oldestUnsealed: string | null;
+  /** The oldest segment whose entries are in the log. */
+  readonly untrimmed: Segment | null;
+  /** How many erased items may still be in a file. */
+  readonly erasures: number;
+  readonly counts: Counts;
+  readonly meta: Readonly<Record<string, string>>;
+  /** This and the next are empty unless the state is for the journal. */
+  readonly unlistedErasures: readonly string[];
+  readonly subscriptions: SavedSubscriptions;
+};
+
+export type StateReply = [
+  status: Status,
+  [
+    fields: (string | null)[],
+    meta: string[],
+    tail: string,
+    stored: number,
+    oldestUnsealed: string | null,
+    untrimmed: string | null,
+    erasures: number,
+    unlistedErasures: string[],
+    subscriptions: [name: string, kind: string, type: SavedKey['type'], values: string[]][],
+  ],
+];
+
+export function stateIn(
+  [status, description]: StateReply,
+  place: Pick<PartitionState, 'partition' | 'shard' | 'connection'>,
+): PartitionState {
+  const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions] =
+    description;
+  const valueOf = (name: (typeof STATE_FIELDS)[number]): string | null => values[STATE_FIELDS.indexOf(name)] ?? null;
+  const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as Marks;
+  const numbers = Object.fromEntries(NUMBERS.map((name) => [name, Number(valueOf(name))])) as Numbers;
+  const { saved, deleted, duplicates, replayed, archived } = numbers;
+  return {
+    ...place,
+    ...marks,
+    ...numbers,
+    status,
+    archive: valueOf('archive'),
+    tail,
+    left: latest(marks.expired, marks.trimmed),
+    oldestUnsealed,
+    untrimmed: untrimmed === null ? null : segmentOf(place.partition, untrimmed),
+    erasures,
+    counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },
+    meta: Object.fromEntries(meta.flatMap((name, i) => (i % 2 === 0 ? [[name, meta[i + 1] ?? '']] : []))),
+    unlistedErasures,
+    subscriptions: subscriptionsIn(subscriptions),
+  };
+}
+
+/** Sorted, so that the same state always gives the same text. */
+function subscriptionsIn(keys: StateReply[1][8]): SavedSubscriptions {
+  const sorted = keys.toSorted((a, b) => (`${a[0]} ${a[1]}` < `${b[0]} ${b[1]}` ? -1 : 1));
+  const byName = [...Map.groupBy(sorted, ([name]) => name)];
+  const savedOf = (own: typeof keys) =>
+    Object.fromEntries(own.map(([, kind, type, values]) => [kind, { type, values }]));
+  return Object.fromEntries(byName.map(([name, own]) => [name, savedOf(own)]));
+}

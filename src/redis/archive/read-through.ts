@@ -1,0 +1,146 @@
+// The readers of the logs, with the archive behind them. Each reads its mark after the log: if entries were missing there,
+// the mark shows it.
+import type { Redis } from 'ioredis';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, MAX_ID, NO_ID } from '../../archive/ids.ts';
+import type { ItemKey } from '../../archive/line.ts';
+import type { Keyspace } from '../data/keys.ts';
+import type { LogPage, LogPosition, LogReader } from '../data/log-reader.ts';
+import type { StreamEntry } from '../data/stream-entry.ts';
+import type { LogPart, LogRange, Logs } from '../read/read-log.ts';
+import { entryOf } from './archived-entry.ts';
+import type { ArchivedItems } from './archived-items.ts';
+import { readArchivedRange } from './marks.ts';
+
+/** Of the entries for subscriptions that one partition gives at a time. */
+const PAGE_BYTES = 1024 * 1024;
+
+const overlapOf = (a: IdRange, b: IdRange): IdRange => ({
+  after: latest(a.after, b.after),
+  last: earliest(a.last, b.last),
+});
+
+/** The ids between the bounds of XRANGE or XREVRANGE. */
+function idsOf({ order, first, last }: LogRange): IdRange {
+  const [low, high] = order === 'asc' ? [first, last] : [last, first];
+  const after = low === '-' ? NO_ID : low.startsWith('(') ? low.slice(1) : idBefore(low);
+  return { after, last: high === '+' ? MAX_ID : high.startsWith('(') ? idBefore(high.slice(1)) : high };
+}
+
+export class ReadThrough {
+  readonly #space: Keyspace;
+  readonly #archive: ArchivedItems;
+  /** The last `trimmed` that was seen for each partition. Before it, reading the log first would be wasted. */
+  readonly #trimmed = new Map<number, string>();
+
+  constructor(space: Keyspace, archive: ArchivedItems) {
+    this.#space = space;
+    this.#archive = archive;
+  }
+
+  /** For single items, pages and the feed. */
+  logs(inRedis: Logs): Logs {
+    return {
+      part: (redis, range) =>
+        range.order === 'asc' ? this.#up(inRedis, redis, range) : this.#down(inRedis, redis, range),
+      at: async (redis, position) => (await inRedis.at(redis, position)) ?? this.entry(redis, position),
+    };
+  }
+
+  /** For subscriptions. */
+  reader(inRedis: LogReader): LogReader {
+    return {
+      after: (redis, positions, count, blockMs) => this.#pages(inRedis, redis, positions, count, blockMs),
+      at: async (redis, position) => (await inRedis.at(redis, position)) ?? this.entry(redis, position),
+      countAfter: async (redis, position) => {
+        const [stored, archived] = await Promise.all([
+          inRedis.countAfter(redis, position),
+          this.#archivedAfter(redis, position),
+        ]);
+        return stored + (isEmpty(archived) ? 0 : await this.#archive.count(redis, position.partition, archived));
+      },
+    };
+  }
+
+  /** An entry that is only in the archive, or null. */
+  async entry(redis: Redis, { partition, id }: LogPosition): Promise<StreamEntry | null> {
+    if (!isIn(id, await this.#archivedIn(redis, partition))) return null;
+    const item = await this.#archive.item(redis, partition, id);
+    return item && entryOf(item);
+  }
+
+  /** The first keys after an id of the items that are only in the archive. None if there are none up to `last`. */
+  async keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
+    const archived = overlapOf(range, await this.#archivedIn(redis, partition));
+    return isEmpty(archived) ? [] : this.#archive.keys(redis, partition, archived, count);
+  }
+
+  async #up(inRedis: Logs, redis: Redis, range: LogRange): Promise<LogPart> {
+    const wanted = idsOf(range);
+    const { partition } = range;
+    for (let { after } = wanted; isAfter(wanted.last, after);) {
+      const part = this.#seemsTrimmed({ partition, id: after })
+        ? null
+        : inRedis.part(redis, { ...range, first: `(${after}` });
+      const [stored, all] = await Promise.all([part, this.#archivedIn(redis, partition)]);
+      const archived = overlapOf({ after, last: wanted.last }, all);
+      if (isEmpty(archived)) {
+        if (stored !== null) return stored;
+      } else {
+        const items = await this.#archive.read(redis, { ...range, range: archived });
+        if (items.length > 0) return { entries: items.map(entryOf), isLast: false };
+      }
+      if (isAfter(all.last, after)) after = all.last;
+    }
+    return { entries: [], isLast: true };
+  }
+
+  async #down(inRedis: Logs, redis: Redis, range: LogRange): Promise<LogPart> {
+    const [stored, all] = await Promise.all([inRedis.part(redis, range), this.#archivedIn(redis, range.partition)]);
+    const archived = overlapOf(idsOf(range), all);
+    if (isEmpty(archived)) return stored;
+    if (stored.entries.length > 0) return { entries: stored.entries, isLast: false };
+    const items = await this.#archive.read(redis, { ...range, range: archived });
+    return { entries: items.map(entryOf), isLast: items.length === 0 };
+  }
+
+  async #pages(
+    inRedis: LogReader,
+    redis: Redis,
+    positions: readonly LogPosition[],
+    count: number,
+    blockMs?: number,
+  ): Promise<LogPage[]> {
+    const recent = positions.filter((position) => !this.#seemsTrimmed(position));
+    const waitMs = recent.length === positions.length ? blockMs : undefined;
+    const [stored, archived] = await Promise.all([
+      recent.length === 0 ? [] : inRedis.after(redis, recent, count, waitMs),
+      Promise.all(positions.map((position) => this.#archivedAfter(redis, position))),
+    ]);
+    const pages = positions.map(async (position, i): Promise<LogPage[]> => {
+      const { partition, id } = position;
+      const range = archived[i] as IdRange;
+      if (isEmpty(range) && recent.includes(position)) return stored.filter((page) => page.partition === partition);
+      const read = { partition, range, order: 'asc', count, maxBytes: PAGE_BYTES } as const;
+      const items = isEmpty(range) ? [] : await this.#archive.read(redis, read);
+      if (items.length > 0) return [{ partition, entries: items.map(entryOf), isEnd: false }];
+      // All that was trimmed is erased or expired. This page is read later than the others, so it must not claim an end.
+      const [next] = await this.#pages(inRedis, redis, [{ partition, id: latest(id, range.last) }], count);
+      return next === undefined ? [] : [{ ...next, isEnd: next.entries.length === 0 }];
+    });
+    return (await Promise.all(pages)).flat();
+  }
+
+  #seemsTrimmed({ partition, id }: LogPosition): boolean {
+    return isAfter(this.#trimmed.get(partition) ?? NO_ID, id);
+  }
+
+  async #archivedAfter(redis: Redis, { partition, id }: LogPosition): Promise<IdRange> {
+    return overlapOf({ after: id, last: MAX_ID }, await this.#archivedIn(redis, partition));
+  }
+
+  async #archivedIn(redis: Redis, partition: number): Promise<IdRange> {
+    const range = await readArchivedRange(redis, this.#space, partition);
+    this.#trimmed.set(partition, range.last);
+    return range;
+  }
+}

@@ -1,0 +1,29 @@
+-- Runs the step for each partition. Every step that is not refused writes, because without a write, WAIT confirms nothing.
+--
+-- Returns for each call an array:
+--   {'done', reply}  for the step `state`, the reply is its status and its description
+--   {'moved'}        the partition is on another master, or on its way there
+--   {'refused'}      Redis is no longer in the state for which the step was prepared
+
+local function run(keys, call)
+  if redis.pcall('EXISTS', keys.lock) ~= 0 then return { 'moved' } end
+  if step == 'state' then
+    local status = statusOf(keys, call)
+    return { 'done', { status, describe(keys, call) } }
+  end
+  local round = countOf(keys, 'round')
+  if steps[step] then
+    -- Redis was replaced by an older one since the archiver has read its state.
+    if round < call.round then return { 'refused' } end
+    redis.call('HINCRBY', keys.counts, 'round', 1)
+    return { 'done', steps[step](keys, call) }
+  end
+  -- Another archiver has finished first, and saves may have begun.
+  if round >= call.round then return { 'refused' } end
+  redis.call('HINCRBY', keys.counts, 'catchingUp', 1)
+  return { 'done', catchUp[step](keys, call) }
+end
+
+local replies = {}
+for i, call in ipairs(cjson.decode(calls)) do replies[i] = run(call.keys, call) end
+return replies

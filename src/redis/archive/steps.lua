@@ -1,0 +1,119 @@
+-- The steps of the archiver. Each takes the keys of a partition and its call. Those that can lose a race return 1 or 0.
+--
+-- The status of a partition, see partition-state.ts:
+--   'current'  the archiver can work
+--   'behind'   Redis is older than the archive
+--   'unknown'  Redis has never had this archive
+--   'foreign'  Redis belongs to another archive
+
+-- An instance of release 0.3.0 would skip trimmed items. It checks the data version every second, and ends at a newer one.
+local OLD_INSTANCES_END_MS = 2500
+local MAX_ERASED = 10000
+local READ_BY_TYPE = {
+  hash = function(key) return redis.call('HGETALL', key) end,
+  set = function(key) return redis.call('SMEMBERS', key) end,
+  zset = function(key) return redis.call('ZRANGE', key, 0, -1, 'WITHSCORES') end,
+}
+
+-- Name, kind, type and values of each key. Streams have only the history of attempts, and are left out.
+local function subscriptionsIn(keys)
+  local found = {}
+  for _, name in ipairs(redis.call('SMEMBERS', keys.subscriptions)) do
+    for kind, ending in pairs(keys.subscriptionEndings) do
+      local key = keys.subscriptions .. name .. ending
+      local keyType = redis.call('TYPE', key).ok
+      if READ_BY_TYPE[keyType] then found[#found + 1] = { name, kind, keyType, READ_BY_TYPE[keyType](key) } end
+    end
+  end
+  return found
+end
+
+local function describe(keys, call)
+  local expired, trimmed = markOf(keys, 'expired'), markOf(keys, 'trimmed')
+  local left = isAfter(expired, trimmed) and expired or trimmed
+  local unsealed = redis.call('XRANGE', keys.items, '(' .. markOf(keys, 'sealed'), '+', 'COUNT', 1)[1]
+  return {
+    redis.call('HMGET', keys.counts, unpack(call.fields)),
+    redis.call('HGETALL', keys.meta),
+    tailOf(keys),
+    redis.call('XLEN', keys.items),
+    unsealed and unsealed[1] or false,
+    redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(left) .. '~', '+', 'LIMIT', 0, 1)[1] or false,
+    redis.call('SCARD', keys.erased) + redis.call('SCARD', keys.sweep),
+    call.isForJournal and redis.call('SRANDMEMBER', keys.erased, MAX_ERASED) or {},
+    call.isForJournal and subscriptionsIn(keys) or {},
+  }
+end
+
+-- Release 0.3.0 moves a partition to another master without its catalog.
+local function hasCatalog(keys)
+  local newest = redis.call('ZRANGE', keys.catalog, -1, -1)[1] or sortable(NO_ID)
+  return newest:find(sortable(markOf(keys, 'sealed')), 1, true) == 1
+end
+
+-- `call.round` is the last one that the archive knows. `call.archive` is empty to look only.
+local function statusOf(keys, call)
+  local archive = redis.call('HGET', keys.counts, 'archive')
+  if archive and archive ~= call.archive then return 'foreign' end
+  if not archive and (call.round > 0 or call.archive == '' or redis.call('EXISTS', keys.meta) == 0) then return 'unknown' end
+  if countOf(keys, 'round') < call.round or not hasCatalog(keys) then return 'behind' end
+  if not archive then redis.call('HSET', keys.counts, 'archive', call.archive, 'noted', countOf(keys, 'deleted')) end
+  redis.call('HINCRBY', keys.counts, 'round', 1)
+  return 'current'
+end
+
+function steps.journaled(keys, call)
+  advance(keys, 'journaled', call.last)
+  return 1
+end
+
+-- Of two segments that begin at the same id, only one gets into the catalog. So archivers need no lease.
+function steps.seal(keys, call)
+  if markOf(keys, 'sealed') ~= call.after then return 0 end
+  redis.call('ZADD', keys.catalog, 0, call.member)
+  redis.call('HSET', keys.counts, 'sealed', call.last)
+  setCount(keys, 'sealedItems', call.sealedItems)
+  return 1
+end
+
+function steps.replace(keys, call)
+  if redis.call('ZREM', keys.catalog, call.old) == 0 then return 0 end
+  redis.call('ZADD', keys.catalog, 0, call.member)
+  return 1
+end
+
+function steps.raiseVersion(keys)
+  redis.call('HSET', keys.meta, 'version', TRIMMED_VERSION)
+  redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', nowMs()))
+  return 1
+end
+
+-- Only a segment that the catalog of this very master has. Its size limits how long this takes.
+function steps.trim(keys, call)
+  local raisedMs = redis.call('HGET', keys.counts, 'raised')
+  if not raisedMs or math.abs(nowMs() - raisedMs) < OLD_INSTANCES_END_MS then return 0 end
+  if not redis.call('ZSCORE', keys.catalog, call.member) then return 0 end
+  -- Entries can remain for a moment after they have expired. They do not count as archived.
+  removeUpTo(keys, markOf(keys, 'expired'))
+  redis.call('HINCRBY', keys.counts, 'archived', removeUpTo(keys, call.last))
+  advance(keys, 'trimmed', call.last)
+  return 1
+end
+
+function steps.listed(keys, call)
+  for _, id in ipairs(call.ids) do redis.call('SMOVE', keys.erased, keys.sweep, id) end
+  return 1
+end
+
+function steps.swept(keys, call)
+  for _, id in ipairs(call.ids) do redis.call('SREM', keys.sweep, id) end
+  advance(keys, 'cleared', call.cleared)
+  return 1
+end
+
+-- Notes erasures of release 0.3.0. `unnoted` is how many there were, so that two archivers count them once.
+function steps.note(keys, call)
+  for _, id in ipairs(call.ids) do redis.call('SADD', keys.erased, id) end
+  if countOf(keys, 'deleted') - countOf(keys, 'noted') == call.unnoted then redis.call('HINCRBY', keys.counts, 'noted', call.unnoted) end
+  return 1
+end

@@ -1,0 +1,144 @@
+// Erasures and CONTENT_RETENTION reach the files.
+import { expect, test } from 'vitest';
+import { verifyArchive } from '../../src/archive/verify.ts';
+import { formatItemId } from '../../src/items/item.ts';
+import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { event } from '../../stack/events.ts';
+import { waitFor } from '../../stack/wait.ts';
+import {
+  finalVerdicts,
+  listAll,
+  newArchivePlace,
+  openArchiver,
+  openStoreAt,
+  pathsIn,
+  textOfFiles,
+  webhook,
+  webhooks,
+} from '../support/archive.ts';
+import { command, expire, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
+
+const DAY_MS = 86_400_000;
+const redis = await redisAtMaster();
+/** The same body without a key. */
+const from = (source: string) => webhook(1, { hasKey: false, source });
+
+async function opened() {
+  const place = newArchivePlace();
+  return { place, store: await openStoreAt(place), ...(await openArchiver(place)) };
+}
+
+test('an erased item is gone at once, and leaves segments and journal with the next sweep', async () => {
+  const { place, store, journal, sealAll, trimAll, sweep, states } = await opened();
+  const trimmed = await saved(store, ...webhooks(0, 60), webhook(60, { space: 'acme' }));
+  await journal();
+  await trimAll();
+  const sealed = await saved(store, ...webhooks(100, 10));
+  await sealAll();
+  const journaled = await saved(store, ...webhooks(200, 10));
+  await journal();
+  const erased = [trimmed[5]!, sealed[5]!, journaled[5]!];
+  const keys = [5, 105, 205].map((n) => event(n).key);
+  // This fills the cache.
+  expect(await listAll(store)).toHaveLength(80);
+  for (const key of keys) expect(await textOfFiles(place.files)).toContain(key);
+
+  expect(await store.erasure.erase(trimmed[60]!)).toBe('absent');
+  expect(await store.erasure.erase(trimmed[6]!, 'acme')).toBe('absent');
+  for (const position of erased) expect(await store.erasure.erase(position)).toBe('erased');
+  expect(await store.erasure.erase(erased[0]!)).toBe('absent');
+  expect(await store.items.find(erased[0]!)).toBeNull();
+  const left = await listAll(store);
+  expect(left).toHaveLength(77);
+  expect(await store.items.counts()).toMatchObject({ saved: 81, deleted: 3, stored: 78, expired: 0 });
+
+  await sweep();
+  const text = await textOfFiles(place.files);
+  expect(keys.filter((key) => text.includes(key))).toEqual([]);
+  expect(await listAll(store)).toEqual(left);
+  expect((await states()).map(({ erasures }) => erasures)).toEqual([0, 0, 0]);
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({
+    problems: [],
+    sealedItems: 78,
+    journaledItems: 0,
+  });
+  expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
+});
+
+test('what release 0.3.0 has erased without a note leaves the files, too', async () => {
+  const { place, store, journal, sealAll, sweep } = await opened();
+  const { space } = store;
+  const commands = webhooks(0, 4);
+  const positions = await saved(store, ...commands.slice(0, 2));
+  await sealAll();
+  positions.push(...(await saved(store, ...commands.slice(2))));
+  await journal();
+  for (const n of [0, 2]) {
+    const { partition, ms, seq } = positions[n]!;
+    const { identity } = commands[n]!;
+    await redis.hdel(indexKey(space, partition, placeOf(space, identity).bucket), identity.digest);
+    await redis.xdel(itemsKey(space, partition), `${ms}-${seq}`);
+    await redis.hincrby(countsKey(space, partition), 'deleted', 1);
+  }
+  await sweep();
+  const text = await textOfFiles(place.files);
+  expect([0, 1, 2, 3].map((n) => text.includes(event(n).key))).toEqual([false, true, false, true]);
+});
+
+test('a sweep deletes journal files only when their items are sealed', async () => {
+  const { place, store, journal, sealAll, sweep } = await opened();
+  for (const first of [0, 10, 20]) {
+    await saved(store, ...webhooks(first, 10));
+    await journal();
+  }
+  const written = pathsIn(place.files, 'journal');
+  await journal();
+  await sweep();
+  expect(pathsIn(place.files, 'journal')).toEqual(written);
+  await sealAll();
+  await sweep();
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({
+    problems: [],
+    sealedItems: 30,
+    journaledItems: 0,
+  });
+});
+
+test('contents expire in the archive as in Redis, and their duplicates are still recognised', async () => {
+  const { place, store, trimAll, sweep } = await opened();
+  const texts = Array.from({ length: 30 }, (_, n) => `aged ${n}.`);
+  const positions = [];
+  for (const [n, text] of texts.entries())
+    positions.push(await saveAged(redis, store.space, text, (30.5 - n) * DAY_MS));
+  // These expire before the archive has them.
+  await expire(redis, store.space, 25 * DAY_MS);
+  await trimAll();
+  await openStoreAt(place, { contentRetentionMs: 10 * DAY_MS });
+  await waitFor(async () => (await store.items.counts()).expired === 21, { what: 'the contents did not expire' });
+
+  expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 21 });
+  expect(await store.items.find(positions[20]!)).toMatchObject({ contentExpired: true });
+  expect((await listAll(store)).map(({ id }) => id)).toEqual(positions.slice(21).map(formatItemId));
+  expect((await store.items.list('asc', 100)).expiredUntilMs).toBe(positions[20]!.ms);
+  await sweep();
+  const text = await textOfFiles(place.files);
+  expect(texts.filter((one) => text.includes(one))).toEqual(texts.slice(21));
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 30 });
+  expect(await finalVerdicts(store, [command('aged 0.'), command('aged 20.')])).toMatchObject([
+    { kind: 'duplicate', item: null },
+    { kind: 'duplicate', item: null },
+  ]);
+});
+
+test('after a content has expired, an event of another source with the same body is still saved', async () => {
+  const { store, sealAll } = await opened();
+  await saved(store, from('shop'));
+  await sealAll();
+  const hasExpired = async (): Promise<boolean> => {
+    await expire(redis, store.space, 0);
+    return (await store.items.counts()).expired === 1;
+  };
+  await waitFor(hasExpired, { what: 'the content did not expire' });
+  expect(await finalVerdicts(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', item: null }]);
+  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'saved' }]);
+});

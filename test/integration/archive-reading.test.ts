@@ -1,0 +1,218 @@
+// Programs cannot tell whether an item is in Redis or in the archive, and what cannot be read is an error.
+import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { verifyArchive } from '../../src/archive/verify.ts';
+import { ServiceFailure } from '../../src/items/errors.ts';
+import { formatItemId, type Item } from '../../src/items/item.ts';
+import { archiveKeys, itemsKey, metaKey } from '../../src/redis/data/keys.ts';
+import { allPartitions } from '../../src/redis/data/shards.ts';
+import { waitFor } from '../../stack/wait.ts';
+import {
+  damage,
+  finalVerdicts,
+  listAll,
+  newArchivePlace,
+  openArchiver,
+  openStoreAt,
+  pathsIn,
+  webhook,
+  webhooks,
+} from '../support/archive.ts';
+import { command, confirmed, redisAtMaster, saved, type TestStore } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+/** The same body without a key. */
+const from = (source: string) => webhook(1, { hasKey: false, source });
+
+async function opened(commands = webhooks(0, 150)) {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const positions = await saved(store, ...commands);
+  return { place, store, commands, positions, ...(await openArchiver(place)) };
+}
+
+async function entriesInRedis({ space }: TestStore): Promise<number> {
+  const lengths = await Promise.all(allPartitions(space).map((partition) => redis.xlen(itemsKey(space, partition))));
+  return lengths.reduce((a, b) => a + b);
+}
+
+async function readFeed({ feed }: TestStore, count: number): Promise<Item[]> {
+  const reader = await feed.open('beginning');
+  const items: Item[] = [];
+  while (items.length < count) items.push(...((await reader.next(1_000)) ?? []).map(({ item }) => item));
+  reader.close();
+  return items.toSorted((a, b) => a.id.localeCompare(b.id));
+}
+
+test('single items, pages, the feed and the counts are the same after a trim', async () => {
+  const large = command('x'.repeat(1_000_000));
+  const others = [
+    large,
+    command('line\nbreak \u2028 "ü" \0'),
+    webhook(900, { space: 'acme' }),
+    webhook(901, { hasKey: false }),
+  ];
+  const { store, commands, positions, trimAll } = await opened([...webhooks(0, 150), ...others]);
+  const readAll = async (count: number) => ({
+    found: await Promise.all(positions.map((position) => store.items.find(position))),
+    foreign: await store.items.find(positions[0]!, 'acme'),
+    lookedUp: await store.items.lookup(large.identity),
+    up: await listAll(store),
+    down: await listAll(store, 'desc'),
+    ofSource: await listAll(store, 'asc', { source: 'shop' }),
+    ofSpace: await listAll(store, 'desc', { space: 'acme' }),
+    feed: await readFeed(store, count),
+    counts: await store.items.counts(),
+  });
+  const before = await readAll(commands.length);
+  expect(before.up).toHaveLength(commands.length - 1);
+  expect(await redis.hget(metaKey(store.space, 1), 'version')).toBe('5');
+
+  await trimAll();
+  expect(await entriesInRedis(store)).toBe(0);
+  expect(await readAll(commands.length)).toEqual(before);
+  expect(await redis.hget(metaKey(store.space, 1), 'version')).toBe('6');
+
+  const newer = await saved(store, ...webhooks(200, 20));
+  const ids = [...before.up.map(({ id }) => id), ...newer.map(formatItemId)];
+  expect((await listAll(store)).map(({ id }) => id)).toEqual(ids);
+  expect((await listAll(store, 'desc')).map(({ id }) => id)).toEqual(ids.toReversed());
+});
+
+test('a listing skips and repeats nothing while its items are trimmed', async () => {
+  const { store, positions, trimAll } = await opened();
+  const firstUp = await store.items.list('asc', 40);
+  const firstDown = await store.items.list('desc', 40);
+  await trimAll();
+  const [restUp, restDown] = [
+    await store.items.list(firstUp.next!, 1_000),
+    await store.items.list(firstDown.next!, 1_000),
+  ];
+  const ids = positions.map(formatItemId);
+  expect([...firstUp.items, ...restUp.items].map(({ id }) => id)).toEqual(ids);
+  expect([...firstDown.items, ...restDown.items].map(({ id }) => id)).toEqual(ids.toReversed());
+  expect(restUp.expiredUntilMs).toBeUndefined();
+});
+
+test('a duplicate gets its original and its token from the archive', async () => {
+  const { store, commands, positions, trimAll } = await opened();
+  await trimAll();
+  const [first] = commands as [(typeof commands)[number]];
+  const changed = { ...webhook(0), item: { ...first.item, content: { kind: 'json', text: '{}' } } } as const;
+  const [verdict] = await finalVerdicts(store, [changed]);
+  const { token, source } = first.claims[0]!;
+  expect(verdict).toMatchObject({ kind: 'duplicate', position: positions[0], item: first.item, token, source });
+});
+
+test('an event without a key is saved although another source has sent the same body, and only once', async () => {
+  const { store, positions, trimAll } = await opened([from('shop')]);
+  await trimAll();
+  expect(await finalVerdicts(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', position: positions[0] }]);
+  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'saved', source: 'code' }]);
+  await trimAll();
+  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'duplicate', source: 'code' }]);
+  expect(await listAll(store)).toHaveLength(2);
+});
+
+test('a new item does not wait for the archive, even in a commit with a duplicate', async () => {
+  const { place, store, trimAll } = await opened();
+  await trimAll();
+  const read = place.files.read.bind(place.files);
+  const { promise: isBack, resolve } = Promise.withResolvers<void>();
+  place.files.read = (...args) => isBack.then(() => read(...args));
+  const [repeated, fresh] = await confirmed(store, [webhook(0), webhook(500)]);
+  expect([repeated, fresh]).toMatchObject([{ later: expect.any(Promise) }, { kind: 'saved' }]);
+  resolve();
+});
+
+test('without the files, reads fail and saves go on', async () => {
+  const text = command('text');
+  const { place, store, positions, trimAll, journal } = await opened([...webhooks(0, 20), text]);
+  await trimAll();
+  renameSync(place.files.place, `${place.files.place}-away`);
+  try {
+    for (const reader of [store, await openStoreAt(place, { archive: undefined })]) {
+      await expect(reader.items.find(positions[0]!)).rejects.toThrow('cannot read the archive');
+      await expect(reader.items.list('asc', 10)).rejects.toThrow('cannot read the archive');
+      await expect(reader.items.list('desc', 10)).rejects.toThrow('cannot read the archive');
+    }
+    expect(await finalVerdicts(store, [webhook(0), text, webhook(500)])).toMatchObject([
+      { kind: 'duplicate', position: positions[0] },
+      expect.any(ServiceFailure),
+      { kind: 'saved' },
+    ]);
+    expect(await store.erasure.erase(positions[1]!)).toBe('erased');
+    await expect(journal()).rejects.toThrow('no longer has the archive');
+    await expect(journal()).rejects.toThrow('Redis has an archive');
+  } finally {
+    renameSync(`${place.files.place}-away`, place.files.place);
+  }
+  expect(await listAll(store)).toHaveLength(21);
+});
+
+test('a hole in the catalog is an error, not an absent item', async () => {
+  const { store, positions, trimAll } = await opened();
+  await trimAll();
+  const position = positions[0]!;
+  await redis.zremrangebyrank(archiveKeys(store.space, position.partition).catalog, 0, 0);
+  await expect(store.items.find(position)).rejects.toThrow('cannot read the archive');
+  await expect(listAll(store, 'desc')).rejects.toThrow('cannot read the archive');
+});
+
+test('nothing is trimmed until an instance has read the archive', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place, { archive: undefined });
+  await saved(store, ...webhooks(0, 10));
+  const { archiver, sealAll } = await openArchiver(place);
+  await sealAll();
+  await archiver.trimmer.relieve();
+  expect(archiver.problems).toEqual([expect.stringContaining('no instance has read the archive')]);
+  expect(await redis.hget(metaKey(store.space, 0), 'version')).toBe('5');
+  await waitFor(async () => store.setup.problems.some(({ text }) => text.includes('ARCHIVE_URL is not set')), {
+    what: 'no warning',
+  });
+});
+
+test('a segment that is damaged before its trim is written again', async () => {
+  const { place, store, sealAll, trimAll, journal, sweep } = await opened();
+  const before = await listAll(store);
+  await sealAll();
+  const [first = '', second = ''] = pathsIn(place.files, 'items');
+  damage(first);
+  rmSync(second);
+  await trimAll();
+  expect(await listAll(store)).toEqual(before);
+  await journal();
+  await sweep();
+  expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+});
+
+test('while the only copy of items is damaged, nothing is trimmed; it can be brought back or given up', async () => {
+  const { place, store, archiver, states, sealAll, trimAll, sweep } = await opened();
+  await trimAll();
+  const [path = ''] = pathsIn(place.files, 'items');
+  const undo = damage(path);
+  await sweep();
+  expect(archiver.problems).toEqual([expect.stringContaining('is damaged or missing')]);
+  await expect(listAll(store)).rejects.toThrow('cannot read the archive');
+  await saved(store, ...webhooks(200, 20));
+  await sealAll();
+  expect(await archiver.trimmer.relieve()).toBe(false);
+  expect(await entriesInRedis(store)).toBe(20);
+
+  undo();
+  await archiver.damage.checkLost(await states());
+  await trimAll();
+  expect(await listAll(store)).toHaveLength(170);
+
+  damage(path);
+  const [state] = await states();
+  await archiver.damage.checkSome(state!);
+  while (archiver.damage.lost.size === 0) await archiver.damage.checkSome(state!);
+  const [segment] = archiver.damage.lost.values();
+  expect(readFileSync(path)).toHaveLength(segment!.size);
+  const lost = await archiver.damage.giveUp(state!, segment!);
+  expect(lost).toBeGreaterThan(0);
+  expect(lost).toBeLessThan(segment!.items);
+  expect(await listAll(store)).toHaveLength(170 - lost);
+});

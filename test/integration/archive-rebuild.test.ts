@@ -1,0 +1,220 @@
+// The archive is a backup: an empty or older Redis gets from the files all that they have, and nothing that was erased.
+import { rmSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { FolderStore } from '../../src/archive/folder-store.ts';
+import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
+import { FAULT_POINTS } from '../../src/archiver/context.ts';
+import { archiveKeys, type Keyspace, metaKey } from '../../src/redis/data/keys.ts';
+import { waitFor } from '../../stack/wait.ts';
+import {
+  type ArchivePlace,
+  damage,
+  finalVerdicts,
+  listAll,
+  newArchivePlace,
+  openArchiver,
+  openStoreAt,
+  pathsIn,
+  webhook,
+  webhooks,
+} from '../support/archive.ts';
+import { DECIDES_AT_ONCE, openUncheckedStore, redisAtMaster, saved } from '../support/open-store.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+const redis = await redisAtMaster();
+
+/** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
+async function backUp({ files, space }: ArchivePlace): Promise<ArchivePlace> {
+  const backup = newArchivePlace(files);
+  const keys = (
+    await Array.fromAsync(redis.scanStream({ match: `${space.prefix}*`, count: 10_000 }))
+  ).flat() as string[];
+  await Promise.all(keys.map((key) => redis.copy(key, key.replace(space.prefix, backup.space.prefix), 'REPLACE')));
+  return backup;
+}
+
+/** Has trimmed, sealed and journaled items. */
+async function filled() {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const jobs = await openArchiver(place);
+  const positions = await saved(store, ...webhooks(0, 120), webhook(120, { space: 'acme' }));
+  await jobs.trimAll();
+  positions.push(...(await saved(store, ...webhooks(200, 20))));
+  await jobs.sealAll();
+  positions.push(...(await saved(store, ...webhooks(300, 20))));
+  await jobs.journal();
+  return { place, store, positions, ...jobs };
+}
+
+async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
+  await (await openArchiver(place, { rebuilds: true, acceptsLoss })).states();
+  return openStoreAt(place);
+}
+
+async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
+  const store = openUncheckedStore({ ...DECIDES_AT_ONCE, space: place.space, archive: place.files });
+  const isWaiting = async (): Promise<boolean> => {
+    await expect(store.checkDataVersion()).rejects.toThrow(/older than the archive|has obstacles/);
+    return store.setup.obstacles?.some(({ text }) => text.includes(why)) === true;
+  };
+  await waitFor(isWaiting, { what: 'the instance did not wait' });
+  expect(await store.saves.commit([webhook(999)])).toMatchObject([{ kind: 'unknown' }]);
+}
+
+const versionOf = (space: Keyspace) => redis.hget(metaKey(space, 0), 'version');
+
+test('an empty Redis saves nothing until it is rebuilt, and then has every item but the erased ones', async () => {
+  const { place, store, positions, journal } = await filled();
+  for (const n of [3, 125, 150]) await store.erasure.erase(positions[n]!);
+  // Its former self is still in a segment.
+  await saved(store, webhook(3));
+  await journal();
+
+  const empty = newArchivePlace(place.files);
+  await expectToWait(empty, 'has items that Redis does not know');
+  await expect((await openArchiver(empty)).states()).rejects.toThrow('has items that Redis does not know');
+  const again = await rebuilt(empty);
+  expect(await listAll(again)).toEqual(await listAll(store));
+  expect(await listAll(again, 'asc', { space: 'acme' })).toHaveLength(1);
+  expect(await again.items.counts()).toEqual(await store.items.counts());
+  const verdicts = await finalVerdicts(again, [webhook(0), webhook(3), webhook(319), webhook(204)]);
+  expect(verdicts).toMatchObject(['duplicate', 'duplicate', 'duplicate', 'saved'].map((kind) => ({ kind })));
+});
+
+test('a restored backup catches up before it saves', async () => {
+  const { place, store, positions, journal, trimAll, sweep } = await filled();
+  const backup = await backUp(place);
+  for (const n of [3, 150]) await store.erasure.erase(positions[n]!);
+  const [gone] = await saved(store, ...webhooks(400, 60));
+  await trimAll();
+  await store.erasure.erase(gone!);
+  await sweep();
+  await saved(store, ...webhooks(500, 10), webhook(3));
+  await journal();
+
+  await expectToWait(backup, 'Redis is older than the archive');
+  await (await openArchiver(backup)).states();
+  const restored = await openStoreAt(backup);
+  expect(await listAll(restored)).toEqual(await listAll(store));
+  expect(await restored.items.counts()).toEqual(await store.items.counts());
+});
+
+test('a Redis that has lost its last items and saved others gets them back, and no item twice', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal } = await openArchiver(place);
+  await saved(store, ...webhooks(0, 10));
+  await journal();
+  const afterPowerCut = await backUp(place);
+  await saved(store, ...webhooks(10, 10));
+  await journal();
+  await saved(await openStoreAt(afterPowerCut, { archive: undefined }), ...webhooks(15, 10));
+
+  const jobs = await openArchiver(afterPowerCut);
+  await jobs.sweep();
+  const items = await listAll(await openStoreAt(afterPowerCut));
+  const numbers = items.map(({ original }) => original?.query);
+  expect(numbers).toEqual(Array.from({ length: 25 }, (_, n) => `n=${n}`));
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 25 });
+});
+
+test('a Redis that lacks no item keeps its entries and its data version when it catches up', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal, sealAll, states } = await openArchiver(place);
+  await saved(store, ...webhooks(0, 10));
+  await states();
+  const backup = await backUp(place);
+  await sealAll();
+  await journal();
+  const { states: caughtUp, notices } = await openArchiver(backup);
+  expect((await caughtUp()).map(({ trimmed }) => trimmed)).toEqual(['0-0', '0-0', '0-0']);
+  expect(notices[0]).toContain('catches up');
+  expect(await versionOf(backup.space)).toBe('5');
+});
+
+test('a catalog that release 0.3.0 has left behind in a move comes back from the files', async () => {
+  const { store, states } = await filled();
+  const before = await listAll(store);
+  await redis.del(archiveKeys(store.space, 1).catalog);
+  await states();
+  expect(await listAll(store)).toEqual(before);
+});
+
+test.each(['items', 'journal'])(
+  'with a lost file in %s, verify says so and a rebuild needs consent',
+  async (folder) => {
+    const { place, store, journal } = await filled();
+    await saved(store, ...webhooks(400, 5));
+    await journal();
+    const [path = ''] = pathsIn(place.files, folder);
+    damage(path);
+    expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(/\.zst is damaged/);
+    rmSync(path);
+    expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(
+      /no readable file has the items of partition 0/,
+    );
+
+    const empty = newArchivePlace(place.files);
+    await expect(rebuilt(empty)).rejects.toThrow(/lacks the items of partition 0.*--accept-loss/);
+    const items = await listAll(await rebuilt(empty, true));
+    expect(items.length).toBeGreaterThan(100);
+    expect(await listAll(store).catch(() => items)).toEqual(expect.arrayContaining(items));
+    expect(items.length).toBeLessThan(165);
+  },
+);
+
+test('an archiver leaves the archive of another Redis alone', async () => {
+  const [ours, theirs] = [await filled(), await filled()];
+  const files = pathsIn(theirs.place.files, '.');
+  const { sweep } = await openArchiver({ space: ours.place.space, files: theirs.place.files }, { rebuilds: true });
+  await expect(sweep()).rejects.toThrow('Redis belongs to another archive');
+  expect(pathsIn(theirs.place.files, '.')).toEqual(files);
+});
+
+test('a copy is a whole archive, and a second run removes what was erased', async () => {
+  const { place, store, positions, sweep } = await filled();
+  const copy = new FolderStore(temporaryFolder('copy'));
+  await copyArchive(place.files, copy, () => {});
+  await store.erasure.erase(positions[0]!);
+  await sweep();
+  await copyArchive(place.files, copy, () => {});
+  const namesIn = (files: typeof place.files) => pathsIn(files, '.').map((path) => path.slice(files.place.length));
+  expect(namesIn(copy)).toEqual(namesIn(place.files));
+  expect(await listAll(await rebuilt(newArchivePlace(copy)))).toEqual(await listAll(store));
+});
+
+test.each(FAULT_POINTS)('an archiver that freezes at %s and wakes much later does no harm', async (point) => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const frozen = Promise.withResolvers<void>();
+  const woken = Promise.withResolvers<void>();
+  const probe = async (at: string): Promise<void> => {
+    if (at !== point) return;
+    frozen.resolve();
+    await woken.promise;
+  };
+  const work = async (
+    { journal, trimAll, sweep }: Awaited<ReturnType<typeof openArchiver>>,
+    first: number,
+  ): Promise<void> => {
+    const [position] = await saved(store, ...webhooks(first, 40));
+    await journal();
+    await trimAll();
+    await store.erasure.erase(position!);
+    await sweep();
+  };
+  const late = work(await openArchiver(place, { probe }), 0);
+  await frozen.promise;
+  const other = await openArchiver(place);
+  await work(other, 100);
+  woken.resolve();
+  await late;
+  await other.sweep();
+
+  const items = await listAll(store);
+  expect(items).toHaveLength(78);
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 78 });
+  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(items);
+});

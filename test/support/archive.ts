@@ -1,0 +1,172 @@
+// A store with an archive in a temporary folder, and an archiver whose jobs run when the test calls them.
+import { randomUUID } from 'node:crypto';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inject } from 'vitest';
+import { openFile } from '../../src/archive/file-reader.ts';
+import type { FileStore } from '../../src/archive/file-store.ts';
+import { FolderStore } from '../../src/archive/folder-store.ts';
+import { readNewestParts } from '../../src/archive/journal-file.ts';
+import { Archiver } from '../../src/archiver/archiver.ts';
+import { type Context, LIMITS } from '../../src/archiver/context.ts';
+import type { PairingOptions } from '../../src/archiver/pairing.ts';
+import { identityOfEvent, type NewItem } from '../../src/items/content.ts';
+import type { Item } from '../../src/items/item.ts';
+import type { ListCursor, ListOptions, ListOrder, SaveCommand, Verdict } from '../../src/items/ports.ts';
+import { retryUntil } from '../../src/items/retry.ts';
+import { Interrupted } from '../../src/redis/archive/ledger.ts';
+import { openLedger } from '../../src/redis/archive/open-ledger.ts';
+import { type Keyspace, StoredKeyspace } from '../../src/redis/data/keys.ts';
+import type { StoreSettings } from '../../src/redis/store.ts';
+import { openMasters } from '../../src/redis/topology/open-masters.ts';
+import { event } from '../../stack/events.ts';
+import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
+import { atEnd } from './ending.ts';
+import {
+  accessTo,
+  confirmed,
+  DECIDES_AT_ONCE,
+  openTestStore,
+  recordingObservers,
+  type TestStore,
+} from './open-store.ts';
+import { temporaryFolder } from './temporary-folder.ts';
+
+export type ArchivePlace = { readonly files: FileStore; readonly space: Keyspace };
+
+export const newArchivePlace = (files: FileStore = new FolderStore(temporaryFolder('archive'))): ArchivePlace => ({
+  files,
+  space: { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 8 },
+});
+
+export const openStoreAt = (
+  { files, space }: ArchivePlace,
+  settings: Partial<StoreSettings> = {},
+): Promise<TestStore> => openTestStore({ ...DECIDES_AT_ONCE, space, archive: files, ...settings });
+
+/** Repeats work that a busy machine has interrupted. */
+export const patiently = <T>(work: () => Promise<T>): Promise<T> =>
+  retryUntil(performance.now() + LONGEST_MS, work, (error) => error instanceof Interrupted);
+
+const ignore = (): void => {};
+
+export type TestArchiver = Awaited<ReturnType<typeof openArchiver>>;
+
+/** Its segments are small, and Redis always counts as short of memory. */
+export async function openArchiver(
+  { files, space: { prefix } }: ArchivePlace,
+  options: Partial<PairingOptions & Pick<Context, 'probe'>> = {},
+) {
+  const space = new StoredKeyspace(prefix);
+  const quiet = recordingObservers([]);
+  const topology = openMasters({ access: accessTo(inject('sentinels'), 'archiver'), space, ...DECIDES_AT_ONCE }, quiet);
+  atEnd(() => topology.close(1_000));
+  const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
+  const open = async () =>
+    topology.setup.obstacles?.length === 0 && (await openLedger(topology, space, quiet, metaInArchive));
+  const ledger = await waitFor(open, { what: 'the archiver did not find the data' });
+  const notices: string[] = [];
+  const observer = {
+    journaled: ignore,
+    sealed: ignore,
+    trimmed: ignore,
+    rewritten: ignore,
+    caughtUp: ignore,
+    noticed: (_level: string, text: string) => void notices.push(text),
+  };
+  const limits = { ...LIMITS, segmentBytes: 300_000, memoryShare: 0 };
+  const archiver = new Archiver(
+    { files, ledger, limits, observer, probe: options.probe },
+    { rebuilds: false, ...options },
+  );
+  const states = () => patiently(() => archiver.pairing.allStates());
+  const sealAll = () =>
+    patiently(async () => {
+      for (const state of await states()) await archiver.sealer.sealAll(state);
+    });
+  const isTrimmed = async (): Promise<boolean> => {
+    while (await archiver.trimmer.relieve());
+    return (await states()).every(({ untrimmed }) => untrimmed === null);
+  };
+  return {
+    archiver,
+    notices,
+    states,
+    sealAll,
+    journal: () => patiently(() => archiver.journal.write()),
+    sweep: () => patiently(() => archiver.sweeper.sweep()),
+    /** Moves all items out of Redis. */
+    trimAll: async (): Promise<void> => {
+      await sealAll();
+      await waitFor(isTrimmed, { what: 'not all was trimmed' });
+    },
+  };
+}
+
+type WebhookOptions = { readonly space?: string; readonly hasKey?: boolean; readonly source?: string };
+
+/** Realistic webhook number `n`, with its original request. */
+export function webhook(
+  n: number,
+  { space = '', hasKey = true, source = event(n).source }: WebhookOptions = {},
+): SaveCommand {
+  const { key, headers, body } = event(n);
+  const item: NewItem = {
+    content: { kind: 'json', text: body },
+    details: hasKey ? { dedupKey: key } : {},
+    original: { method: 'POST', query: `n=${n}`, headers },
+  };
+  const from = space === '' ? source : `${space}/${source}`;
+  return {
+    identity: identityOfEvent(item, from),
+    item,
+    claims: [{ token: randomUUID(), isIdempotencyKey: false, source: from }],
+  };
+}
+
+export const webhooks = (first: number, count: number): SaveCommand[] =>
+  Array.from({ length: count }, (_, i) => webhook(first + i));
+
+/** The verdicts, also those that come later. */
+export async function finalVerdicts(store: TestStore, commands: readonly SaveCommand[]): Promise<(Verdict | Error)[]> {
+  const verdicts = await confirmed(store, commands);
+  return Promise.all(verdicts.map(async (verdict) => ('later' in verdict ? verdict.later : verdict)));
+}
+
+/** All pages. */
+export async function listAll(
+  { items }: TestStore,
+  order: ListOrder = 'asc',
+  options: ListOptions = {},
+): Promise<Item[]> {
+  const all: Item[] = [];
+  for (let from: ListCursor | ListOrder | null = order; from !== null;) {
+    const page = await items.list(from, 7, options);
+    all.push(...page.items);
+    from = page.next;
+  }
+  return all;
+}
+
+/** The paths of the files in a folder of the archive. */
+export const pathsIn = ({ place }: FileStore, folder: string): string[] =>
+  globSync(`${folder}/**/*.zst`, { cwd: place })
+    .toSorted()
+    .map((name) => join(place, name));
+
+/** The text of all lines in all files. */
+export async function textOfFiles(files: FileStore): Promise<string> {
+  const texts: string[] = [];
+  for (const path of [...pathsIn(files, 'items'), ...pathsIn(files, 'journal')]) {
+    const file = { name: path.slice(files.place.length + 1), size: readFileSync(path).length };
+    for await (const { bytes } of (await openFile(files, file, 'whole')).allLines()) texts.push(bytes.toString());
+  }
+  return texts.join('');
+}
+
+/** Changes one bit in the first block of a file. Returns a function that undoes it. */
+export function damage(path: string): () => void {
+  const bytes = readFileSync(path);
+  writeFileSync(path, bytes.with(100, (bytes[100] as number) ^ 1));
+  return () => writeFileSync(path, bytes);
+}

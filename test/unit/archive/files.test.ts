@@ -1,0 +1,183 @@
+// The format of the files: what is written comes back, and no change of a file goes unnoticed.
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { ArchiveError } from '../../../src/archive/errors.ts';
+import { openSegment } from '../../../src/archive/file-reader.ts';
+import { writeVerified } from '../../../src/archive/file-store.ts';
+import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
+import { gapsIn, isIn, NO_ID } from '../../../src/archive/ids.ts';
+import { chainOf } from '../../../src/archive/inventory.ts';
+import { type ArchivedItem, itemIn } from '../../../src/archive/line.ts';
+import { newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
+import { parsePlace } from '../../../src/archive/place.ts';
+import { SegmentCache } from '../../../src/archive/segment-cache.ts';
+import { archivedItemOf, entryOf } from '../../../src/redis/archive/archived-entry.ts';
+import { entryFieldsOf, type StreamEntry } from '../../../src/redis/data/stream-entry.ts';
+import { event } from '../../../stack/events.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
+
+const SEEDED = { seed: 49 };
+const DIGEST = '0123456789'.repeat(4);
+
+const eventItem = (n: number): ArchivedItem => {
+  const { source, key, body } = event(n);
+  const details = JSON.stringify({ dedupKey: key });
+  return {
+    partition: 3,
+    id: `${1_800_000_000_000 + n}-0`,
+    digest: DIGEST,
+    source,
+    kind: 'json',
+    token: 't',
+    details,
+    original: null,
+    content: body,
+  };
+};
+
+async function stored(items: readonly ArchivedItem[], blockBytes?: number) {
+  const files = new MemoryFiles();
+  const writer = new FileWriter(blockBytes);
+  for (const item of items) writer.add(item);
+  const about = { partition: 3, after: NO_ID, last: items.at(-1)?.id ?? '1-0', expired: NO_ID };
+  return { files, segment: await storeSegment(files, writer, about, 0) };
+}
+
+const allItems = async (files: MemoryFiles, segment: Segment, mode: 'whole' | 'parts'): Promise<ArchivedItem[]> =>
+  (await Array.fromAsync((await openSegment(files, segment, mode)).allLines())).map(itemIn);
+
+test('every entry comes back from a file as it was in the log', async () => {
+  const text = fc.string({ unit: 'binary' });
+  const original = fc.record(
+    {
+      method: fc.constant('PUT'),
+      query: text,
+      headers: fc.dictionary(text, text),
+      body: fc.uint8Array().map((bytes) => Buffer.from(bytes)),
+    },
+    { requiredKeys: ['method', 'query', 'headers'] },
+  );
+  const content = fc.record({ kind: fc.constantFrom('json' as const, 'string' as const), text });
+  const details = fc.record({ dedupKey: text, headers: fc.dictionary(text, text) }, { requiredKeys: [] });
+  const item = fc.record({ content, details, original }, { requiredKeys: ['content', 'details'] });
+  await fc.assert(
+    fc.asyncProperty(fc.array(item), fc.integer({ min: 1, max: 2_000 }), async (items, blockBytes) => {
+      const entries = items.map((one, i): StreamEntry => [`7-${i}`, entryFieldsOf(one, 'acme/shop', 'token')]);
+      const { files, segment } = await stored(
+        entries.map((entry) => archivedItemOf(entry, 3, DIGEST)),
+        blockBytes,
+      );
+      expect((await allItems(files, segment, 'parts')).map(entryOf)).toEqual(entries);
+      const keys = await (await openSegment(files, segment, 'whole')).keys();
+      expect(keys).toEqual(entries.map(([id]) => ({ partition: 3, id, digest: DIGEST, source: 'acme/shop' })));
+      expect(segmentIn(segment)).toEqual(segment);
+    }),
+    SEEDED,
+  );
+});
+
+test('an entry with a field of a newer version is refused, because trimming would lose the field', () => {
+  const fields = ['c', 'text', 'm', 's shop token', 'd', '{}', 'o', '{}', 'z', 'new'];
+  expect(() => archivedItemOf(['1-0', fields], 0, DIGEST)).toThrow(/update the archiver/);
+});
+
+const events = Array.from({ length: 60 }, (_, n) => eventItem(n));
+
+test('of a changed or cut file, a reader gets the right items or an error', async () => {
+  const { files, segment } = await stored(events, 32_768);
+  const bytes = files.bytes.get(segment.name) as Buffer;
+  // Half of the changes are near the end, where lengths and positions are.
+  const position = fc.oneof(
+    fc.nat(bytes.length - 1),
+    fc.nat(600).map((back) => bytes.length - 1 - back),
+  );
+  const change = fc.oneof(
+    position.map((at) => bytes.subarray(0, at)),
+    fc.tuple(position, fc.uint8Array({ minLength: 1, maxLength: 8 })).map(([at, noise]) => {
+      const changed = Buffer.from(bytes);
+      Buffer.from(noise).copy(changed, at);
+      return changed;
+    }),
+    fc
+      .tuple(position, fc.nat(50))
+      .map(([at, length]) => Buffer.concat([bytes.subarray(0, at), bytes.subarray(at + 1 + length)])),
+  );
+  let errors = 0;
+  await fc.assert(
+    fc.asyncProperty(change, fc.boolean(), async (changed, isListed) => {
+      fc.pre(!changed.equals(bytes));
+      files.bytes.set(segment.name, changed);
+      // The catalog has the size that the file had, and a listing the one that it has.
+      const file = isListed ? { ...segment, size: changed.length } : segment;
+      await expect(allItems(files, file, 'whole')).rejects.toMatchObject({ code: 'damaged' });
+      const result = await allItems(files, file, 'parts').catch((error: unknown) => error);
+      if (result instanceof ArchiveError) errors++;
+      expect(result instanceof ArchiveError ? events : result).toEqual(events);
+      expect(files.longestRead).toBeLessThanOrEqual(bytes.length + 1);
+    }),
+    { ...SEEDED, numRuns: 400 },
+  );
+  expect(errors).toBeGreaterThan(200);
+});
+
+test('a file under the name of another one is damaged', async () => {
+  const { files, segment } = await stored(events);
+  const other = { ...segment, last: '1900000000000-0' };
+  await expect(openSegment(files, other, 'parts')).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test('an upload that the store confirms and cuts is noticed, and removed', async () => {
+  const files = new MemoryFiles();
+  files.write = async (name, bytes) => void files.bytes.set(name, bytes.subarray(1));
+  await expect(writeVerified(files, 'a', Buffer.from('text'))).rejects.toThrow('came back changed');
+  expect(files.bytes.size).toBe(0);
+});
+
+test('the cache returns the lines of any range in both orders, and keeps no failure', async () => {
+  const { files, segment } = await stored(events, 32_768);
+  const cache = new SegmentCache(files);
+  const bytes = files.bytes.get(segment.name) as Buffer;
+  files.bytes.delete(segment.name);
+  await expect(cache.keys(segment)).rejects.toMatchObject({ code: 'missing' });
+  files.bytes.set(segment.name, bytes);
+  const id = fc.integer({ min: -1, max: events.length }).map((n) => `${1_800_000_000_000 + n}-0`);
+  await fc.assert(
+    fc.asyncProperty(id, id, fc.constantFrom('asc' as const, 'desc' as const), async (after, last, order) => {
+      const lines = (await Array.fromAsync(cache.lines(segment, { after, last }, order))).flat();
+      const wanted = events.map((one) => one.id).filter((one) => isIn(one, { after, last }));
+      expect(lines.map((line) => line.id)).toEqual(order === 'asc' ? wanted : wanted.toReversed());
+    }),
+    SEEDED,
+  );
+});
+
+const segmentOf = (after: number, last: number, version = 0): Segment =>
+  newSegment({ partition: 0, after: `${after}-0`, last: `${last}-0`, version, items: 1 }, Buffer.alloc(1));
+
+test('a chain takes the newest versions, avoids dead ends, and shows its gaps', () => {
+  const right = [segmentOf(0, 10), segmentOf(10, 20, 2), segmentOf(20, 30), segmentOf(40, 50)];
+  const others = [segmentOf(0, 5), segmentOf(10, 25), segmentOf(10, 20, 1)];
+  const chain = chainOf([...others, ...right]);
+  expect(chain).toEqual(right);
+  expect(gapsIn({ after: NO_ID, last: '60-0' }, chain)).toEqual([
+    { after: '30-0', last: '40-0' },
+    { after: '50-0', last: '60-0' },
+  ]);
+});
+
+test.each([
+  ['/var/archive', { kind: 'folder', path: '/var/archive' }],
+  ['file:///var/my%20archive', { kind: 'folder', path: '/var/my archive' }],
+  ['s3://events', { endpoint: null, name: 'events', prefix: '' }],
+  ['s3://events/a/b/', { endpoint: null, name: 'events', prefix: 'a/b/' }],
+  ['https://store.example:9000/events/a', { endpoint: 'https://store.example:9000', name: 'events', prefix: 'a/' }],
+])('%s is a place', (text, place) => expect(parsePlace(text)).toMatchObject(place));
+
+test.each([
+  'https://store.example',
+  'gs://events',
+  's3://key:secret@events',
+  's3://events?region=x',
+  's3:events',
+  's3://e/%',
+])('%s is no place', (text) => expect(parsePlace(text)).toBeNull());
