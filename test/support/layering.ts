@@ -34,7 +34,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   keeper: { ours: ['http', 'observability', 'process', 'redis'], packages: ['ioredis'] },
   // Takes items like any other worker, with the client.
   push: {
-    ours: ['access', 'http', 'items', 'observability', 'process', 'subscriptions'],
+    ours: ['access', 'http', 'items', 'observability', 'process', 'sources', 'subscriptions'],
     packages: ['client', 'ipaddr.js', 'zod'],
   },
   archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
