@@ -4,6 +4,7 @@ import { dedupKeyIn, isJson } from './content-form.ts';
 import type { FactBook } from './content-facts.ts';
 import type { Copy } from './copy.ts';
 import type { FindingList } from './findings.ts';
+import { isWebhook, WEBHOOK_SOURCE } from './webhooks.ts';
 
 const DIGEST_BYTES = 20;
 
@@ -15,7 +16,8 @@ const DIGEST_BYTES = 20;
 export function digestOf(content: string): string {
   const dedupKey = dedupKeyIn(content);
   const text = isJson(content) ? content : `string\n${content}`;
-  return hash('sha256', dedupKey === null ? text : `key\nanonymous\n${dedupKey}`, 'hex').slice(0, DIGEST_BYTES * 2);
+  const source = isWebhook(content) ? WEBHOOK_SOURCE : 'anonymous';
+  return hash('sha256', dedupKey === null ? text : `key\n${source}\n${dedupKey}`, 'hex').slice(0, DIGEST_BYTES * 2);
 }
 
 /** Finds entries without an index entry, index entries without an item, and wrong counts. */

@@ -8,6 +8,7 @@ import { FactBook } from './content-facts.ts';
 import type { Copy, Listing } from './copy.ts';
 import type { DeliveryJournal } from './delivery-journal.ts';
 import { FindingList, type Findings } from './findings.ts';
+import { checkBodies } from './webhooks.ts';
 
 export type History = {
   /** Read several times, in the order of sending. */
@@ -47,6 +48,7 @@ export function check({ attempts, copies, listing, deliveries }: History): Findi
   checkPresence(names, book, found);
   checkIndexes(copies, book, found);
   compareCopies(copies, found);
+  const comparedBodies = checkBodies(places, found);
   const [first] = copies;
   if (first !== undefined && listing !== null) compareListing(first, listing, found);
   if (deliveries !== undefined) {
@@ -59,7 +61,7 @@ export function check({ attempts, copies, listing, deliveries }: History): Findi
     counts: found.counts,
     examples: found.examples,
     attempts: pick(attempts, found.attemptNumbers()),
-    totals: { ...answers, contents: sentContents, stored },
+    totals: { ...answers, contents: sentContents, comparedBodies, stored },
   };
 }
 

@@ -2,9 +2,9 @@
 
 /**
  * An entry of a log. `id` is the item's id, `<ms>-<sequence>-<partition>`; `content` has the format of the journal;
- * `rest` is all other fields as text.
+ * `rest` stands for all other fields. Only a webhook has `body`, a digest of the bytes of its request.
  */
-export type Entry = { readonly id: string; readonly content: string; readonly rest: string };
+export type Entry = { readonly id: string; readonly content: string; readonly rest: string; readonly body?: string };
 
 /** All items and the whole index of one Redis node, or of one node of each shard. */
 export type Copy = {
@@ -22,7 +22,7 @@ export type Copy = {
 };
 
 /** All items as the API lists them. */
-export type Listing = { readonly items: readonly Pick<Entry, 'id' | 'content'>[] };
+export type Listing = { readonly items: readonly Pick<Entry, 'id' | 'content' | 'body'>[] };
 
 /**
  * Makes complete copies from those of each shard: the first one has the first node of every shard, and so on. So each node

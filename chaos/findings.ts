@@ -9,6 +9,7 @@ export const FINDING_KINDS = {
   wrongReplay: 'a 201 for a request that did not save the item, or a retry with another response',
   selfDuplicate: 'a 409 for the request that saved the item',
   phantom: 'stored, and never sent',
+  altered: 'a webhook whose stored bytes are not those that were sent',
   indexFault: 'log, index and counts of one node disagree',
   differingNodes: 'two nodes have different data',
   undelivered: 'acknowledged, and never finished by a subscription',
@@ -36,6 +37,8 @@ export type Totals = {
   /** By status and code, as "503 not-replicated". */
   readonly refused: Readonly<Record<string, number>>;
   readonly unknown: Readonly<Record<string, number>>;
+  /** Bodies of webhooks whose bytes were compared, in all places. */
+  readonly comparedBodies: number;
   /** Items by place: each node, and the listing. */
   readonly stored: Readonly<Record<string, number>>;
 };
@@ -80,7 +83,7 @@ export function renderFindings(findings: Findings, examples = 5): string {
   const lines = [
     `${totals.attempts} requests with ${totals.contents} contents: ${totals.saved} saved, ${totals.replayed} replayed, ` +
       `${totals.duplicates} duplicates, refused: ${tally(totals.refused)}, unknown: ${tally(totals.unknown)}`,
-    `stored: ${tally(totals.stored)}`,
+    `stored: ${tally(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared`,
     ...KINDS.flatMap((kind) => [
       `${kind}: ${counts[kind]}${counts[kind] === 0 ? '' : ` (${FINDING_KINDS[kind]})`}`,
       ...findings.examples[kind].slice(0, examples).flatMap((finding) => renderFinding(finding, findings.attempts)),

@@ -3,6 +3,7 @@ import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node
 import https from 'node:https';
 import type { Outcome } from './attempt.ts';
 import { bodyOf } from './content-form.ts';
+import { isWebhook, WEBHOOK_SOURCE, webhookOf } from './webhooks.ts';
 
 export class ItemClient {
   readonly #agent: Agent;
@@ -11,7 +12,7 @@ export class ItemClient {
 
   /** `url` is `http://host:port`; `ca` is the PEM of the authority for `https:`. */
   constructor(url: string, maxConnections: number, ca?: string) {
-    this.#url = new URL('/v1/items', url);
+    this.#url = new URL(url);
     const options = { keepAlive: true, maxSockets: maxConnections, scheduling: 'lifo' } as const;
     this.#agent = ca === undefined ? new http.Agent(options) : new https.Agent({ ...options, ca });
   }
@@ -22,12 +23,15 @@ export class ItemClient {
    */
   post(content: string, idempotencyKey: string | null, done: (outcome: Outcome) => void): ClientRequest {
     this.#posts++;
-    const body = Buffer.from(bodyOf(content, this.#posts % 2 === 0));
-    const { protocol, hostname, port, pathname: path } = this.#url;
+    const webhook = isWebhook(content) ? webhookOf(content) : null;
+    const body = webhook?.body ?? Buffer.from(bodyOf(content, this.#posts % 2 === 0));
+    const path = webhook === null ? '/v1/items' : `/v1/sources/${WEBHOOK_SOURCE}`;
+    const { protocol, hostname, port } = this.#url;
     const { request } = protocol === 'https:' ? https : http;
     const headers = {
       'content-type': 'application/json',
       'content-length': body.length,
+      ...webhook?.headers,
       ...(idempotencyKey === null ? {} : { 'idempotency-key': idempotencyKey }),
     };
     let isDone = false;
@@ -56,7 +60,12 @@ export class ItemClient {
   }
 }
 
-type Body = { readonly id?: unknown; readonly code?: unknown; readonly item?: { readonly id?: unknown } };
+type Body = {
+  readonly id?: unknown;
+  readonly isDuplicate?: unknown;
+  readonly code?: unknown;
+  readonly item?: { readonly id?: unknown };
+};
 
 function read({ statusCode: status = 0, headers }: IncomingMessage, text: string): Outcome {
   // The proxy does not know the outcome either.
@@ -71,6 +80,9 @@ function read({ statusCode: status = 0, headers }: IncomingMessage, text: string
     if (typeof body.id !== 'string') return { kind: 'unknown', why: '201 without an id' };
     return { kind: 'saved', id: body.id, replayed: headers['idempotent-replayed'] === 'true' };
   }
+  // A webhook never gets a 409.
+  if (status === 200 && body.isDuplicate === true && typeof body.id === 'string')
+    return { kind: 'duplicate', id: body.id };
   if (status === 409 && body.code === 'duplicate-item') {
     if (typeof body.item?.id !== 'string') return { kind: 'unknown', why: '409 without the original' };
     return { kind: 'duplicate', id: body.item.id };

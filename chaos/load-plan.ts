@@ -1,6 +1,7 @@
 // Plans the requests of the clients from a seed: new items, races, duplicates and retries.
 import { asJson, asKeyed } from './content-form.ts';
 import { seededRandom } from './random.ts';
+import { asWebhook, isWebhook } from './webhooks.ts';
 
 /** A planned request. Requests of one step are sent at the same time. */
 export type PlannedRequest = {
@@ -19,11 +20,17 @@ const SAME_KEY_AT_ONCE = 0.03;
 const MAX_RACERS = 6;
 const WITH_KEY = 0.5;
 const WITH_RETRIES = 0.7;
+/** These are most of the bytes. With more of them, a whole run would not fit the small disks of the nodes. */
+const WEBHOOK_EVERY = 41;
 /** The number of recent contents that can be repeated. */
 const REMEMBERED = 10_000;
 
 /** Endless steps. The same seed and number of clients give the same steps, whatever the responses. */
-export function* planLoad(seed: number, clients: number): Generator<readonly PlannedRequest[], never> {
+export function* planLoad(
+  seed: number,
+  clients: number,
+  withWebhooks = false,
+): Generator<readonly PlannedRequest[], never> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
   const past: PlannedRequest[] = [];
@@ -32,10 +39,14 @@ export function* planLoad(seed: number, clients: number): Generator<readonly Pla
   const request = (content: string, client: number, withKey = random() < WITH_KEY): PlannedRequest => ({
     client,
     content,
-    idempotencyKey: withKey ? `run-${seed}-key-${keys++}` : null,
+    // Senders of webhooks have none.
+    idempotencyKey: withKey && !isWebhook(content) ? `run-${seed}-key-${keys++}` : null,
     retries: random() < WITH_RETRIES,
   });
-  const fresh = (): string => contentText(seed, contents++, random());
+  const fresh = (): string => {
+    const [n, dice] = [contents++, random()];
+    return withWebhooks && n % WEBHOOK_EVERY === 0 ? asWebhook(seed, n / WEBHOOK_EVERY) : contentText(seed, n, dice);
+  };
   const remember = (sent: PlannedRequest): void => {
     if (past.length < REMEMBERED) past.push(sent);
     else past[below(REMEMBERED)] = sent;

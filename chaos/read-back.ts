@@ -1,5 +1,6 @@
 // Reads all data of a Redis node or the API, without code of the service.
 import { Redis } from 'ioredis';
+import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clientOptions, type RedisAddress } from '../stack/ask-redis.ts';
 import { asKeyed, writtenDown } from './content-form.ts';
@@ -7,6 +8,7 @@ import { type Copy, type Entry, joinShards, type Listing } from './copy.ts';
 import { type ChaosStack, shardsOf } from './servers.ts';
 import { findKeys, type StoreKey } from './store-keys.ts';
 import { StringPool } from './string-pool.ts';
+import { digestOfBody, isWebhook } from './webhooks.ts';
 
 export type NodeToRead = {
   readonly node: RedisAddress;
@@ -19,6 +21,8 @@ export type NodeToRead = {
 const ENTRIES_PER_READ = 1_000;
 const HASHES_PER_READ = 500;
 const COMMAND_TIMEOUT_MS = 30_000;
+/** Of the newest webhooks, through the API. On the nodes, all are compared. */
+const ORIGINALS_READ = 200;
 const LISTING_TRIES = 5;
 
 /** All items, the whole index and the counts of one node. Throws if the node does not respond or has an unknown key. */
@@ -60,6 +64,7 @@ async function readLog(redis: Redis, { name, partition }: StoreKey, entries: Ent
       let content = '';
       let isJsonValue = false;
       let dedupKey: string | undefined;
+      let original: Original = {};
       const rest: string[] = [];
       for (let i = 0; i + 1 < fields.length; i += 2) {
         const [field, value = ''] = [fields[i], fields[i + 1]];
@@ -67,13 +72,17 @@ async function readLog(redis: Redis, { name, partition }: StoreKey, entries: Ent
         else rest.push(`${field}=${value}`);
         if (field === 'm') isJsonValue = value.startsWith('j');
         if (field === 'd') ({ dedupKey } = JSON.parse(value) as Details);
+        if (field === 'o') original = JSON.parse(value) as Original;
       }
       // The content can be one of two, but must be the same on every node.
       if (dedupKey !== undefined) rest.push(`c=${content}`);
+      const written = pool.of(itemWrittenDown(isJsonValue ? JSON.parse(content) : content, dedupKey));
       entries.push({
         id: pool.of(`${id}-${partition}`),
-        content: pool.of(itemWrittenDown(isJsonValue ? JSON.parse(content) : content, dedupKey)),
-        rest: pool.of(rest.join(' ')),
+        content: written,
+        // A digest, because those of webhooks are long.
+        rest: pool.of(hash('sha256', rest.join(' '), 'base64')),
+        ...(isWebhook(written) && { body: digestOfBody(bodyIn(original, content)) }),
       });
     }
     const last = page.at(-1);
@@ -81,6 +90,12 @@ async function readLog(redis: Redis, { name, partition }: StoreKey, entries: Ent
     from = `(${last[0]}`;
   }
 }
+
+/** The field `o`: the body in base64, or what it has before and after the content. */
+type Original = { readonly body?: string; readonly around?: readonly [string, string] };
+
+const bodyIn = ({ body, around: [before, after] = ['', ''] }: Original, content: string): Buffer =>
+  body === undefined ? Buffer.from(before + content + after) : Buffer.from(body, 'base64');
 
 /** HSCAN, because the client library would convert the binary digests of HGETALL to text. */
 async function readIndexes(redis: Redis, keys: readonly StoreKey[], pool: StringPool): Promise<[string, string][]> {
@@ -131,15 +146,18 @@ export async function readStack({ redis, url }: ChaosStack): Promise<{ copies: C
 
 /** All items that the service lists. Throws if a page fails several times. */
 export async function readListing(url: string, pool = new StringPool()): Promise<Listing> {
-  const items: { id: string; content: string }[] = [];
+  const items: { id: string; content: string; body?: string }[] = [];
   let cursor: string | null = null;
   do {
-    const page = await readPage(`${url}/v1/items?limit=1000${cursor === null ? '' : `&cursor=${cursor}`}`);
+    const json = await readBody(`${url}/v1/items?limit=1000${cursor === null ? '' : `&cursor=${cursor}`}`);
+    const page = JSON.parse(json.toString()) as Page;
     for (const { id, content, dedupKey } of page.items) {
       items.push({ id: pool.of(id), content: pool.of(itemWrittenDown(content, dedupKey)) });
     }
     cursor = page.nextCursor;
   } while (cursor !== null);
+  for (const item of items.filter(({ content }) => isWebhook(content)).slice(-ORIGINALS_READ))
+    item.body = digestOfBody(await readBody(`${url}/v1/items/${item.id}/original`));
   return { items };
 }
 
@@ -152,12 +170,12 @@ type Page = {
 const itemWrittenDown = (content: unknown, dedupKey: string | undefined): string =>
   dedupKey === undefined ? writtenDown(content) : asKeyed(dedupKey);
 
-async function readPage(url: string): Promise<Page> {
+async function readBody(url: string): Promise<Buffer> {
   for (let tries = 1; ; tries++) {
     try {
       const answer = await fetch(url, { signal: AbortSignal.timeout(COMMAND_TIMEOUT_MS) });
       if (answer.status !== 200) throw new Error(`GET ${url} answered ${answer.status}: ${await answer.text()}`);
-      return (await answer.json()) as Page;
+      return Buffer.from(await answer.arrayBuffer());
     } catch (error) {
       if (tries === LISTING_TRIES) throw error;
       await sleep(500);

@@ -12,6 +12,7 @@ import { IS_ORDER } from './orders.ts';
 import { Receiver, TIMEOUT_SECONDS } from './receiver.ts';
 import type { ChaosStack } from './servers.ts';
 import { UnguardedLauncher } from './unguarded.ts';
+import { writeSources } from './webhooks.ts';
 
 export type SystemOptions = {
   readonly dir: string;
@@ -70,7 +71,13 @@ export class System implements AsyncDisposable {
       downAfterMs: given.downAfterMs ?? downAfterMs(control, shards),
       // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
       redisArgs: ['--enable-debug-command', 'local'],
-      env: { ...preloads(dir), SHUTDOWN_GRACE_MS: '5000', SUBSCRIPTIONS_FILE, ...controlled(control) },
+      env: {
+        ...preloads(dir),
+        SHUTDOWN_GRACE_MS: '5000',
+        SUBSCRIPTIONS_FILE,
+        SOURCES_FILE: writeSources(dir),
+        ...controlled(control),
+      },
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/instance.ts' } : {}),
       ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),

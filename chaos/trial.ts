@@ -64,7 +64,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const shards = shardsOf(stack.redis).length;
   await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });
   const urls = [stack.url, ...(scenario.direct === true ? stack.instances.map(({ url }) => url) : [])];
-  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards });
+  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards, webhooks: true });
   const orders = new Orders(stack.url, journal, deliveries.orders, seed);
   const consumers = new Consumers(stack.url, deliveries, seed);
   const stopSaying = sayEverySecond(scenario, load, say);

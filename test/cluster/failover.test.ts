@@ -46,6 +46,7 @@ test(
     expect({ verdict, why }, report).toEqual({ verdict: 'green', why: [] });
     // The checker had something to check.
     expect(findings?.totals.duplicates).toBeGreaterThan(0);
+    expect(findings?.totals.comparedBodies).toBeGreaterThan(0);
     for (const seen of [...deliveries.seen.values(), deliveries.pushed]) expect(seen.size).toBeGreaterThan(0);
   },
 );

@@ -5,6 +5,7 @@ import type { Attempt } from '../../../chaos/attempt.ts';
 import { check } from '../../../chaos/checker.ts';
 import { type Copy, joinShards } from '../../../chaos/copy.ts';
 import { type Findings, type FindingKind, renderFindings } from '../../../chaos/findings.ts';
+import { asWebhook, digestOfBody, webhookOf } from '../../../chaos/webhooks.ts';
 
 const digestHex = (content: string): string =>
   createHash('sha256').update('string\n').update(content).digest('hex').slice(0, 40);
@@ -45,6 +46,16 @@ function example() {
   return { attempts, copies, listing: { items: items.map(([content, id]) => ({ id, content })) } };
 }
 type MutableHistory = ReturnType<typeof example>;
+
+test('a webhook must have the bytes that were sent', () => {
+  const content = asWebhook(1, 2);
+  const { body } = webhookOf(content);
+  const alteredWith = (stored: Buffer) =>
+    check({ attempts: [], copies: [], listing: { items: [{ id: APPLE, content, body: digestOfBody(stored) }] } }).counts
+      .altered;
+  // Without its byte order mark.
+  expect([alteredWith(body), alteredWith(body.subarray(3))]).toEqual([0, 1]);
+});
 
 test('an item whose content has expired can be in the index only', () => {
   const history = example();
@@ -91,6 +102,7 @@ test('a correct history has no findings, whatever outcomes are unknown', () => {
   expect(findings.totals).toEqual({
     attempts: 8,
     contents: 4,
+    comparedBodies: 0,
     saved: 2,
     replayed: 1,
     duplicates: 3,
