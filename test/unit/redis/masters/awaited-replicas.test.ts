@@ -73,8 +73,9 @@ test('fewer replicas are usual after an hour, and a replaced one at once', () =>
   ]);
 });
 
+const line = (state: string): string => `ip=10.0.0.1,port=6379,state=${state},offset=0,lag=0`;
+
 test('replicas with one address count each, and one that still copies does not', () => {
-  const line = (state: string): string => `ip=10.0.0.1,port=6379,state=${state},offset=0,lag=0`;
   const fields = new Map(['online', 'send_bulk', 'online'].map((state, i) => [`slave${i}`, line(state)]));
   expect(new Set(listedIn(fields)).size).toBe(2);
 });
