@@ -17,12 +17,13 @@ const RETRIES_OF_VOID = 2;
 /** The number of trials on one system. Reading back takes longer with more items. */
 const MAX_ATTEMPTS = 300_000;
 
-const NEEDS: Readonly<Record<Need, { readonly what: string; isMet(shards: number): boolean }>> = {
+const NEEDS: Readonly<Record<Need | 'managed', { readonly what: string; isMet(shards: number): boolean }>> = {
   namespace: {
     what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
     isMet: isInNamespace,
   },
   sentinels: { what: 'needs Sentinels (--shards 1)', isMet: (shards) => shards === 1 },
+  managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
   shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
 };
 
@@ -40,6 +41,7 @@ type Current = {
   readonly journal: Journal;
   readonly deliveries: DeliveryJournal;
   readonly dir: string;
+  readonly plan: Scenario['plan'];
 };
 
 /** Owns the running system and its data. Findings are kept. */
@@ -64,14 +66,18 @@ export class Campaign implements AsyncDisposable {
     isEnough = ({ verdict }: TrialResult): boolean => verdict !== 'void',
   ): Promise<TrialResult | null> {
     const { say, signal, rate, shards } = this.#options;
-    const missing = scenario.needs?.find((need) => !NEEDS[need].isMet(shards));
+    const { plan, needs = [] } = scenario;
+    const missing = [...needs, ...(plan === undefined ? [] : ['managed' as const])].find(
+      (need) => !NEEDS[need].isMet(shards),
+    );
     if (missing !== undefined) {
       this.#skip(scenario, NEEDS[missing].what);
       return null;
     }
+    if (this.#current?.plan !== plan) await this.#stop();
     for (let tries = 0; ; tries++) {
       signal.throwIfAborted();
-      const { system, journal, deliveries } = (this.#current ??= await this.#start());
+      const { system, journal, deliveries } = (this.#current ??= await this.#start(plan));
       const seed = this.#seed++;
       say(`--- ${scenario.name} (seed ${seed}): ${scenario.what}`);
       const result = await runTrial(scenario, { system, journal, deliveries, seed, rate, say });
@@ -87,16 +93,17 @@ export class Campaign implements AsyncDisposable {
     await this.#stop();
   }
 
-  async #start(): Promise<Current> {
+  async #start(plan: Scenario['plan']): Promise<Current> {
     const { control, shards, say, signal } = this.#options;
     const dir = mkdtempSync(join(tmpdir(), 'items-chaos-'));
     try {
-      const system = await System.start({ dir, control, shards, say, signal });
+      const system = await System.start({ dir, control, shards, plan, say, signal });
       return {
         system,
         journal: new Journal(),
         deliveries: newDeliveryJournal(subscriptionsOf(shards), system.receiver.items),
         dir,
+        plan,
       };
     } catch (error) {
       rmSync(dir, { recursive: true, force: true });

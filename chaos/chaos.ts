@@ -2,6 +2,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Instance } from '../stack/instance.ts';
+import { ManagedRedis } from '../stack/managed-redis.ts';
 import type { Part } from '../stack/part.ts';
 import { RedisCluster } from '../stack/redis-cluster.ts';
 import type { RedisNode } from '../stack/redis-node.ts';
@@ -147,6 +148,8 @@ export class Chaos extends Subject {
       else await part.start();
     }
     await this.#rejoin();
+    // Its nodes come back empty, and know no master.
+    if (this.stack.redis instanceof ManagedRedis) await this.stack.redis.settled();
   }
 
   /** A cluster does not know a node that lost its disk. */

@@ -16,6 +16,7 @@ export const CONTROLS = [
   'no-guard',
   'no-disk',
   'acks-0-deliveries',
+  'acks-1-managed',
 ] as const;
 
 /** The removed part. */
@@ -29,6 +30,7 @@ export const OF_INSTANCES: readonly Control[] = [
   'no-token',
   'no-replay',
   'acks-0-deliveries',
+  'acks-1-managed',
 ];
 
 export type ControlPlan = {
@@ -54,6 +56,11 @@ export function planOf(control: Control): ControlPlan {
       return {
         scenario: named('minority'),
         red: (result) => counted(result, 'redelivered', 'finished items came again'),
+      };
+    case 'acks-1-managed':
+      return {
+        scenario: named('managed-lagging'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
       };
     case 'no-marks':
       return {

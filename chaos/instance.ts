@@ -1,5 +1,5 @@
 // An instance with a fault for red controls. CHAOS_CONTROL is the check to remove from the save script, or the number of
-// replicas to wait for, whichever they are: `acks-0` or `acks-1`, also with `-deliveries`.
+// replicas to wait for, whichever they are: `acks-0` or `acks-1`, also with `-deliveries` or `-managed`.
 import { loadConfig } from '../src/process/config.ts';
 import { runAsProcess } from '../src/process/entry.ts';
 import { start } from '../src/process/runtime.ts';

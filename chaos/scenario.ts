@@ -1,4 +1,5 @@
 // Defines a scenario: a fault, the required evidence, and the requirements of the machine.
+import type { Plan } from '../stack/managed-redis.ts';
 import type { Chaos } from './chaos.ts';
 import type { Evidence } from './evidence.ts';
 
@@ -12,6 +13,8 @@ export type Scenario = {
   readonly name: string;
   readonly what: string;
   readonly needs?: readonly Need[];
+  /** It runs at an imitated provider of managed Redis, with this plan. */
+  readonly plan?: Plan;
   /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */
   readonly direct?: boolean;
   /** Clients may only notice a delay: no 5xx and no missing response. */

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { askRedis } from '../stack/ask-redis.ts';
 import type { Instance } from '../stack/instance.ts';
 import type { Keeper } from '../stack/keeper.ts';
-import { RedisCluster } from '../stack/redis-cluster.ts';
+import { ManagedRedis } from '../stack/managed-redis.ts';
 import type { RedisNode } from '../stack/redis-node.ts';
-import type { RedisSet } from '../stack/redis-set.ts';
+import { RedisSet } from '../stack/redis-set.ts';
 import { waitFor } from '../stack/wait.ts';
 import type { Dice } from './dice.ts';
 import type { Host } from './network.ts';
@@ -33,10 +33,17 @@ export class Subject {
     return [...shardsOf(this.stack.redis).keys()];
   }
 
-  /** The Sentinel set. Throws in a cluster. Scenarios declare that they need it. */
+  /** The Sentinel set. Throws without one. Scenarios declare that they need it. */
   get set(): RedisSet {
     const { redis } = this.stack;
-    if (redis instanceof RedisCluster) throw new Error('There are no Sentinels.');
+    if (!(redis instanceof RedisSet)) throw new Error('There are no Sentinels.');
+    return redis;
+  }
+
+  /** The imitated provider. Throws unless the scenario has a plan. */
+  get provider(): ManagedRedis {
+    const { redis } = this.stack;
+    if (!(redis instanceof ManagedRedis)) throw new Error('There is no provider.');
     return redis;
   }
 
@@ -56,7 +63,7 @@ export class Subject {
   /** All Redis nodes and Sentinels. */
   get servers(): readonly RedisNode[] {
     const { redis } = this.stack;
-    return redis instanceof RedisCluster ? redis.nodes : [...redis.nodes, ...redis.sentinelNodes];
+    return redis instanceof RedisSet ? [...redis.nodes, ...redis.sentinelNodes] : redis.nodes;
   }
 
   get keepers(): readonly Keeper[] {

@@ -2,7 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startClusterStack, type StackOptions, startStack } from '../stack/stack.ts';
+import type { Plan } from '../stack/managed-redis.ts';
+import { startClusterStack, startManagedStack, type StackOptions, startStack } from '../stack/stack.ts';
 import { LONGEST_MS } from '../stack/wait.ts';
 import { type Control, OF_INSTANCES } from './controls.ts';
 import { ORDERED, PUSHED, subscriptionsOf } from './delivery-journal.ts';
@@ -18,6 +19,8 @@ export type SystemOptions = {
   readonly dir: string;
   readonly control?: Control | undefined;
   readonly shards: number;
+  /** Starts an imitated provider instead of our own Redis. */
+  readonly plan?: Plan | undefined;
   /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
   readonly downAfterMs?: number;
   readonly say: (line: string) => void;
@@ -56,12 +59,13 @@ export class System implements AsyncDisposable {
   }
 
   /** Starts the system in a new directory. Stops everything if that fails. */
-  static async start({ dir, control, shards, say, signal, ...given }: SystemOptions): Promise<System> {
+  static async start({ dir, control, shards, plan, say, signal, ...given }: SystemOptions): Promise<System> {
     await using cleanup = new AsyncDisposableStack();
     mkdirSync(clockDirOf(dir), { recursive: true });
     const receiver = cleanup.use(await Receiver.start());
     const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, shards, receiver);
-    const isolated = isInNamespace();
+    // The faults of a provider need neither addresses nor disks.
+    const isolated = isInNamespace() && plan === undefined;
     if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
     const options: StackOptions = {
       dir,
@@ -85,9 +89,7 @@ export class System implements AsyncDisposable {
       say,
       signal,
     };
-    const starting: Promise<ChaosStack> =
-      shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
-    const stack = cleanup.use(await starting);
+    const stack = cleanup.use(await startStackOf(options, shards, plan));
     // It accepts requests earlier, but without a promotable replica.
     await stack.redis.settled(LONGEST_MS, signal);
     return new System(stack, receiver, dir, cleanup.move());
@@ -101,6 +103,11 @@ export class System implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#cleanup.disposeAsync();
   }
+}
+
+function startStackOf(options: StackOptions, shards: number, plan: Plan | undefined): Promise<ChaosStack> {
+  if (plan !== undefined) return startManagedStack({ ...options, ...plan });
+  return shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
 }
 
 function writeSubscriptions(dir: string, shards: number, { url, secret }: Receiver): string {

@@ -3,6 +3,7 @@ import type { Scenario } from '../scenario.ts';
 import { isInNamespace } from '../namespace.ts';
 import { CUTS } from './cuts.ts';
 import { INSTANCES } from './instances.ts';
+import { MANAGED } from './managed.ts';
 import { MASTERS } from './masters.ts';
 import { nemesis } from './nemesis.ts';
 import { POWER } from './power.ts';
@@ -25,4 +26,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...STORES,
   ...PUSHES,
   nemesis(isInNamespace()),
+  ...MANAGED,
 ];

@@ -197,6 +197,17 @@ describe('all connections leave a former master', () => {
     await service.until(async () => (await connectionsAt(former)).length === 0, 'connections stayed');
     expect(await statusOf(service, await save(service, 'after'))).toBe(200);
   });
+
+  test('that is never told, and refuses INFO', async () => {
+    const redis = await provider(1, '--rename-command', 'INFO', '');
+    const former = redis.master;
+    await using service = instanceAt(redis, { REPLICA_GRACE_MS: '1000' });
+    await waitFor(() => askRedis(former, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
+    await redis.promote(redis.replicas[0]!);
+    const id = await save(service, 'after');
+    await former.kill();
+    expect(await statusOf(service, id)).toBe(200);
+  });
 });
 
 describe('vanished data is reported', () => {

@@ -54,8 +54,6 @@ export function reasonOf(error: Error): UnconfirmedReason {
   const [code = ''] = error.message.split(' ', 1);
   const known = BY_REPLY_CODE[code];
   if (known !== undefined) return known;
-  // These repeat the names of keys, or arguments, which could match below.
-  if (/^(NOPERM|ERR unknown command)/.test(error.message)) return 'other';
   if (/WAIT cannot be used with replica/.test(error.message)) return 'not_master';
   // What a script gets instead of MOVED and CLUSTERDOWN.
   if (/non local key/.test(error.message)) return 'moved';
@@ -66,7 +64,10 @@ export function reasonOf(error: Error): UnconfirmedReason {
 }
 
 /** Whether Redis answered with an error that no known fault explains, such as an unknown or forbidden command. */
-export const isRefusal = (error: Error): boolean => error.name === 'ReplyError' && reasonOf(error) === 'other';
+export function isRefusal(error: Error): boolean {
+  // A reply is no fault of the connection, whatever words it has.
+  return error.name === 'ReplyError' && ['other', 'connection', 'timeout'].includes(reasonOf(error));
+}
 
 /** The message of Redis without the arguments that it repeats, which can be contents. */
 export const quoteOf = ({ message }: Error): string =>

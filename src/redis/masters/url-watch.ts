@@ -138,7 +138,10 @@ export class UrlWatch {
     const waited = await replyOrRefusal(client, 'WAIT', String(replicasToCount(fields)), String(COUNT_MS));
     const sighting = sightingIn(fields, waited instanceof Error ? 0 : Number(waited));
     const record = typeof shared === 'string' ? shared : null;
+    const awaitedBefore = this.#replicas.count;
     this.#replicas.update(sighting, record, performance.now());
+    // Without ids, our connections could be at a former master whose replica was promoted.
+    if (nodeId === '' && this.#replicas.count < awaitedBefore) this.connections.reconnectAll();
     if (this.#view !== null && this.#view.nodeId !== nodeId) this.#options.onMasterChange(nodeId);
     this.#view = {
       nodeId,
