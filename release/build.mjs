@@ -15,6 +15,7 @@ const PROGRAMS = [
   'src/access/main',
   'src/archiver/main',
   'src/archiver/command',
+  'src/check/main',
   'src/keeper/main',
   'src/push/main',
   'src/reshard/main',
@@ -48,6 +49,8 @@ async function bundle(input, output, options = {}) {
     input,
     platform: 'node',
     tsconfig: false,
+    // Its main file loads the others in a way that bundlers cannot follow.
+    resolve: { alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' } },
     transform: { target: 'es2022' },
     ...options,
     output,

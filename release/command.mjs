@@ -10,11 +10,12 @@ const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 
 const HELP = `item-integration COMMAND [options]
 
-  up         starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data
-  key        creates, lists and revokes API keys
-  archive    verifies, copies and repairs the archive, and rebuilds Redis from it
-  shards     moves items between Redis masters
-  start      starts one instance of the service, with the settings in its environment
+  up           starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data
+  key          creates, lists and revokes API keys
+  check-files  lists every mistake in the files of keys, sources and subscriptions
+  archive      verifies, copies and repairs the archive, and rebuilds Redis from it
+  shards       moves items between Redis masters
+  start        starts one instance of the service, with the settings in its environment
 
 "item-integration COMMAND --help" lists the options. "items" is the command to save, import and read items.`;
 
@@ -22,6 +23,7 @@ const HELP = `item-integration COMMAND [options]
 const COMMANDS = {
   up: ['stack/up.js', '--keep', 'items-data'],
   key: ['src/access/main.js'],
+  'check-files': ['src/check/main.js'],
   archive: ['src/archiver/command.js'],
   shards: ['src/reshard/main.js'],
   start: ['src/main.js'],

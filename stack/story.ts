@@ -1,18 +1,20 @@
 // The output of `npm run up`: requests to try, and processes to kill.
+import { IS_CHECKOUT } from '../src/access/command-name.ts';
 import type { RedisServers } from './redis-servers.ts';
 import type { Stack } from './stack.ts';
+import type { UpFiles } from './up-files.ts';
 
 /** The file of API keys that is in use. The status page then has a port of its own. */
 type Keys = { readonly keyFile: string; readonly statusUrl: string };
 
 /** Example requests. */
-export function whatToTry(url: string, keys: Keys | null): string {
+export function whatToTry(url: string, keys: Keys | null, files: UpFiles): string {
   const curl = keys === null ? 'curl' : 'curl -H "authorization: Bearer $ITEMS_API_KEY"';
   const needsKey =
     keys === null ? '' : `Requests need one of the API keys in ${keys.keyFile}. Put it into ITEMS_API_KEY.\n\n`;
   const post = `${curl} -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
   // The installed package has no scripts.
-  const demo = import.meta.filename.endsWith('.ts')
+  const demo = IS_CHECKOUT
     ? `\n\n  # Send the same items many times in parallel, and count what was saved.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
   return `${needsKey}Try this in another terminal:
@@ -25,18 +27,44 @@ export function whatToTry(url: string, keys: Keys | null): string {
   ${curl} -i ${url}/v1/items/ID
   # List all items.
   ${curl} -i ${url}/v1/items
-
-  # Deliver a webhook twice. The second time, isDuplicate is true, although the body differs.
-  curl -i ${url}/v1/sources/demo -H 'webhook-id: event-1' -d "sentAt=$(date +%s)"
-
-  # Take both items for your own system. They come again after 30 s, unless you confirm them.
-  ${curl} ${url}/v1/subscriptions/demo/pull -H 'content-type: application/json' -d '{"max":10}'
-
+${examplesFor(files, url, curl)}
   # The status page: rates, instances and Redis nodes. And what became of an item.
   ${keys?.statusUrl ?? url}/status
-  ${url}/item${demo}
+  ${url}/item${demo}${ownEntries(files, url)}`;
+}
 
-For your own sources and subscriptions, create keys/sources.json and keys/subscriptions.json, and start this again.`;
+const isExample = ({ name }: { readonly name: string }): boolean => name === 'demo';
+
+/** Only for the source and subscription "demo", and only if these requests work with them. */
+function examplesFor({ sources, subscriptions }: UpFiles, url: string, curl: string): string {
+  const webhook = `
+  # Send a webhook twice. The second time, isDuplicate is true, although the body differs.
+  curl -i ${url}/v1/sources/demo -H 'webhook-id: event-1' -d "sentAt=$(date +%s)"
+`;
+  const pull = `
+  # Take the items for your own system. They come again after 30 s, unless you confirm them.
+  ${curl} ${url}/v1/subscriptions/demo/pull -H 'content-type: application/json' -d '{"max":10}'
+`;
+  const takesWebhook = sources.some((source) => isExample(source) && source.asksFor === 'nothing');
+  const takesPull = subscriptions.some((subscription) => isExample(subscription) && subscription.push === undefined);
+  return `${takesWebhook ? webhook : ''}${takesPull ? pull : ''}`;
+}
+
+/** The addresses of your own sources and subscriptions, or how to get some. */
+function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string): string {
+  const width = Math.max(...[...sources, ...subscriptions].map(({ name }) => name.length));
+  const list = (title: string, rows: readonly (readonly [name: string, text: string])[]): string =>
+    rows.every(([name]) => isExample({ name }))
+      ? ''
+      : `\n\n${title}\n\n${rows.map(([name, text]) => `  ${name.padEnd(width)}  ${text}`).join('\n')}`;
+  const webhooks = sources.map(({ name }) => [name, `${url}/v1/sources/${name}`] as const);
+  const pulls = subscriptions.map(
+    ({ name, push }) =>
+      [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its receiver'] as const,
+  );
+  const more =
+    notWritten.length === 0 ? '' : `\n\nTo replace "demo", create ${notWritten.join(' and ')}, and start this again.`;
+  return `${list('Your sources take webhooks at:', webhooks)}${list('Your subscriptions:', pulls)}${more}`;
 }
 
 /** The processes and their ids. */

@@ -1,8 +1,9 @@
 // The command line of `npm run up`.
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { commandName } from '../src/access/command-name.ts';
 
-export const UP_HELP = `npm run up -- [options]
+export const UP_HELP = `${commandName('up')} [options]
 
 Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C.
 

@@ -1,5 +1,5 @@
 // npm run up: the whole system as local processes, from one command until Ctrl-C.
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
 import { startClusterStack, startStack } from './stack.ts';
 import { whatToKill, whatToTry } from './story.ts';
+import { upFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
 
 const startedAtMs = performance.now();
@@ -57,10 +58,13 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     const keyFile = resolve(settings['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
     const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keyFile);
     const keys = hasKeys ? { API_KEYS_FILE: keyFile } : {};
+    const files = upFiles(dir, folder, keyFile, settings);
+    for (const finding of files.findings) console.error(finding);
     const env = {
       SHUTDOWN_GRACE_MS: '5000',
-      ...demoFiles(dir, folder),
       ...settings,
+      SOURCES_FILE: files.paths.sources,
+      SUBSCRIPTIONS_FILE: files.paths.subscriptions,
       ...keys,
       ...archiveFolder(settings),
     };
@@ -81,7 +85,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
     saveArchiverSettings(dir, stack.archivers[0]?.settings ?? {});
     const masters = await masterNames(stack.redis);
-    const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null);
+    const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null, files);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
     if (!hasKeys) void reportNewKeys(keyFile);
     await reportMasters(stack.redis, masters);
@@ -89,25 +93,6 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     removeTemporary();
   }
   say('Stopped.');
-}
-
-/**
- * Your own files as with Docker Compose, or new ones with a source and a subscription. This source needs no signature, because
- * only this machine can reach it.
- */
-function demoFiles(dir: string, folder: string): Record<string, string> {
-  mkdirSync(dir, { recursive: true });
-  const create = (name: string, text: object): string => {
-    const own = join(folder, `${name}.json`);
-    if (existsSync(own)) return own;
-    const path = join(dir, `${name}.json`);
-    if (!existsSync(path)) writeFileSync(path, `${JSON.stringify({ [name]: { demo: text } }, null, 2)}\n`);
-    return path;
-  };
-  return {
-    SOURCES_FILE: create('sources', { verify: 'none' }),
-    SUBSCRIPTIONS_FILE: create('subscriptions', { from: 'beginning' }),
-  };
 }
 
 /** The programs run in another directory, so a folder needs its whole path. */

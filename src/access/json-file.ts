@@ -1,8 +1,14 @@
 // Reads files of operators, and validates them with a line for each mistake.
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { type Syntax, syntaxOf, valueOf } from './json-syntax.ts';
+import { messageOf } from './schema-messages.ts';
+import { secretLinesIn } from './secret-file.ts';
 
-/** An invalid file. The message lists each mistake with its place, and contains no secrets. */
+/**
+ * An invalid file. The message has a line for each mistake, and contains no secrets. A line that begins with its place, as in
+ * `line 4: …` or `sources.shop.verify: …`, gets its file and line from `locate`.
+ */
 export class FileError extends Error {
   override readonly name: string = 'FileError';
 }
@@ -19,8 +25,8 @@ export const noFile = (path: string): string => `there is no file ${path}; creat
 export function readTextFile(path: string): string {
   try {
     const bytes = readFileSync(path);
-    const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
-    const text = bytes.toString(isUtf16 ? 'utf16le' : 'utf8').replace(/^\uFEFF/, '');
+    // It removes the byte order mark.
+    const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
     if (text.length <= MAX_FILE_BYTES) return text;
   } catch (error) {
     const { code = 'unknown error' } = error as NodeJS.ErrnoException;
@@ -29,47 +35,73 @@ export function readTextFile(path: string): string {
   throw new FileError(`it is larger than ${MAX_FILE_BYTES} bytes`);
 }
 
-/** Parses JSON. Throws `FileError`. */
+/** Without a byte order mark, UTF-16 has a zero byte in its first character. */
+function encodingOf([first, second]: Buffer): string {
+  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
+  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
+}
+
+const syntaxLines = ({ mistakes }: Syntax): string[] => mistakes.map(({ line, message }) => `line ${line}: ${message}`);
+
+/** Parses JSON, which can have comments, and commas before a closing bracket. Throws `FileError`. */
 export function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // The message of the parser would quote the text.
-    throw new FileError('it is not valid JSON');
-  }
+  const syntax = syntaxOf(text);
+  if (syntax.root === undefined || syntax.mistakes.length > 0) throw new FileError(syntaxLines(syntax).join('\n'));
+  return valueOf(syntax.root);
 }
 
 /** Parses and validates a whole file. Throws `FileError`. */
 export function parseFile<T extends z.ZodType>(schema: T, text: string): z.output<T> {
-  const parsed = schema.safeParse(jsonIn(text));
-  if (parsed.success) return parsed.data;
-  throw new FileError(parsed.error.issues.map(lineOf).join('\n'));
+  const syntax = syntaxOf(text);
+  const mistakes = syntaxLines(syntax);
+  if (syntax.root === undefined) throw new FileError(mistakes.join('\n'));
+  const parsed = schema.safeParse(withoutSchemaLink(valueOf(syntax.root)), { error: messageOf });
+  if (parsed.success && mistakes.length === 0) return parsed.data;
+  throw new FileError([...mistakes, ...(parsed.error?.issues ?? []).flatMap(linesOf)].join('\n'));
 }
 
-function lineOf(issue: z.core.$ZodIssue): string {
+/** The member `$schema` is for editors. */
+function withoutSchemaLink(given: unknown): unknown {
+  if (typeof given !== 'object' || given === null || !('$schema' in given)) return given;
+  const { $schema: _, ...rest } = given;
+  return rest;
+}
+
+function linesOf(issue: z.core.$ZodIssue): string[] {
   // zod reports the reason for an invalid name one level deeper.
   const { message } = (issue.code === 'invalid_key' ? issue.issues[0] : undefined) ?? issue;
-  return `${issue.path.join('.') || 'the file'}: ${message}`;
+  return message.split('\n').map((line) => `${issue.path.join('.') || 'the file'}: ${line}`);
+}
+
+/** What people write for a schema that JSON Schema cannot describe, because code reads it. */
+export const WRITTEN_FORMS = new WeakMap<object, z.ZodType>();
+
+/** Returns `schema`, and tells editors that `form` is written for it. */
+export function writtenAs<T extends z.ZodType>(form: z.ZodType, schema: T): T {
+  WRITTEN_FORMS.set(schema, form);
+  return schema;
 }
 
 /** A schema for a string that `read` parses. `read` returns null for an invalid one. */
 export const readBy = <T>(read: (text: string) => T | null, expected: string) =>
-  z.string().transform((text, context): T => {
-    const value = read(text);
-    if (value !== null) return value;
-    context.issues.push({ code: 'custom', message: `must be ${expected}`, input: '' });
-    return z.NEVER;
-  });
+  z
+    .string()
+    .describe(`Must be ${expected}.`)
+    .transform((text, context): T => {
+      const value = read(text);
+      if (value !== null) return value;
+      context.issues.push({ code: 'custom', message: `must be ${expected}`, input: '' });
+      return z.NEVER;
+    });
 
 /** With two secrets, one can be replaced without rejected requests. */
 const MAX_SECRETS = 2;
 
-/** The secrets in a file, one per line. Throws `FileError`. */
+/** The secrets in a file, one per line, without comments. Throws `FileError`. */
 export function secretsIn(text: string, max = MAX_SECRETS): string[] {
-  const secrets = text
-    .split('\n')
-    .map((line) => line.trim())
-    .filter((line) => line !== '');
-  if (secrets.length >= 1 && secrets.length <= max) return secrets;
-  throw new FileError(`it must contain 1 ${max === 2 ? 'or' : 'to'} ${max} secrets, one per line`);
+  const { secrets } = secretLinesIn(text);
+  if (secrets.length >= 1 && secrets.length <= max) return [...secrets];
+  const hasComments = secrets.length === 0 && text.trim() !== '';
+  const hint = hasComments ? ', but has only comments; write \\# for the # at the beginning of a secret' : '';
+  throw new FileError(`it must contain 1 ${max === 2 ? 'or' : 'to'} ${max} secrets, one per line${hint}`);
 }

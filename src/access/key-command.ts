@@ -1,7 +1,9 @@
 // `npm run key`: creates, lists and revokes API keys in the file that the instances read.
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
+import { isDeepStrictEqual, parseArgs } from 'node:util';
+import { commandName } from './command-name.ts';
+import { findingText, locate } from './file-findings.ts';
 import { FileError, jsonIn, readTextFile } from './json-file.ts';
 import {
   createKey,
@@ -10,16 +12,20 @@ import {
   isLiveAt,
   type KeyFile,
   type KeyRecord,
+  parseKeyFile,
   readKeyFile,
   revokeKey,
   SCOPES,
 } from './key-file.ts';
 import { otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
+import { withElements } from './list-edit.ts';
 
-export const KEY_HELP = `npm run key -- create --client NAME [--space NAME] [--scopes items:write,items:read] [--subscriptions NAME,NAME]
+const COMMAND = commandName('key');
+
+export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scopes items:write,items:read] [--subscriptions NAME,NAME]
                      [--expires-days 365] [--file PATH]
-npm run key -- list [--file PATH]
-npm run key -- revoke ID [--file PATH]
+${COMMAND} list [--file PATH]
+${COMMAND} revoke ID [--file PATH]
 
 Without --file, the file is API_KEYS_FILE, or else api-keys.json in keys/ (KEYS_DIR, also from .env), as for compose. The
 service applies changes within seconds. A key is shown once, when it is created: only its hash is stored.
@@ -52,8 +58,19 @@ export function runKeyCommand(args: readonly string[], now: Date, shell: Shell):
     return { text, notes: note === undefined ? notes : [note, ...notes] };
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
-    throw new FileError([`${path}: ${error.message}. Nothing was changed.`, ...notes].join('\n'));
+    throw new FileError([`${mistakesIn(path, error)}. Nothing was changed.`, ...notes].join('\n'));
   }
+}
+
+/** With the line of each mistake, if the file can be read. */
+function mistakesIn(path: string, { message }: FileError): string {
+  const texts = new Map<string, string>();
+  try {
+    texts.set(path, readTextFile(path));
+  } catch {
+    // The message says why.
+  }
+  return locate(message, { path, texts }).map(findingText).join('\n');
 }
 
 function runOn(path: string, { values, positionals }: Arguments, now: Date): { text: string; note?: string } {
@@ -96,7 +113,12 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
 function refuseSourceName(keyPath: string, client: string): void {
   const path = join(dirname(keyPath), 'sources.json');
   if (!existsSync(path)) return;
-  const { sources } = (jsonIn(readTextFile(path)) ?? {}) as { readonly sources?: object };
+  let sources: object | undefined;
+  try {
+    ({ sources } = (jsonIn(readTextFile(path)) ?? {}) as { readonly sources?: object });
+  } catch (error) {
+    throw error instanceof FileError ? new FileError(`first correct ${mistakesIn(path, error)}`) : error;
+  }
   if (Object.hasOwn(sources ?? {}, client))
     throw new FileError(`${client} is a webhook source in ${path}: choose another name for the client`);
 }
@@ -144,6 +166,15 @@ function lineOf(key: KeyRecord, now: Date): string {
   return `${key.id}  ${fullNameOf(key)}  ${key.scopes.join(' ')}${only}  created ${key.createdAt}  ${key.expiresAt === null ? 'never expires' : expiry}`;
 }
 
+/** Keeps what somebody has added by hand: comments, and the member `$schema`. */
+function textFor(path: string, file: KeyFile): string {
+  const before = existsSync(path) ? readTextFile(path) : '';
+  if (!/\/[/*]|"\$schema"/.test(before)) return `${JSON.stringify(file, null, 2)}\n`;
+  const text = withElements(before, 'keys', file.keys);
+  if (isDeepStrictEqual(parseKeyFile(text, Date.now()), file)) return text;
+  throw new FileError('it has the member "keys" twice; remove one');
+}
+
 /** Readable by all, because instances often run as a different user. The hashes are useless to a thief. */
 const MODE_OF_NEW_FILE = 0o644;
 
@@ -165,7 +196,7 @@ function editKeyFile<T extends { readonly file: KeyFile }>(path: string, edit: (
   try {
     const edited = edit(existsSync(path) ? readKeyFile(path) : EMPTY_KEY_FILE);
     chmodSync(next, existsSync(path) ? statSync(path).mode & 0o777 : MODE_OF_NEW_FILE);
-    writeFileSync(next, `${JSON.stringify(edited.file, null, 2)}\n`, { flush: true });
+    writeFileSync(next, textFor(path, edited.file), { flush: true });
     renameSync(next, path);
     return edited;
   } catch (error) {

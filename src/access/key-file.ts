@@ -50,7 +50,7 @@ const keyRecord = z.strictObject({
   /** When the key expires; null means never. */
   expiresAt: time.nullable(),
 });
-const keyFile = z.strictObject({ version: z.literal(1), keys: z.array(keyRecord).max(MAX_KEYS) });
+export const keyFile = z.strictObject({ version: z.literal(1), keys: z.array(keyRecord).max(MAX_KEYS) });
 
 export type KeyRecord = z.output<typeof keyRecord>;
 export type KeyFile = z.output<typeof keyFile>;
@@ -64,14 +64,18 @@ export const readKeyFile = (path: string, readFile: ReadFile = readTextFile): Ke
 /** Parses the text of a key file. `nowMs` is the time of day. Throws `FileError`. */
 export function parseKeyFile(text: string, nowMs: number): KeyFile {
   const file = parseFile(keyFile, text);
+  const mistakes: string[] = [];
+  const placeOf = (keys: readonly KeyRecord[]): string => `keys.${file.keys.indexOf(keys.at(-1) as KeyRecord)}`;
   for (const [id, same] of Map.groupBy(file.keys, (key) => key.id)) {
-    if (same.length > 1) throw new FileError(`the id ${id} occurs twice`);
+    if (same.length > 1) mistakes.push(`${placeOf(same)}: the id ${id} occurs twice; remove one of the two keys`);
   }
   for (const [client, live] of Map.groupBy(file.keys.filter(isLiveAt(nowMs)), fullNameOf)) {
-    if (live.length > MAX_LIVE_KEYS) {
-      throw new FileError(`${client} would have ${live.length} valid keys, and can have ${MAX_LIVE_KEYS}: revoke one`);
-    }
+    if (live.length <= MAX_LIVE_KEYS) continue;
+    mistakes.push(
+      `${placeOf(live)}: ${client} would have ${live.length} valid keys, and can have ${MAX_LIVE_KEYS}: revoke one`,
+    );
   }
+  if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
   return file;
 }
 

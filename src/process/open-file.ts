@@ -1,6 +1,7 @@
 // Loads files that operators can change while the service runs.
 import { type BigIntStats, existsSync, statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { doubtsAbout, findingText, locate, type ReadFiles } from '../access/file-findings.ts';
 import { FileError, type ReadFile, readTextFile } from '../access/json-file.ts';
 import type { OpenStore } from '../items/ports.ts';
 import type { Logger } from '../observability/logger.ts';
@@ -33,11 +34,22 @@ export function openFile<T>(
   const versions = new Map<string, string>();
   const loadAll = (): T => {
     versions.clear();
-    return load((path) => {
+    const texts = new Map<string, string>();
+    const readFile = (path: string): string => {
       // Before reading, so that a change during the read is noticed.
       versions.set(path, versionOf(path));
-      return readTextFile(path);
-    });
+      const text = readTextFile(path);
+      texts.set(path, text);
+      return text;
+    };
+    try {
+      const value = load(readFile);
+      for (const doubt of doubtsAbout(filesOf(texts))) logger.warn({ file: setting }, findingText(doubt));
+      return value;
+    } catch (error) {
+      if (!(error instanceof FileError) || texts.size === 0) throw error;
+      throw new FileError(locate(error.message, filesOf(texts)).map(findingText).join('\n'));
+    }
   };
   try {
     use(loadAll());
@@ -62,6 +74,12 @@ export function openFile<T>(
     }
   }, pollIntervalMs);
   return () => polls.close();
+}
+
+/** The first file that was read is the one of the setting. */
+function filesOf(texts: ReadonlyMap<string, string>): ReadFiles {
+  const [path = ''] = texts.keys();
+  return { path, texts };
 }
 
 /** Asynchronous, because a network disk can hang. */

@@ -1,4 +1,5 @@
 // Loads the API keys.
+import { commandName } from '../access/command-name.ts';
 import { FileError, noFile, type ReadFile } from '../access/json-file.ts';
 import { EMPTY_KEY_FILE, type KeyFile, readKeyFile } from '../access/key-file.ts';
 import { isPushKey, type KeyCheck, Keyring, PUSH_CALLER } from '../access/keyring.ts';
@@ -41,7 +42,7 @@ export function openKeys(
         ? ''
         : ` and ${reachedAt(config)} can be reached by other machines`;
       throw new FileError(
-        `${path} does not exist${danger}: restore it, create a key with "npm run key", or set AUTH=off to let everybody read and save`,
+        `${path} does not exist${danger}: restore it, create a key with "${commandName('key')} create", or set AUTH=off to let everybody read and save`,
       );
     }
   };

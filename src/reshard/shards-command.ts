@@ -1,4 +1,5 @@
 // `npm run shards`: shows the shards of a Redis Cluster, adds some and removes others, without interrupting the service.
+import { commandName } from '../access/command-name.ts';
 import { accessOf, type Environment, readSettings } from '../process/config.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { hasSlot, SLOTS, slotOf } from '../redis/masters/cluster-nodes.ts';
@@ -15,10 +16,12 @@ import { movePartition, removeCopies } from './move-partition.ts';
 import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
 import { moveWithRetries, type Resharding } from './transfer.ts';
 
-export const SHARDS_HELP = `npm run shards                      lists the shards with their partitions
-npm run shards -- add NODE,NODE,…   adds a master and its replicas, and moves partitions there until all have the same share
-npm run shards -- remove NODE       moves all partitions away from the shard of this node, and removes it from the cluster
-npm run shards -- import            moves everything from the Sentinel set in REDIS_SENTINELS to an empty cluster
+export const SHARDS_HELP = `${commandName('shards')} [COMMAND]
+
+  (none)            lists the shards with their partitions
+  add NODE,NODE,…   adds a master and its replicas, and moves partitions there until all have the same share
+  remove NODE       moves all partitions away from the shard of this node, and removes it from the cluster
+  import            moves everything from the Sentinel set in REDIS_SENTINELS to an empty cluster
 
 NODE is host:port with an IP address. Added nodes run as nodes of a Redis Cluster, and are empty.
 The service continues meanwhile. After an interruption, repeat the command.

@@ -1,7 +1,7 @@
 // Parses and validates the sources file.
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
-import { FileError, parseFile, readBy, type ReadFile } from '../access/json-file.ts';
+import { FileError, parseFile, readBy, type ReadFile, writtenAs } from '../access/json-file.ts';
 import { ANONYMOUS, clientName } from '../access/key-file.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { keyPlace } from './dedup-key.ts';
@@ -75,6 +75,9 @@ const verify = z.discriminatedUnion(
 );
 export type Verify = z.output<typeof verify>;
 
+/** A well-known sender needs only its secret, and can have any member of its scheme. */
+const writtenVerify = z.union([z.literal('none'), verify, z.looseObject({ scheme: z.enum(SENDER_NAMES), secretFile })]);
+
 const source = z.strictObject({
   space: clientName.optional(),
   dedupKey: z
@@ -102,12 +105,15 @@ const source = z.strictObject({
       z.strictObject({ from: place, to: place.optional() }),
     ])
     .optional(),
-  verify: z.preprocess((given) => (given === 'none' ? { scheme: 'none' } : given), verify).optional(),
+  verify: writtenAs(
+    writtenVerify,
+    z.preprocess((given) => (given === 'none' ? { scheme: 'none' } : given), verify),
+  ).optional(),
   preset: z.instanceof(Preset, { error: 'is not a member of a source' }).optional(),
 });
 export type SourceEntry = z.output<typeof source>;
 
-const sourceFile = z.strictObject({
+export const sourceFile = z.strictObject({
   sources: z
     .record(
       // Its events would be compared with the items of all clients without a key.

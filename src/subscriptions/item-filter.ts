@@ -1,6 +1,8 @@
 // Decides which items a subscription wants, and which of them must wait for each other.
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { writtenAs } from '../access/json-file.ts';
+import { messageOf } from '../access/schema-messages.ts';
 import type { NewItem } from '../items/content.ts';
 import { A_PLACE, jsonAt, type Place, placeIn, type Value, valuesAt } from './item-places.ts';
 
@@ -12,7 +14,10 @@ const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE)
 const A_NUMBER = 'must be a number';
 const limit = z.union([z.number(), z.string().max(100).regex(DECIMAL, A_NUMBER)], A_NUMBER).optional();
 const oneOrMore = <T extends z.ZodType>(one: T) =>
-  z.preprocess((given) => [given].flat(), z.array(one).min(1).max(100));
+  writtenAs(
+    z.union([one, z.array(one).min(1)]),
+    z.preprocess((given) => [given].flat(), z.array(one).min(1).max(100)),
+  );
 
 const operators = {
   prefix: oneOrMore(z.string().min(1).max(1_000)).optional(),
@@ -24,15 +29,18 @@ const operators = {
 
 /** A value, or an object of operators. Not a union, whose message would not say what is wrong in the object. */
 const valueOr = <T extends z.ZodType<object>>(object: T) =>
-  z.unknown().transform((given, context): z.output<typeof value> | z.output<T> => {
-    const isObject = typeof given === 'object' && given !== null && !Array.isArray(given);
-    const { data, error } = (isObject ? object : value).safeParse(given);
-    if (isObject && Object.keys(given).length === 0)
-      context.issues.push({ code: 'custom', input: '', message: `must have one of ${OPERATORS}` });
-    for (const { message, path } of error?.issues ?? [])
-      context.issues.push({ code: 'custom', input: '', message, path });
-    return data ?? z.NEVER;
-  });
+  writtenAs(
+    z.union([value, object]),
+    z.unknown().transform((given, context): z.output<typeof value> | z.output<T> => {
+      const isObject = typeof given === 'object' && given !== null && !Array.isArray(given);
+      const { data, error } = (isObject ? object : value).safeParse(given, { error: messageOf });
+      if (isObject && Object.keys(given).length === 0)
+        context.issues.push({ code: 'custom', input: '', message: `must have one of ${OPERATORS}` });
+      for (const { message, path } of error?.issues ?? [])
+        context.issues.push({ code: 'custom', input: '', message, path });
+      return data ?? z.NEVER;
+    }),
+  );
 const OPERATORS = 'prefix, not, exists, gt, gte, lt and lte';
 
 const choice = valueOr(

@@ -76,7 +76,7 @@ const subscription = z
     message: 'needs orderKey: without an order, no item waits for a parked one',
   });
 
-const subscriptionFile = z.strictObject({
+export const subscriptionFile = z.strictObject({
   subscriptions: z
     .record(subscriptionName, subscription)
     .refine((given) => Object.keys(given).length <= MAX_SUBSCRIPTIONS, `must be at most ${MAX_SUBSCRIPTIONS}`),

@@ -52,7 +52,7 @@ test('keys can change at runtime, and an invalid file changes nothing', async ()
     'the bad file was not noticed',
   );
   const error = await service.until(() => service.lines.find(({ level }) => level === 'error'), 'it was not logged');
-  expect(error).toMatchObject({ reason: 'it is not valid JSON' });
+  expect(error).toMatchObject({ reason: expect.stringMatching(/:\d+: it is not valid JSON/) as string });
   expect(await post(url, first, 'four')).toBe(201);
   expect(await sampleOf(url, 'api_keys')).toBe(2);
 
@@ -68,7 +68,7 @@ test('an invalid file prevents the start', async () => {
   writeFileSync(path, '{"version":1,"keys":[{"secret":"hunter2"}]}');
   await using service = startService();
   expect(await service.ended()).toMatchObject({ code: 1 });
-  expect(service.stderr).toMatch(/^item-integration: API_KEYS_FILE: keys\.0/);
+  expect(service.stderr).toContain(`item-integration: API_KEYS_FILE: ${path}:1: keys.0`);
   expect(service.stderr).not.toContain('hunter2');
 });
 
@@ -149,6 +149,6 @@ describe('while there is no key file', () => {
     writeFileSync(path, '{');
     await service.until(async () => (await post(url, null, 'one')) === 401, 'a key was never required');
     const error = await service.until(() => service.lines.find(({ level }) => level === 'error'), 'it was not logged');
-    expect(error).toMatchObject({ reason: 'it is not valid JSON' });
+    expect(error).toMatchObject({ reason: expect.stringContaining(`${path}:1: it is not valid JSON`) as string });
   });
 });

@@ -38,7 +38,8 @@ const RULES: Readonly<Record<string, Rule>> = {
     packages: ['client', 'ipaddr.js', 'zod'],
   },
   archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
-  reshard: { ours: ['items', 'process', 'redis'], packages: ['ioredis'] },
+  check: { ours: ['access', 'push', 'sources', 'subscriptions'], packages: ['zod'] },
+  reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },
   'poll-loop': { ours: [], packages: [] },
 };
@@ -55,8 +56,8 @@ const ROOMS = [
 ];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));
 
-/** `npm run key` reads the environment to find the file of the service. */
-const READ_ENVIRONMENT = ['process/entry.ts', 'access/main.ts'];
+/** `npm run key` and `npm run check-files` read the environment to find the files of the service. */
+const READ_ENVIRONMENT = ['process/entry.ts', 'access/main.ts', 'check/main.ts'];
 
 type Import = { readonly from: string; readonly to: string };
 

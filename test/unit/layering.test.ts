@@ -34,7 +34,7 @@ test('the client imports nothing of the service, and only its command line uses 
   );
   expect(imports.length).toBeGreaterThan(10);
   const ours = /^\.\/[a-z-]+\.ts$/;
-  const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|fflate|fzstd|iconv-lite|numfmt|saxen|read-excel-file\/universal)$/;
+  const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|fflate|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));
   expect(foreign).toEqual([]);
 });

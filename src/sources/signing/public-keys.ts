@@ -1,6 +1,7 @@
 // Signatures that only the sender can create: Ed25519, ECDSA and RSA.
 import { createPublicKey, type KeyObject, verify } from 'node:crypto';
 import { FileError } from '../../access/json-file.ts';
+import { secretLinesIn } from '../../access/secret-file.ts';
 
 export function isSignedBy(key: KeyObject, algorithm: string, text: Buffer, signature: Buffer): boolean {
   const isEdwards = key.asymmetricKeyType?.startsWith('ed') === true;
@@ -13,8 +14,7 @@ const ED25519_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 
 /** Reads public keys or certificates: PEM, or one per line in base64 or, for Ed25519, in hex. Throws `FileError`. */
 export function publicKeysIn(text: string): KeyObject[] {
-  const blocks =
-    text.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? text.split('\n').filter((line) => line.trim());
+  const blocks = text.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? secretLinesIn(text).secrets;
   try {
     if (blocks.length > 0) return blocks.map((block) => publicKeyIn(block.trim()));
   } catch {

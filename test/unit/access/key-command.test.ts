@@ -161,3 +161,26 @@ test('a key lasts from 1 to 36,500 days, and further arguments are rejected', ()
     expect(() => run(...args), args.join(' ')).toThrow(KeyUsageError);
   }
 });
+
+test('comments that were added by hand stay when keys come and go', () => {
+  const first = create();
+  const commented = readFileSync(path, 'utf8')
+    .replace('{', '{ // one\n"$schema": "x",')
+    .replace(/\}\n {2}\]/, '} // two\n]');
+  writeFileSync(path, commented);
+  const [second, third] = [create(), create('--space', 'other')];
+  const idsAfterRevoking = ({ id }: { id: string }): string[] => {
+    run('revoke', id);
+    return readKeyFile(path).keys.map((key) => key.id);
+  };
+  expect(idsAfterRevoking(third)).toEqual([first.id, second.id]);
+  expect(idsAfterRevoking(first)).toEqual([second.id]);
+  expect(idsAfterRevoking(second)).toEqual([]);
+  create();
+  expect(readFileSync(path, 'utf8')).toMatch(/\/\/ one\n"\$schema"[^]*\/\/ two/);
+});
+
+test('a mistake in the file has its line', () => {
+  writeFileSync(path, '{\n"version": 1,\n"keys": 2\n}');
+  expect(() => create()).toThrow(`${path}:3: keys: must be a list in [ ]. Nothing was changed.`);
+});

@@ -6,6 +6,7 @@ import type { ReadFile } from '../../../src/access/json-file.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 import { openFile } from '../../../src/process/open-file.ts';
+import { readSources } from '../../../src/sources/source-file.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
@@ -75,4 +76,32 @@ test.each([
   writeFileSync(join(dir, 'keys'), text, encoding);
   open((readFile) => readFile(join(dir, 'keys')));
   expect(seen).toEqual(['secret']);
+});
+
+const record = (line: string) => {
+  const { msg, reason } = JSON.parse(line) as { msg: string; reason?: string };
+  seen.push(reason ?? msg);
+};
+
+test('mistakes and warnings have their file and line, also those of a changed file', async () => {
+  const path = join(dir, 'sources.json');
+  const source = '"form": { "verify": { "scheme": "basic", "secretFile": "form.secret" } },\n';
+  put('form.secret', '\n"user:made-up-password"');
+  put('sources.json', `{ "sources": {\n${source}${source}} }`);
+  const reporting = { metrics, logger: createLogger('warn', { write: record }) };
+  stop = openFile(
+    'SOURCES_FILE',
+    (readFile) => readSources(path, false, readFile),
+    () => {},
+    reporting,
+    5,
+  );
+  put('sources.json', '{ "sources": {\n"form": {\n"dedupkey": "body:/id" } } }');
+  await expect
+    .poll(() => seen, eventually)
+    .toEqual([
+      `${path}:3: sources.form: is also in line 2, and only this later one counts; rename or remove one of them`,
+      `${join(dir, 'form.secret')}:2: the quotes count as part of the secret; remove them`,
+      `${path}:3: sources.form: has the unknown member "dedupkey"; did you mean "dedupKey"?`,
+    ]);
 });

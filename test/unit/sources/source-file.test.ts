@@ -80,7 +80,7 @@ test('every mistake has a line, and no line has a secret', () => {
   );
   expect(lines.join()).not.toContain('hunter2');
 
-  expect(() => sourcesIn('{"sources": hunter2')).toThrow(new FileError('it is not valid JSON'));
+  expect(() => sourcesIn('{"sources": hunter2')).toThrow('line 1: it is not valid JSON');
 });
 
 const withSecret = (secretFile: string, scheme = 'basic') => ({ verify: { scheme, secretFile } });

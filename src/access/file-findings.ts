@@ -1,0 +1,100 @@
+// Gives the mistakes of a file their lines, and finds what is valid but may not be what its author meant.
+import { dirname, resolve } from 'node:path';
+import { childrenOf, lineAt, type Node, type Remark, syntaxOf } from './json-syntax.ts';
+import { secretLinesIn } from './secret-file.ts';
+
+/** Without a line, it is about the whole file. */
+export type Finding = { readonly path: string; readonly line?: number; readonly message: string };
+
+/** A JSON file, with the texts of all files that were read for it, by their paths. */
+export type ReadFiles = { readonly path: string; readonly texts: ReadonlyMap<string, string> };
+
+/** `FILE:LINE`, which editors and terminals can open. */
+export const placeOf = ({ path, line }: Finding): string => (line === undefined ? path : `${path}:${line}`);
+
+export const findingText = (finding: Finding): string => `${placeOf(finding)}: ${finding.message}`;
+
+/** A finding for each line of a message like that of a `FileError`. */
+export function locate(message: string, { path, texts }: ReadFiles): Finding[] {
+  const text = texts.get(path) ?? '';
+  const { root } = syntaxOf(text);
+  return message.split('\n').map((one) => {
+    const [, line, rest = ''] = /^line (\d+): (.*)$/.exec(one) ?? [];
+    if (line !== undefined) return { path, line: Number(line), message: rest };
+    const node = root === undefined ? undefined : memberOf(root, one);
+    return { path, ...(node !== undefined && { line: lineAt(text, node.offset) }), message: one };
+  });
+}
+
+/** The member that a message like `sources.shop.verify: …` is about, or the nearest one that the file has. */
+function memberOf(node: Node, message: string): Node | undefined {
+  const children = childrenOf(node);
+  // Names can contain dots, so the longest one fits best. Of equal ones, the last is in use.
+  const [child] = children
+    .filter(({ name }) => message.startsWith(`${name}.`) || message.startsWith(`${name}: `))
+    .toReversed()
+    .toSorted((a, b) => b.name.length - a.name.length);
+  if (child !== undefined) return memberOf(child.value, message.slice(child.name.length + 1)) ?? child.place;
+  return children.find(({ name }) => message.includes(`unknown member ${JSON.stringify(name)}`))?.place;
+}
+
+export type Member = { readonly at: readonly string[]; readonly place: Node; readonly value: Node };
+
+/** All members and elements, at any depth. */
+export function* membersIn(node: Node, above: readonly string[] = []): Generator<Member> {
+  for (const { name, place, value } of childrenOf(node)) {
+    const at = [...above, name];
+    yield { at, place, value };
+    yield* membersIn(value, at);
+  }
+}
+
+/** Finding a line takes a pass over the text. */
+const MAX_WARNINGS = 100;
+
+/** The warnings about a JSON file and its files of secrets. */
+export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
+  const text = texts.get(path) ?? '';
+  const { root } = syntaxOf(text);
+  if (root === undefined) return [];
+  const doubts: Finding[] = [];
+  const secretPaths = new Set<string>();
+  const earlier = new Map<string, Node>();
+  for (const member of membersIn(root)) {
+    const { at, place, value } = member;
+    const key = `${value.parent?.parent?.offset} ${at.join('.')}`;
+    const doubt = doubtAbout(member, earlier.get(key), text);
+    earlier.set(key, place);
+    if (doubt !== null) doubts.push({ path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${doubt}` });
+    if (at.at(-1) === 'secretFile') secretPaths.add(resolve(dirname(path), String(value.value)));
+    if (doubts.length === MAX_WARNINGS) break;
+  }
+  for (const secretPath of secretPaths) {
+    doubts.push(...secretDoubts(texts.get(secretPath) ?? '').map((doubt) => ({ path: secretPath, ...doubt })));
+  }
+  return doubts;
+}
+
+/** A file of public keys has no secrets. */
+const secretDoubts = (text: string): readonly Remark[] =>
+  text.includes('-----BEGIN ') ? [] : secretLinesIn(text).doubts;
+
+/** Their spaces are sent or compared on purpose. */
+const MAY_HAVE_SPACES = new Set(['prefix', 'response', 'signs']);
+
+function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string): string | null {
+  if (twin !== undefined) {
+    return `is also in line ${lineAt(text, twin.offset)}, and only this later one counts; rename or remove one of them`;
+  }
+  if (value.type === 'number' && /^-?\d+$/.test(text.slice(value.offset, value.offset + value.length))) {
+    return Number.isSafeInteger(value.value)
+      ? null
+      : 'has too many digits for a number and is rounded; put it in double quotes';
+  }
+  const name = at.at(-1) ?? '';
+  const words = value.type === 'string' ? [name, String(value.value)] : [name];
+  if (words.some((word) => word.includes('\uFFFD'))) return 'has a letter that is not UTF-8; save the file as UTF-8';
+  if (at.some((step) => MAY_HAVE_SPACES.has(step))) return null;
+  const hasInvisible = words.some((word) => word !== word.trim() || /[\p{Cc}\u00a0\u200b\u2060\ufeff]/u.test(word));
+  return hasInvisible ? 'has a space at one end or an invisible character, which counts; remove it' : null;
+}

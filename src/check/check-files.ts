@@ -1,0 +1,187 @@
+// Finds all mistakes and doubts in the files of keys, sources and subscriptions, by reading them as the service does.
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { doubtsAbout, type Finding, locate, membersIn, placeOf } from '../access/file-findings.ts';
+import { FileError, type ReadFile, readTextFile } from '../access/json-file.ts';
+import { childrenOf, lineAt, syntaxOf, valueOf } from '../access/json-syntax.ts';
+import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../access/key-file.ts';
+import { nearest } from '../access/schema-messages.ts';
+import { readReceivers } from '../push/read-receivers.ts';
+import { readSources } from '../sources/source-file.ts';
+
+/** A file need not exist. */
+export type FilePaths = { readonly keys: string; readonly sources: string; readonly subscriptions: string };
+
+export type Findings = { readonly mistakes: readonly Finding[]; readonly warnings: readonly Finding[] };
+
+export type CheckResult = Findings & {
+  /** The files that exist. */
+  readonly checked: readonly string[];
+};
+
+/** Reads a file as the service does. Returns its warnings, and throws `FileError` for its mistakes. */
+type Read = (readFile: ReadFile) => readonly string[];
+
+/** The entries of a file by name, as they are written. */
+type Entries = Readonly<Record<string, unknown>>;
+
+export function checkFiles(paths: FilePaths, nowMs: number): CheckResult {
+  const hasKeys = existsSync(paths.keys);
+  const sources = entriesIn(paths.sources, 'sources');
+  const subscriptions = entriesIn(paths.subscriptions, 'subscriptions');
+  const keys = entriesIn(paths.keys, 'keys');
+  const clients = keys && Object.values(keys).flatMap((key) => textsAt(key, 'client'));
+  const senders = sources && clients && [...Object.keys(sources), ...clients];
+  const all = [
+    checkFile(paths.keys, null, (readFile) => keyWarnings(readKeyFile(paths.keys, readFile), subscriptions, nowMs)),
+    checkFile(paths.sources, 'sources', (readFile) => sourceWarnings(paths.sources, hasKeys, readFile)),
+    checkFile(
+      paths.subscriptions,
+      'subscriptions',
+      (readFile) => checkReceivers(paths, readFile),
+      unknownSources(subscriptions, senders),
+    ),
+  ];
+  return {
+    checked: Object.values(paths).filter((path) => existsSync(path)),
+    mistakes: all.flatMap(({ mistakes }) => mistakes),
+    warnings: [...all.flatMap(({ warnings }) => warnings), ...Object.values(paths).flatMap(misnamedFiles)],
+  };
+}
+
+/** `member`: the one that has the named entries of this file. */
+function checkFile(path: string, member: string | null, read: Read, knownWarnings: readonly string[] = []): Findings {
+  if (!existsSync(path)) return { mistakes: [], warnings: [] };
+  const texts = new Map<string, string>();
+  const readFile: ReadFile = (file) => {
+    const text = texts.get(file) ?? readTextFile(file);
+    texts.set(file, text);
+    return text;
+  };
+  const mistakes = new Set<string>();
+  const warnings = new Set(knownWarnings);
+  const attempt = (readOne: ReadFile): void => {
+    try {
+      for (const warning of read(readOne)) warnings.add(warning);
+    } catch (error) {
+      if (!(error instanceof FileError)) throw error;
+      for (const line of error.message.split('\n')) mistakes.add(line);
+    }
+  };
+  attempt(readFile);
+  // A mistake in one entry would hide those in the secrets of the others.
+  const entries = mistakes.size > 0 && member !== null ? entriesIn(path, member) : null;
+  for (const [name, entry] of Object.entries(entries ?? {})) {
+    const alone = JSON.stringify({ [member ?? '']: { [name]: entry } });
+    attempt((file) => (file === path ? alone : readFile(file)));
+  }
+  const located = (lines: Set<string>): Finding[] =>
+    lines.size === 0 ? [] : locate([...lines].join('\n'), { path, texts });
+  const found = located(mistakes);
+  const missing = unreadableFiles(path, texts.get(path) ?? '', readFile).filter(
+    (one) => !found.some(({ message }) => message.endsWith(one.reason)),
+  );
+  return {
+    mistakes: inOrder([...found, ...missing.map(({ finding }) => finding)]),
+    warnings: inOrder([...located(warnings), ...doubtsAbout({ path, texts })]),
+  };
+}
+
+const inOrder = (findings: readonly Finding[]): Finding[] =>
+  findings.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
+
+/** Empty without the file; null if its mistakes hide the entries. */
+function entriesIn(path: string, member: string): Entries | null {
+  if (!existsSync(path)) return {};
+  try {
+    const { root } = syntaxOf(readTextFile(path));
+    const list = root === undefined ? undefined : childrenOf(root).findLast(({ name }) => name === member)?.value;
+    if (list?.type !== (member === 'keys' ? 'array' : 'object')) return null;
+    return Object.fromEntries(childrenOf(list).map(({ name, value }) => [name, valueOf(value)]));
+  } catch (error) {
+    if (error instanceof FileError) return null;
+    throw error;
+  }
+}
+
+/** The texts in a member of an entry that may be invalid. */
+const textsAt = (entry: unknown, member: string): string[] =>
+  [(entry as Entries | null)?.[member]].flat().filter((text) => typeof text === 'string');
+
+/** Of the files that members like `secretFile` name, also in entries with other mistakes. */
+function unreadableFiles(path: string, text: string, readFile: ReadFile): { reason: string; finding: Finding }[] {
+  const { root } = syntaxOf(text);
+  if (root === undefined) return [];
+  return [...membersIn(root)].flatMap(({ at, place, value }) => {
+    const namesFile = /^\w+File$/.test(at.at(-1) ?? '') || at.at(-2) === 'headerFiles';
+    if (!namesFile || value.type !== 'string' || value.value === '') return [];
+    try {
+      readFile(resolve(dirname(path), String(value.value)));
+      return [];
+    } catch (error) {
+      const { message: reason } = error as FileError;
+      return [{ reason, finding: { path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${reason}` } }];
+    }
+  });
+}
+
+function keyWarnings({ keys }: KeyFile, subscriptions: Entries | null, nowMs: number): string[] {
+  return keys.flatMap((key, index) => {
+    if (!isLiveAt(nowMs)(key)) return [`keys.${index}.expiresAt: the key ${key.id} has expired; revoke it`];
+    if (subscriptions === null) return [];
+    const known = Object.keys(subscriptions);
+    return (key.subscriptions ?? [])
+      .filter((name) => !known.includes(name))
+      .map((name) => `keys.${index}.subscriptions: there is no subscription "${name}"; ${cureFor(name, known)}`);
+  });
+}
+
+function sourceWarnings(path: string, hasKeys: boolean, readFile: ReadFile): string[] {
+  const open =
+    'everybody can post, because it has no verify and there are no API keys; add verify before other machines can reach the service';
+  return [...readSources(path, false, readFile)].flatMap(([name, { warnings, asksFor }]) =>
+    [...warnings, ...(asksFor === 'api-key' && !hasKeys ? [open] : [])].map((warning) => `sources.${name}: ${warning}`),
+  );
+}
+
+function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFile): string[] {
+  const mistakes = [...readReceivers({ subscriptions, sources, allowsLoopback: true }, readFile)].flatMap(
+    ([name, receiver]) => ('mistake' in receiver ? [`subscriptions.${name}.push: ${receiver.mistake}`] : []),
+  );
+  if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
+  return [];
+}
+
+/** `senders`: the names of all sources and clients. */
+function unknownSources(subscriptions: Entries | null, senders: readonly string[] | null): string[] {
+  if (senders === null) return [];
+  return Object.entries(subscriptions ?? {}).flatMap(([name, entry]) =>
+    textsAt(entry, 'sources')
+      .filter((source) => source !== ANONYMOUS && !senders.includes(source))
+      .map(
+        (source) =>
+          `subscriptions.${name}.sources: there is no source or client "${source}"; ${cureFor(source, senders)}`,
+      ),
+  );
+}
+
+function cureFor(name: string, known: readonly string[]): string {
+  const meant = nearest(name, known);
+  return meant === undefined ? 'add it, or correct the name' : `did you mean "${meant}"?`;
+}
+
+/** Files beside a missing one that were probably meant to be it, such as the `sources.json.txt` of Notepad. */
+export function misnamedFiles(path: string): Finding[] {
+  if (existsSync(path) || !existsSync(dirname(path))) return [];
+  const wanted = basename(path);
+  const [stem = ''] = wanted.split('.');
+  return readdirSync(dirname(path))
+    .filter((name) => {
+      const [, written] = /^([^.]+)\.(json[c5]?|ya?ml|json\.(txt|json))$/i.exec(name) ?? [];
+      return written !== undefined && nearest(written, [stem]) !== undefined;
+    })
+    .map((name) => ({
+      path: join(dirname(path), name),
+      message: `this file is not read; the service reads ${wanted}`,
+    }));
+}

@@ -1,0 +1,60 @@
+// The files of sources and subscriptions that `npm run up` uses: your own, or examples.
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { FileError, readTextFile } from '../src/access/json-file.ts';
+import { readKeyFile } from '../src/access/key-file.ts';
+import { linesOf } from '../src/check/check-command.ts';
+import { checkFiles, type FilePaths, misnamedFiles } from '../src/check/check-files.ts';
+import { readSources, type Source } from '../src/sources/source-file.ts';
+import { type Consumer, readSubscriptions } from '../src/subscriptions/subscription-file.ts';
+
+export type UpFiles = {
+  readonly paths: FilePaths;
+  /** The files that you could write instead of the examples. */
+  readonly notWritten: readonly string[];
+  readonly sources: readonly Source[];
+  readonly subscriptions: readonly Consumer[];
+  /** What the check has found, if the service starts all the same. */
+  readonly findings: readonly string[];
+};
+
+/** This source needs no signature, because only this machine can reach it. */
+const EXAMPLES = { sources: { verify: 'none' }, subscriptions: { from: 'beginning' } };
+
+/**
+ * Finds the files as Docker Compose does, in `folder`, and writes examples for missing ones into `dir`. Throws an error with all
+ * mistakes if the service would not start.
+ */
+export function upFiles(
+  dir: string,
+  folder: string,
+  keys: string,
+  settings: Readonly<Record<string, string>>,
+): UpFiles {
+  const ownPath = (name: keyof typeof EXAMPLES): string =>
+    resolve(settings[`${name.toUpperCase()}_FILE`] ?? join(folder, `${name}.json`));
+  const own = { keys, sources: ownPath('sources'), subscriptions: ownPath('subscriptions') };
+  const notWritten: string[] = [];
+  const pathOf = (name: keyof typeof EXAMPLES): string => {
+    if (existsSync(own[name]) || settings[`${name.toUpperCase()}_FILE`] !== undefined) return own[name];
+    notWritten.push(own[name]);
+    const path = join(dir, `${name}.json`);
+    mkdirSync(dir, { recursive: true });
+    if (!existsSync(path)) writeFileSync(path, `${JSON.stringify({ [name]: { demo: EXAMPLES[name] } }, null, 2)}\n`);
+    return path;
+  };
+  const paths = { keys, sources: pathOf('sources'), subscriptions: pathOf('subscriptions') };
+  const checked = checkFiles(paths, Date.now());
+  // Only the folder of your own files can have one with a wrong name.
+  const findings = linesOf({ ...checked, warnings: [...checked.warnings, ...notWritten.flatMap(misnamedFiles)] });
+  try {
+    if (existsSync(keys)) readKeyFile(keys);
+    const sources = existsSync(paths.sources) ? [...readSources(paths.sources, false, readTextFile).values()] : [];
+    const subscriptions = existsSync(paths.subscriptions)
+      ? [...readSubscriptions(readTextFile(paths.subscriptions)).values()]
+      : [];
+    return { paths, notWritten, sources, subscriptions, findings };
+  } catch (error) {
+    throw error instanceof FileError ? new Error([...findings, 'Nothing was started.'].join('\n')) : error;
+  }
+}

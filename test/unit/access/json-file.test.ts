@@ -1,0 +1,108 @@
+// The files that operators write: what is accepted, and what a mistake says.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { FileError, jsonIn, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
+import { secretLinesIn } from '../../../src/access/secret-file.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const dir = temporaryFolder('json-file');
+
+test('JSON means what it means to JSON.parse', () => {
+  const text = fc.oneof(fc.json({ stringUnit: 'binary' }), fc.constant('{"__proto__":{"a":1},"b":"//","b":"/*"}'));
+  fc.assert(
+    fc.property(text, (json) => {
+      expect(JSON.stringify(jsonIn(json))).toBe(JSON.stringify(JSON.parse(json)));
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});
+
+test('comments and commas before a bracket are accepted', () => {
+  expect(jsonIn('// a\r\n{ "a": [1, 2,], /* "b": 1, */ "c": "http://x", // d\r\n}')).toEqual({
+    a: [1, 2],
+    c: 'http://x',
+  });
+});
+
+test.each([
+  ['"b": 1\n  "c": 2', 4, 'a comma is missing after line 3'],
+  ['"b": 1,,', 3, 'remove a comma'],
+  ['"b": ,', 3, 'a value is missing'],
+  ['"b" 1', 3, 'a colon is missing'],
+  ['"b": hunter2', 3, 'double quotes'],
+  ['b: 1', 3, 'double quotes'],
+  ['"b": \'hunter2\'', 3, 'straight double quotes'],
+  ['"b": “hunter2”', 3, 'straight double quotes'],
+  ['"b": "hunter2,\n  "c": 2', 3, 'no closing quote'],
+  ['"b": "C:\\keys\\hunter2"', 3, 'single backslash'],
+  ['"b": True', 3, 'small letters'],
+  ['"b": 007', 3, 'zero in front'],
+  ['# hunter2\n  "b": 1', 3, 'must begin with //'],
+  ['\u00a0"b": 1', 3, 'invisible character'],
+  ['```json', 3, 'code block'],
+  ['/* hunter2', 3, 'add */'],
+  ['"b": {', 4, 'a } is missing'],
+  ['"b": 1 }', 4, 'more after the last }'],
+])('the mistake in %j has one line with its number and cure, and quotes nothing', (wrong, line, cure) => {
+  const parse = () => jsonIn(`{\n  "a": 1,\n  ${wrong}\n}\n`);
+  expect(parse).toThrow(new RegExp(`^line ${line}: it is not valid JSON: .*$`));
+  expect(parse).toThrow(cure);
+  expect(parse).not.toThrow('hunter2');
+});
+
+test.each(['', '\n// nothing\n', '['.repeat(100_000)])('a text without a value is a mistake of the file', (text) => {
+  expect(() => jsonIn(text)).toThrow(FileError);
+});
+
+test.each([
+  ['UTF-16BE', Buffer.from('\uFEFF{"ä":1}', 'utf16le').swap16()],
+  ['UTF-16LE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le')],
+])('a file can be %s', (_name, bytes) => {
+  writeFileSync(join(dir, 'file'), bytes);
+  expect(readTextFile(join(dir, 'file'))).toBe('{"ä":1}');
+});
+
+describe('a file of secrets', () => {
+  const SECRET = 'made-up-token-for-tests';
+
+  test.each([
+    `# the token of the form\n${SECRET}\n`,
+    `${SECRET}\r\n\r\n  # old-token\r\n`,
+    `#####\n// new\n; new\n-- new\nREM new\n/* new */\n${SECRET}`,
+    `${SECRET}   # since May`,
+    `# new\r${SECRET}\r`,
+  ])('has one secret in %j', (text) => {
+    expect(secretLinesIn(text)).toEqual({ secrets: [SECRET], doubts: [] });
+  });
+
+  test.each(['\\#abc', 'a#b', 'Bearer abc', 'user:password', 'AB_c==', 'whsec_YQ=='])(
+    'can have the secret %s',
+    (text) => {
+      expect(secretLinesIn(text)).toEqual({ secrets: [text.replace('\\', '')], doubts: [] });
+    },
+  );
+
+  test('has no secret that was turned off', () => {
+    const message = expect.stringContaining('counts as a comment') as string;
+    expect(secretLinesIn(`${SECRET}\n#old-token`)).toEqual({ secrets: [SECRET], doubts: [{ line: 2, message }] });
+  });
+
+  test.each(['# put the token here', '# old\n#old-token'])('with only %j is rejected', (text) => {
+    expect(() => secretsIn(text)).toThrow('has only comments');
+  });
+
+  test.each([
+    ['#9fK2generated', 'the only one'],
+    ['//9fK2base64', 'if it is a comment'],
+    [`"${SECRET}"`, 'quotes'],
+    [`STRIPE_SECRET=${SECRET}`, 'write only the value'],
+    ['token of the form', 'with its spaces'],
+    [`${SECRET}\u200b`, 'invisible'],
+    ['K\uFFFDln', 'not UTF-8'],
+  ])('keeps %j as it is, with a warning', (text, doubt) => {
+    const message = expect.stringContaining(doubt) as string;
+    expect(secretLinesIn(`\n${text}\n`)).toEqual({ secrets: [text], doubts: [{ line: 2, message }] });
+  });
+});

@@ -1,0 +1,42 @@
+// What `npm run up` suggests fits the files that it uses.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { whatToTry } from '../../../stack/story.ts';
+import { upFiles } from '../../../stack/up-files.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const URL = 'http://127.0.0.1:8080';
+
+function start(own: Readonly<Record<string, string>>) {
+  const folder = temporaryFolder('up');
+  for (const [name, text] of Object.entries(own)) writeFileSync(join(folder, name), text);
+  const files = upFiles(join(folder, 'data'), folder, join(folder, 'api-keys.json'), {});
+  return { findings: files.findings, story: whatToTry(URL, null, files).replaceAll(`${folder}/`, '') };
+}
+
+test('without files of your own, there are examples', () => {
+  const { story, findings } = start({ 'source.json': '{}' });
+  expect(story).toContain(`curl -i ${URL}/v1/sources/demo`);
+  expect(story).toContain(`curl ${URL}/v1/subscriptions/demo/pull`);
+  expect(story).toContain('create sources.json and subscriptions.json');
+  expect(findings).toEqual([expect.stringContaining('source.json: warning: this file is not read')]);
+});
+
+test('with your own, it has their addresses and no example', () => {
+  const { story, findings } = start({
+    'sources.json': '{"sources":{"payments":{"verify":"none"}}}',
+    'subscriptions.json':
+      '{"subscriptions":{"billing":{},"crm":{"push":{"url":"https://crm.example","secretFile":"a"}}}}',
+  });
+  expect(story).toMatch(new RegExp(`payments +${URL}/v1/sources/payments`));
+  expect(story).toMatch(new RegExp(`billing +${URL}/v1/subscriptions/billing/pull\\n +crm +is pushed`));
+  expect(story).not.toMatch(/\/demo|create /);
+  // A push without its secret stops nothing else.
+  expect(findings).toEqual([expect.stringContaining('there is no file')]);
+});
+
+test('the mistakes of all files stop the start together', () => {
+  const own = { 'sources.json': '{"source":{}}', 'subscriptions.json': '{\n\n"subscriptions":{"a":1}}' };
+  expect(() => start(own)).toThrow(/sources\.json:1: [^]*subscriptions\.json:3: .*\nNothing was started/);
+});
