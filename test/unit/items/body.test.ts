@@ -45,6 +45,7 @@ describe('JSON', () => {
     '{"a":1,}',
     '{"a"}',
     '[1}',
+    '{"a",1}',
     '01',
     '1.',
     '-',
@@ -169,6 +170,22 @@ test('an attachment does not spoil the text beside it', () => {
   expect([body.members?.scalarAt(['subject']), body.members?.scalarAt(['scan'])]).toEqual(['ä', '\xff\xd8']);
   expect(body.hasRawBytes).toBe(true);
   expect(body.asReadEarlier?.members?.scalarAt(['subject'])).toBe(UTF8_UMLAUT);
+});
+
+test.each([
+  ['', 'json'],
+  ['Application/JSON ; charset=utf-8', 'json'],
+  ['text/json', 'json'],
+  ['application/cloudevents+json', 'json'],
+  ['application/x-www-form-urlencoded', 'form'],
+  ['application/jsonl', 'text'],
+])('the type %j means %s', (type, kind) => expect(Body.ofRequest(Buffer.from('1'), type).kind).toBe(kind));
+
+test('a multipart form with too many parts has no fields', () => {
+  const fields = [998, 999].map(
+    (parts) => Body.ofRequest(latin1(part('a', '1').repeat(parts) + END), MULTIPART).members,
+  );
+  expect(fields.map((members) => members !== null)).toEqual([true, false]);
 });
 
 test('UTF-8 is not copied', () => {
