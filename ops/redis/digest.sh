@@ -1,14 +1,14 @@
 #!/bin/sh
 # Prints a summary of the items of a Redis node, to compare it with another node. Each partition has one line: its number,
 # the number of its items, the id of the last saved item, a digest of its log and a digest of its index. Two nodes with the
-# same output have the same items. Ignores items that are saved meanwhile. Items whose content has expired count only in
-# the digest of the index. Changes nothing, and blocks the node for about 10 ms at a time.
+# same output have the same items. Ignores items that are saved meanwhile. Items whose content has left Redis count only
+# in the digest of the index. Changes nothing, and blocks the node for about 10 ms at a time.
 #
 #   sh digest.sh HOST:PORT [FILE]
 #   docker compose run --rm -T operator sh /ops/redis/digest.sh redis-2:6379
 #
 # FILE is an earlier output of this script; "-" is standard input. With it, the script ignores items that were saved later.
-# So it prints the same output again, unless items were erased or their content has expired since.
+# So it prints the same output again, unless items were erased or their content has left Redis since.
 #
 # For a node of a Redis Cluster, it prints the partitions of its shard.
 #
@@ -42,9 +42,9 @@ last_of() {
     found { print; done = 1; exit } $0 == "last-generated-id" { found = 1 } /no such key/ { print "0-0"; done = 1; exit }
     END { if (!done) exit 1 }'
 }
-# expired_of PARTITION: the id of the newest item whose content has expired; 0-0 if there is none.
+# expired_of PARTITION: the id of the newest item whose content has expired or is only in the archive; 0-0 if there is none.
 expired_of() {
-  id=$(read_one hget "${prefix}counts:{$1}" expired)
+  id=$(read_one hmget "${prefix}counts:{$1}" expired trimmed | sort -t - -k 1,1n -k 2,2n | tail -n 1)
   printf '%s\n' "${id:-0-0}"
 }
 # log_of PARTITION TO EXPIRED: counts the items after the id EXPIRED, up to the id TO. Prints their number, the last id, and

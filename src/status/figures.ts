@@ -41,12 +41,22 @@ export const latest = (failovers: readonly (Failover | null)[]): Failover | null
 const MIN_ITEMS = 1_000;
 /** What stays in memory of an item whose content has expired. */
 const EXPIRED_ITEM_BYTES = 50;
+/** A share of the memory. */
+const TRIMMING_WORKS_BELOW = 0.6;
 
 /** Seconds until Redis is full if items are saved at this rate. Null if there is no limit, no rate or too little data. */
 export function secondsUntilFull(storage: StorageReport, savedPerSecond: number): number | null {
-  const { archived = 0, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
-  const [items, expired] = [storage.items - archived, storage.expired + archived];
+  const { items, archived = 0, expired, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
   if (limitBytes === null || savedPerSecond === 0 || items < MIN_ITEMS) return null;
+  // While the archiver keeps the memory near its half, only the index grows.
+  if (archived > 0 && usedBytes < limitBytes * TRIMMING_WORKS_BELOW) {
+    return Math.max(0, limitBytes - (items + expired) * EXPIRED_ITEM_BYTES) / (savedPerSecond * EXPIRED_ITEM_BYTES);
+  }
+  if (archived > 0)
+    return secondsUntilFull(
+      { ...storage, items: items - archived, expired: expired + archived, archived: 0 },
+      savedPerSecond,
+    );
   const freeBytes = limitBytes - usedBytes;
   const itemBytes = (dataBytes - expired * EXPIRED_ITEM_BYTES) / items;
   if (retentionMs === null) return freeBytes / (savedPerSecond * itemBytes);

@@ -68,3 +68,9 @@ test('the latest failover is found wherever it stands', () => {
   const failovers = [1, 3, null, 2].map((at) => (at === null ? null : { from: 'a', to: 'b', at, withoutMasterMs: 0 }));
   expect(latest(failovers)?.at).toBe(3);
 });
+
+test('counts only the index while the archiver trims, and the contents when it has stopped', () => {
+  const storage = { items: 100_000, archived: 95_000, expired: 0, limitBytes: 100_000_000, retentionMs: null };
+  expect(secondsUntilFull({ ...storage, usedBytes: 50_000_000, dataBytes: 50_000_000 }, 1)).toBe(1_900_000);
+  expect(secondsUntilFull({ ...storage, usedBytes: 84_000_000, dataBytes: 84_750_000 }, 1)).toBe(1_000);
+});
