@@ -5,11 +5,14 @@ import { matchesQuery, parkedQuery } from '../../src/http/server/queries.ts';
 import {
   pullBody,
   receiverBody,
+  resendBody,
   retryBody,
   searchBody,
   seekBody,
   settleBody,
 } from '../../src/http/subscriptions/subscription-bodies.ts';
+import { OUTCOMES, RESEND_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
+import { LIMITS } from '../../src/subscriptions/subscription-status.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';
@@ -47,6 +50,10 @@ const delivery = z
     receipt,
     attempt: z.int().min(1).meta({ description: '1 for the first one. Attempts without a response count, too.' }),
     leasedUntil: time.meta({ description: 'Until then, nobody else gets the item.' }),
+    redelivered: z
+      .literal(true)
+      .optional()
+      .meta({ description: 'A worker has tried it before, even if that attempt did not count.' }),
     item,
   })
   .meta({ id: 'Delivery' });
@@ -60,17 +67,26 @@ const state = z
         '`blocked`: too many items wait or are parked, so new ones are not delivered. `paused`: it is not in the subscriptions file. `stopped`: nothing is pushed.',
     }),
     problem: z.string().nullable().meta({ description: 'Why it is not active.' }),
+    limit: z
+      .enum(LIMITS)
+      .nullable()
+      .meta({ description: 'The limit that holds items back now. The first three make it `blocked`.' }),
+    pausedUntil: time.nullable().meta({ description: 'A worker has asked for a pause until then.' }),
+    warnings: z.array(z.string()).meta({ description: 'Probable mistakes in `sources`, `where` and `orderKey`.' }),
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
     }),
-    unread: count(
-      'Items that nobody has taken yet, those of other sources included. Null for clients in a space.',
-    ).nullable(),
+    unread: count('Items that it has not looked at yet; see `estimates`. Null for clients in a space.').nullable(),
     leased: count('Items that a worker has now.'),
     waiting: count('Items that wait for their next attempt, or for an earlier one with the same order key.'),
     parked: count('Items that were set aside.'),
     missed: count('Items whose contents expired before they were done. Null for clients in a space.').nullable(),
-    done: count('Since the beginning.'),
+    done: count('Items that workers have confirmed since the beginning; see `estimates`.'),
+    filtered: count('Items that it did not want. Null for clients in a space.').nullable(),
+    withoutOrderKey: count('Wanted items that had no value for `orderKey`, and so no order.'),
+    estimates: z.array(z.enum(['unread', 'done'])).meta({
+      description: 'The figures that are estimated, or can include items that the subscription does not want.',
+    }),
     lastFailure: failure.nullable(),
   })
   .meta({ id: 'Subscription' });
@@ -78,6 +94,9 @@ const STATE = {
   name: 'billing',
   state: 'active',
   problem: null,
+  limit: null,
+  pausedUntil: null,
+  warnings: [],
   oldestUnfinishedAt: ITEM.createdAt,
   unread: 3,
   leased: 1,
@@ -85,6 +104,9 @@ const STATE = {
   parked: 1,
   missed: 0,
   done: 1_204,
+  filtered: 310,
+  withoutOrderKey: 0,
+  estimates: ['unread'],
   lastFailure: { id: ITEM.id, at: ITEM.createdAt, error: 'no such customer' },
 };
 
@@ -116,6 +138,10 @@ const history = z
       z.strictObject({
         subscription: name,
         state: z.enum(['unread', 'leased', 'waiting', 'parked', 'finished']),
+        outcome: z.enum(OUTCOMES).nullable().meta({
+          description:
+            'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: when it was parked. `skipped`: the subscription began or continued after it. `expired`: its content expired first. Null if it is not finished, or if that is no longer known.',
+        }),
         dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
         attempts: z.array(z.strictObject({ attempt: z.int(), at: time, outcome: z.string() })),
       }),
@@ -130,11 +156,23 @@ const HISTORY = {
     {
       subscription: 'billing',
       state: 'waiting',
+      outcome: null,
       dueAt: '2025-11-21T08:05:00.000Z',
       attempts: [{ attempt: 1, at: ITEM.createdAt, outcome: 'the database is down' }],
     },
   ],
 };
+
+const resendOutcome = z.enum(RESEND_OUTCOMES).meta({
+  description:
+    '`leased`: a worker has it now. `unread`: it comes anyway. `queued`: it waits for an earlier item with its order key. `not-wanted`: it was never delivered, and the filter leaves it out. `not-found`: there is no such item, or its content has expired.',
+});
+const resent = z
+  .strictObject({
+    resent: z.int().min(0),
+    results: z.array(z.strictObject({ id: itemId, outcome: resendOutcome })).optional(),
+  })
+  .meta({ id: 'Resent' });
 
 const ok = (description: string, schema: z.ZodType, example: unknown) => ({
   description,
@@ -193,8 +231,15 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok(
           'The items; none if nothing is due. `results` is present if the request has `done`.',
-          z.strictObject({ deliveries: z.array(delivery), results: results.optional() }),
-          { deliveries: [{ receipt: RECEIPT, attempt: 1, leasedUntil: '2025-11-21T08:00:31.000Z', item: ITEM }] },
+          z.strictObject({
+            deliveries: z.array(delivery),
+            leaseSeconds: count('The length of these leases.'),
+            results: results.optional(),
+          }),
+          {
+            deliveries: [{ receipt: RECEIPT, attempt: 1, leasedUntil: '2025-11-21T08:00:31.000Z', item: ITEM }],
+            leaseSeconds: 30,
+          },
         ),
         ...problemResponses(...BODY_CODES, ...READ_CODES),
       },
@@ -301,13 +346,31 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       },
     },
   },
+  '/v1/subscriptions/{name}/resend': {
+    post: {
+      operationId: 'resendItems',
+      tags: ['subscriptions'],
+      summary: 'Deliver items again now',
+      description:
+        'With `ids`: these items, whether they wait, are parked or are finished. With `all`: all that wait for a retry; it also ends a pause.',
+      requestParams: inSubscription,
+      requestBody: { required: true, content: jsonOf(resendBody, { some: { ids: [ITEM.id] }, all: { all: true } }) },
+      responses: {
+        200: ok('How many are due now. `results` is present if the request has `ids`.', resent, {
+          resent: 1,
+          results: [{ id: ITEM.id, outcome: 'resent' }],
+        }),
+        ...problemResponses(...BODY_CODES, ...READ_CODES),
+      },
+    },
+  },
   '/v1/subscriptions/{name}/seek': {
     post: {
       operationId: 'seekSubscription',
       tags: ['subscriptions'],
       summary: 'Continue from another time',
       description:
-        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay. Other subscriptions notice nothing.',
+        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay, but a step forward skips those that no worker has had. Other subscriptions notice nothing.',
       requestParams: inSubscription,
       requestBody: {
         required: true,

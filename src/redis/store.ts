@@ -86,7 +86,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, logs, deadlineMs);
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
-  const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs });
+  const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers) : null;
   const expiry =
     contentRetentionMs === undefined
@@ -110,7 +110,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);
         const isForeign = outcome === 'foreign';
-        await deliveries.forget(isForeign ? { ...position, ms: 0, seq: 0 } : position);
+        await deliveries.forget(isForeign ? { ...position, ms: 0, seq: 0 } : position, outcome === 'erased');
         return isForeign ? 'absent' : outcome;
       },
     },

@@ -1,5 +1,6 @@
 // What subscriptions need from the store. `src/redis/deliver` implements it.
 import type { Item, ItemPosition } from '../items/item.ts';
+import type { Condition } from './item-filter.ts';
 
 /** What the store must know of a subscription. It keeps a position and the unfinished items under the name. */
 export type Subscription = {
@@ -9,8 +10,10 @@ export type Subscription = {
   readonly space?: string | undefined;
   /** Deliver only items of these sources, with their space. Undefined: of all. */
   readonly sources?: readonly string[] | undefined;
+  /** Deliver only items that meet all of these. */
+  readonly where?: readonly Condition[] | undefined;
   /**
-   * JSON pointer. Items with the same string or number there are delivered one after the other, in the order in which they
+   * A place in the item. Items with the same value there are delivered one after the other, in the order in which they
    * were saved; the next one only after the last one is done. Items without such a value wait for nobody.
    */
   readonly orderKey?: string | undefined;
@@ -30,6 +33,10 @@ export type TakeOptions = {
   readonly leaseMs: number;
   /** How long to wait for the first item. 0: not at all. */
   readonly waitMs: number;
+  /** At most this many may be items that a worker has tried before. By default all. */
+  readonly maxRetries?: number | undefined;
+  /** The subscription as it is now, because it can change during the wait. Undefined ends the wait. */
+  readonly current?: (() => Subscription | undefined) | undefined;
   /** Ends the wait; the result is then empty. */
   readonly signal?: AbortSignal | undefined;
   /** Limits over all instances. A Redis Cluster divides them by its masters; each master gets at least 1. */
@@ -49,6 +56,10 @@ export type Delivery = {
   /** When the first attempt failed, in ms since 1970; null if none has. To park items that have failed for too long. */
   readonly failingSinceMs: number | null;
   readonly leasedUntilMs: number;
+  /** A worker has tried it before, even if that attempt did not count. */
+  readonly isRetry: boolean;
+  /** False for a first attempt, and if the last lease ended without a response for other items of its pull, too. */
+  readonly mayBeParked: boolean;
 };
 
 /** The result of an attempt. `reason` is stored and shown; at most 500 characters. */
@@ -64,8 +75,8 @@ export type AttemptResult =
     }
   /** The lease ends this much later than now. */
   | { readonly verdict: 'extend'; readonly leaseMs: number }
-  /** Gives the item back untouched: somebody else gets it at once, and the attempt does not count. */
-  | { readonly verdict: 'release' };
+  /** Gives the item back, and the attempt does not count. Without `afterMs`, it is untouched, and comes again at once. */
+  | { readonly verdict: 'release'; readonly afterMs?: number | undefined };
 
 export type Settlement = { readonly attempt: string } & AttemptResult;
 
@@ -78,8 +89,10 @@ export type SettleOutcome = 'settled' | 'taken-over' | 'too-many-parked';
 /** All items that a subscription should get are finished, or counted here. Times are in ms since 1970. */
 export type SubscriptionState = {
   readonly name: string;
-  /** Items that nobody has taken yet, those of other sources included. Estimated after `seek`, until it has caught up. */
+  /** Items that the subscription has not looked at yet, whether it wants them or not. */
   readonly unread: number;
+  /** After `seek` or a start at a time, `unread` is an estimate until the subscription has caught up. */
+  readonly isUnreadGuessed: boolean;
   /** Handed out, and the lease has not ended. */
   readonly leased: number;
   /** Waiting for their next attempt, or for the one before them with the same order key. */
@@ -89,14 +102,32 @@ export type SubscriptionState = {
   readonly oldestUnfinishedMs: number | null;
   /** Items whose contents expired (CONTENT_RETENTION) before they were done. */
   readonly missed: number;
-  /** Since the beginning. */
+  /** Items that workers have confirmed since the beginning. */
   readonly done: number;
-  /** No new items are handed out, because too many wait or are parked. */
-  readonly isBlocked: boolean;
+  /** Version 0.3.0 has counted in `done`, and included the items that `where` left out. */
+  readonly hasFormerDone: boolean;
+  /** Items that the subscription did not want. */
+  readonly filtered: number;
+  /** Wanted items that had no value for the order key. */
+  readonly keyless: number;
+  /** Why no new items are handed out. */
+  readonly blockedBy: Blockage | null;
+  /** Until then, no item is handed out: see `pause`. */
+  readonly pausedUntilMs: number | null;
+  /** The limit `perSecond` allows no item now. */
+  readonly isAtRate: boolean;
   readonly lastFailure: FailedAttempt | null;
   /** The last `reportReceiver`, and how long ago it was. */
   readonly receiver: { readonly ageMs: number; readonly problem: string } | null;
 };
+
+/** A partition has too many waiting or parked items, or the order queues are full. `heldBy` is the id of an item. */
+export type Blockage =
+  | { readonly limit: 'waiting-items' | 'parked-items' }
+  | { readonly limit: 'order-queue'; readonly heldBy: string };
+
+/** The most items of a subscription that wait, or are parked, in one partition. Its order queues hold as many for each. */
+export const MAX_WAITING = 10_000;
 
 type FailedAttempt = { readonly itemId: string; readonly atMs: number; readonly reason: string };
 
@@ -120,10 +151,26 @@ export type ItemRepeat = {
   readonly differing: number;
 };
 
-/** One item in one subscription. `finished`: it is done, or was dropped, or the subscription skipped it. */
+/**
+ * How an item was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: an operator
+ * dropped it when it was parked. `skipped`: the subscription began or continued after it. `expired`: its content expired first.
+ */
+export const OUTCOMES = ['done', 'filtered', 'dropped', 'skipped', 'expired'] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+/**
+ * Why an item was not sent again. `leased`: a worker has it. `unread`: it comes anyway. `queued`: it waits for an earlier item
+ * of its order key. `not-wanted`: it was never delivered, and the filter leaves it out. `not-found`: it has no content here.
+ */
+export const RESEND_OUTCOMES = ['resent', 'leased', 'unread', 'queued', 'not-wanted', 'not-found'] as const;
+export type ResendOutcome = (typeof RESEND_OUTCOMES)[number];
+
+/** One item in one subscription. */
 export type ItemDelivery = {
   readonly subscription: string;
   readonly state: 'unread' | 'leased' | 'waiting' | 'parked' | 'finished';
+  /** Null unless it is finished, and if that is no longer known. */
+  readonly outcome: Outcome | null;
   /** When the lease ends, or the next attempt begins. */
   readonly dueMs: number | null;
   /** Attempts that failed, and the one that succeeded after them, oldest first. Old ones are forgotten. */
@@ -142,13 +189,18 @@ export interface Deliveries {
    * space: then `take` returns nothing, because its waiting items belong there.
    */
   create(subscription: Subscription): Promise<boolean>;
-  /** Leases the next items: first those that are due again, then new ones. Creates the subscription if necessary. */
+  /**
+   * Leases the next items; retries and fresh ones take turns. Decides once about each new item, when its turn comes. Creates the
+   * subscription if necessary.
+   */
   take(subscription: Subscription, options: TakeOptions): Promise<readonly Delivery[]>;
   /** Ends or extends attempts. The outcomes are in the same order. Throws a `TypeError` for an invalid `attempt`. */
   settle(
     subscription: Pick<Subscription, 'name' | 'whenParked'>,
     settlements: readonly Settlement[],
   ): Promise<readonly SettleOutcome[]>;
+  /** Hands out no item for so long. It never shortens a pause. */
+  pause(name: string, ms: number): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */
   receiptSecret(): Promise<Buffer>;
   /** The space of each one that the store knows, also if it is no longer in the file; empty without one. */
@@ -162,9 +214,13 @@ export interface Deliveries {
   retryParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number>;
   /** Finishes parked items without delivering them. Returns how many. */
   dropParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number>;
+  /** Makes an item due now, whether it waits, is parked or is finished. A finished one waits for no order key. */
+  resend(subscription: Subscription, position: ItemPosition): Promise<ResendOutcome>;
+  /** Makes all items due now that wait for a retry, and ends a pause. Returns how many. */
+  resendWaiting(name: string): Promise<number>;
   /**
-   * Continues from there, forward or back. All later items are new again, whatever became of them; unfinished earlier ones
-   * stay.
+   * Continues from there, forward or back. All later items are new again, whatever became of them. Unfinished earlier ones
+   * stay, but a step forward skips those that were never handed out.
    */
   seek(name: string, to: DeliveryStart): Promise<void>;
   /** Deletes position, unfinished and parked items. */

@@ -1,6 +1,5 @@
 // Gives items to workers, and takes their receipts back.
 import type { Deliveries, Delivery, SettleOutcome, Settlement, TakeOptions } from './deliveries.ts';
-import { meets } from './item-filter.ts';
 import { readReceipt, receiptOf } from './receipt.ts';
 import { isHopeless, isLastAttempt, pauseAfter } from './retry-rules.ts';
 import type { Consumer } from './subscription-file.ts';
@@ -9,7 +8,8 @@ export type Receipted = Delivery & { readonly receipt: string };
 
 /** What a worker reports. Without `afterMs`, the subscription decides when an item comes again. */
 export type Report = { readonly receipt: string } & (
-  | { readonly verdict: 'done' | 'release' }
+  | { readonly verdict: 'done' }
+  | { readonly verdict: 'release'; readonly afterMs?: number | undefined }
   | { readonly verdict: 'retry'; readonly afterMs?: number | undefined; readonly reason: string }
   | { readonly verdict: 'park'; readonly reason: string }
   | { readonly verdict: 'extend'; readonly leaseMs?: number | undefined }
@@ -25,10 +25,15 @@ type Deps = {
   readonly random: () => number;
 };
 
-/** Items that are read at once to find those that meet a filter. */
-const MAX_SEARCHED = 100;
-/** How long a call can search without finding any. The next one continues there. */
-const MAX_SEARCH_MS = 5_000;
+/** How long a pull goes on after it has found only items to park. The next one continues. */
+const MAX_PARKING_MS = 15_000;
+
+const parkedForSilence = ({ attempt, attemptNumber }: Delivery): Settlement => ({
+  attempt,
+  verdict: 'park',
+  reason: `no response from a worker in ${attemptNumber - 1} attempts`,
+  isUntried: true,
+});
 
 export class Dispatcher {
   readonly #deps: Deps;
@@ -38,29 +43,20 @@ export class Dispatcher {
     this.#deps = deps;
   }
 
-  /** Takes items that meet the filter of the subscription; see `Deliveries.take`. */
+  /** Takes items, and parks those whose workers never respond; see `Deliveries.take`. */
   async take(consumer: Consumer, options: TakeOptions): Promise<readonly Receipted[]> {
-    const { deliveries } = this.#deps;
-    const { name } = consumer;
+    const { deliveries, nowMs } = this.#deps;
     const secret = await this.#receiptSecret();
     const startedMs = performance.now();
-    let unwanted: readonly Settlement[] = [];
-    for (let { max } = options; ; max = Math.min(MAX_SEARCHED, max * 4)) {
+    for (;;) {
       const waitMs = Math.max(0, options.waitMs - (performance.now() - startedMs));
-      // Both in the same tick, so that the store gets them together.
-      const settled = unwanted.length === 0 ? null : deliveries.settle(consumer, unwanted);
-      const [taken] = await Promise.all([deliveries.take(consumer, { ...options, max, waitMs }), settled]);
-      const wanted = taken.filter((delivery) => this.#fate(consumer, delivery) === null);
-      const kept = wanted.slice(0, options.max);
-      unwanted = [
-        ...taken.flatMap((delivery) => this.#fate(consumer, delivery) ?? []),
-        ...wanted.slice(options.max).map(({ attempt }) => ({ attempt, verdict: 'release' }) as const),
-      ];
-      const isSearching = taken.length > 0 && kept.length === 0 && options.signal?.aborted !== true;
-      if (isSearching && performance.now() - startedMs < Math.max(options.waitMs, MAX_SEARCH_MS)) continue;
+      const taken = await deliveries.take(consumer, { ...options, waitMs });
+      const hopeless = taken.filter((delivery) => isHopeless(consumer, delivery, nowMs()));
       // If this fails, they are due again after their lease.
-      if (unwanted.length > 0) deliveries.settle(consumer, unwanted).catch(() => {});
-      return kept.map((delivery) => ({ ...delivery, receipt: receiptOf(delivery, name, secret) }));
+      if (hopeless.length > 0) await deliveries.settle(consumer, hopeless.map(parkedForSilence)).catch(() => {});
+      const kept = taken.filter((delivery) => !hopeless.includes(delivery));
+      if (kept.length === 0 && hopeless.length > 0 && performance.now() - startedMs < MAX_PARKING_MS) continue;
+      return kept.map((delivery) => ({ ...delivery, receipt: receiptOf(delivery, consumer.name, secret) }));
     }
   }
 
@@ -75,23 +71,15 @@ export class Dispatcher {
     return settlements.map((one) => (one === null ? 'invalid' : (outcomes[next++] ?? 'taken-over')));
   }
 
-  /** How to settle an item that no worker should get; null for the others. */
-  #fate(consumer: Consumer, delivery: Delivery): Settlement | null {
-    const { attempt, attemptNumber } = delivery;
-    if (!meets(consumer.where, delivery.item)) return { attempt, verdict: 'done' };
-    if (!isHopeless(consumer, delivery, this.#deps.nowMs())) return null;
-    const reason = `no response from a worker in ${attemptNumber - 1} attempts`;
-    return { attempt, verdict: 'park', reason, isUntried: true };
-  }
-
   #settlement(consumer: Consumer, report: Report, secret: Buffer): Settlement | null {
     const receipted = readReceipt(report.receipt, consumer.name, secret);
     if (receipted === null) return null;
     const { attempt, attemptNumber } = receipted;
     switch (report.verdict) {
       case 'done':
+        return { attempt, verdict: 'done' };
       case 'release':
-        return { attempt, verdict: report.verdict };
+        return { attempt, verdict: 'release', afterMs: report.afterMs };
       case 'extend':
         return { attempt, verdict: 'extend', leaseMs: report.leaseMs ?? consumer.leaseMs };
       case 'park':

@@ -24,9 +24,10 @@ export const isLastAttempt = ({ parkAfter }: Rules, attempt: Attempt, nowMs: num
  * Whether the workers of an item crash each time, so that nobody reports a failure. After a pause of all workers, an old
  * item still gets as many attempts as it would have had.
  */
-export function isHopeless(rules: Rules, { attemptNumber, failingSinceMs }: Attempt, nowMs: number): boolean {
+export function isHopeless(rules: Rules, delivery: Attempt & Pick<Delivery, 'mayBeParked'>, nowMs: number): boolean {
+  const { attemptNumber, failingSinceMs, mayBeParked } = delivery;
   const last = { attemptNumber: attemptNumber - 1, failingSinceMs };
-  return isLastAttempt(rules, last, nowMs) && last.attemptNumber >= attemptsIn(rules);
+  return mayBeParked && isLastAttempt(rules, last, nowMs) && last.attemptNumber >= attemptsIn(rules);
 }
 
 /** The number of attempts before an item is parked, if each fails at once. */

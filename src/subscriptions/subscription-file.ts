@@ -2,10 +2,9 @@
 import { z } from 'zod';
 import { parseFile, readBy } from '../access/json-file.ts';
 import { clientName } from '../access/key-file.ts';
-import { pathOf } from '../items/json/json-pointer.ts';
 import { inSpace } from '../items/space.ts';
 import type { Subscription } from './deliveries.ts';
-import { type Condition, where } from './item-filter.ts';
+import { type Condition, orderKey, where } from './item-filter.ts';
 import { type PushTarget, pushTarget } from './push-target.ts';
 
 /** A consumer of saved items: which it wants, and what happens if it fails. */
@@ -64,14 +63,11 @@ const subscription = z
         'must be a time like 8d, at most 30d, or a number of attempts up to 1000',
       )
       .prefault('8d'),
-    orderKey: z
-      .string()
-      .refine((text) => pathOf(text) !== null, 'must be a JSON pointer like /order/id')
-      .optional(),
+    orderKey: orderKey.optional(),
     whenParked: z.enum(['wait', 'continue']).optional(),
     push: pushTarget.optional(),
   })
-  .refine(({ orderKey, whenParked }) => orderKey !== undefined || whenParked === undefined, {
+  .refine((given) => given.orderKey !== undefined || given.whenParked === undefined, {
     path: ['whenParked'],
     message: 'needs orderKey: without an order, no item waits for a parked one',
   });

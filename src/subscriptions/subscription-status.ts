@@ -1,5 +1,5 @@
 // Whether a subscription delivers items, and what is wrong if not.
-import type { SubscriptionState } from './deliveries.ts';
+import type { Blockage, SubscriptionState } from './deliveries.ts';
 import type { Consumer } from './subscription-file.ts';
 
 type SubscriptionStatus = {
@@ -18,10 +18,34 @@ export function statusOf(
   known: SubscriptionState | null,
 ): SubscriptionStatus {
   if (consumer === undefined) return { state: 'paused', problem: 'It is not in the subscriptions file.' };
-  if (known?.isBlocked === true)
-    return { state: 'blocked', problem: 'Too many items wait or are parked, so no new ones are delivered.' };
+  if (known?.blockedBy) return { state: 'blocked', problem: problemOf(known.blockedBy) };
   if (consumer.push === undefined) return { state: 'active', problem: null };
   const { ageMs = Infinity, problem = '' } = known?.receiver ?? {};
   if (ageMs > SILENT_AFTER_MS) return { state: 'stopped', problem: 'No push workers run.' };
   return problem === '' ? { state: 'active', problem: null } : { state: 'stopped', problem };
+}
+
+function problemOf(blockage: Blockage): string {
+  switch (blockage.limit) {
+    case 'waiting-items':
+      return 'Too many items wait for a retry, so new ones are held back until fewer do.';
+    case 'parked-items':
+      return 'Too many items are parked, so new ones are held back. Retry or drop them.';
+    case 'order-queue':
+      return `Too many items wait for their order key, such as that of item ${blockage.heldBy}, so no new ones are delivered.`;
+  }
+}
+
+export const LIMITS = ['waiting-items', 'parked-items', 'order-queue', 'pause', 'concurrency', 'rate'] as const;
+
+/** The limit that holds items back now, or null. */
+export function limitOf(
+  consumer: Pick<Consumer, 'push'> | undefined,
+  known: SubscriptionState,
+): (typeof LIMITS)[number] | null {
+  if (known.blockedBy !== null) return known.blockedBy.limit;
+  if (known.pausedUntilMs !== null) return 'pause';
+  if (consumer?.push === undefined || known.unread + known.waiting === 0) return null;
+  if (known.leased >= consumer.push.concurrency) return 'concurrency';
+  return known.isAtRate && consumer.push.perSecond !== undefined ? 'rate' : null;
 }

@@ -1,256 +1,345 @@
-// Subscriptions with a real Redis set. delivery-model.test.ts compares what they hand out with a model.
+// What only subscriptions in Redis have: several instances, connections that break, and logs that are read elsewhere. See
+// delivery-examples.test.ts for the states of an item.
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import { ServiceFailure } from '../../src/items/errors.ts';
-import type { Content } from '../../src/items/content.ts';
-import { formatItemId, type ItemPosition } from '../../src/items/item.ts';
-import type { AttemptResult, Delivery, Subscription, TakeOptions } from '../../src/subscriptions/deliveries.ts';
-import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
-import { itemsKey } from '../../src/redis/data/keys.ts';
+import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
+import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import {
-  command,
-  confirmed,
-  expire,
-  onlyShard,
-  openTestStore,
-  openUncheckedStore,
-  redisAtMaster,
-  saved,
-  singleShard,
-} from '../support/open-store.ts';
+  AT_ONCE,
+  DONE,
+  ENDED,
+  idsOf,
+  LATER,
+  numbered,
+  ofType,
+  ORDERED,
+  PARK,
+  positionAt,
+  subscribe,
+} from '../support/delivery-examples.ts';
+import { onlyShard, openTestStore, openUncheckedStore, redisAtMaster, singleShard } from '../support/open-store.ts';
+import { openRedisStore } from '../support/redis-deliveries.ts';
 
-const store = await openTestStore();
-const redis = await redisAtMaster();
+const WAITS = { waitMs: 600_000 };
 
-const LONG: TakeOptions = { max: 100, leaseMs: 60_000, waitMs: 0 };
-const ENDED: TakeOptions = { ...LONG, leaseMs: 0 };
-const DONE = { verdict: 'done' } as const;
-
-/** Saves contents in one batch. */
-const save = (contents: readonly (string | Content)[], source = 'anonymous'): Promise<ItemPosition[]> =>
-  saved(store, ...contents.map((content) => command(content, { source })));
-const numbered = (name: string, count: number) => Array.from({ length: count }, (_, n) => `${name} ${n}`);
-const idsOf = (taken: readonly Delivery[]) => taken.map(({ item }) => item.id);
-
-/** A subscription, by default to items that are saved from now on. */
-async function subscribe(name: string, more: Partial<Subscription> = {}, { deliveries } = store) {
-  const subscription: Subscription = { name, from: 'now', ...more };
-  await deliveries.create(subscription);
-  const take = (options = LONG) => deliveries.take(subscription, options);
-  return {
-    subscription,
-    take,
-    /** Takes items until there are as many as expected. */
-    some: async (count: number, options = LONG): Promise<Delivery[]> => {
-      const taken: Delivery[] = [];
-      while (taken.length < count) {
-        const next = await take({ ...options, waitMs: 20_000 });
-        if (next.length === 0) throw new Error(`only ${taken.length} of ${count} items came`);
-        taken.push(...next);
-      }
-      return taken;
-    },
-    settle: (taken: readonly Delivery[], result: AttemptResult) =>
-      deliveries.settle(
-        subscription,
-        taken.map(({ attempt }) => ({ attempt, ...result })),
-      ),
-    state: () => deliveries.state(name),
-  };
+/** A subscription, the same at another instance, and items. */
+async function twoInstances(contents: readonly object[], more = {}) {
+  const store = await openRedisStore();
+  const [here, there] = [await subscribe(store, more), await subscribe({ deliveries: await store.instance() }, more)];
+  return { ...store, here, there, ids: await store.save(contents) };
 }
 
-test('a waiting consumer gets an item that is saved later, and one that is given back', async () => {
-  const { some, settle } = await subscribe('waits');
-  const waiting = some(1);
-  const [position] = await save(['comes later']);
-  const first = await waiting;
-  expect(idsOf(first)).toEqual([formatItemId(position!)]);
-  const again = some(1);
-  await settle(first, { verdict: 'release' });
-  expect(await again).toMatchObject([{ item: first[0]!.item, attemptNumber: 1, failingSinceMs: null }]);
-});
-
-test('an aborted wait ends, and takes nothing away from others', async () => {
-  const { take } = await subscribe('aborts');
-  const ending = new AbortController();
-  const waiting = take({ ...LONG, waitMs: 60_000, signal: ending.signal });
-  ending.abort();
-  expect(await waiting).toEqual([]);
-});
-
-describe('an item that failed', () => {
-  test('comes again after the delay, and its history has each attempt', async () => {
-    const { some, settle, state, subscription } = await subscribe('retries');
-    const [position] = await save(['fails twice']);
-    const first = await some(1);
-    const retry = { verdict: 'retry', afterMs: 100, reason: 'HTTP 500' } as const;
-    await settle(first, retry);
-    const lastFailure = { itemId: formatItemId(position!), reason: 'HTTP 500' };
-    expect(await state()).toMatchObject({ leased: 0, waiting: 1, lastFailure });
-    expect(await some(1)).toMatchObject([{ attemptNumber: 2, failingSinceMs: expect.any(Number) }]);
-    // An attempt that is over changes nothing, unless it was successful after all.
-    expect(await settle(first, retry)).toEqual(['taken-over']);
-    expect(await settle(first, DONE)).toEqual(['settled']);
-    const histories = await store.deliveries.historyOf(position!);
-    expect(histories.find((one) => one.subscription === subscription.name)).toMatchObject({
-      state: 'finished',
-      attempts: [
-        { attemptNumber: 1, outcome: 'HTTP 500' },
-        { attemptNumber: 2, outcome: 'done' },
-      ],
-    });
+describe('a waiting pull', () => {
+  test('gets an item that is saved later, and one that another instance gives back', async () => {
+    const { here, there, save } = await twoInstances([]);
+    const waiting = here.take(WAITS);
+    await here.take();
+    const ids = await save(numbered(1));
+    const first = await waiting;
+    expect(idsOf(first)).toEqual(ids);
+    const again = here.take(WAITS);
+    await here.take();
+    await there.settle(first, { verdict: 'release' });
+    expect(await again).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 1 }]);
   });
 
-  test('leaves nothing behind when it is erased', async () => {
-    const { some, settle, state, subscription } = await subscribe('erased');
-    const [position] = await save(['to be erased']);
-    await settle(await some(1), { verdict: 'park', reason: 'quotes the content' });
-    expect(await store.erasure.erase(position!)).toBe('erased');
-    expect(await store.deliveries.parked(subscription.name, null, 1)).toEqual({ items: [], next: null });
-    expect(await state()).toMatchObject({ parked: 0, lastFailure: null });
+  test('gets the place that another instance frees', async () => {
+    const { here, there, ids } = await twoInstances(numbered(2));
+    const limits = { leased: 1 };
+    const first = await there.take({ limits });
+    const waiting = here.take({ ...WAITS, limits });
+    await here.take({ limits });
+    await there.settle(first, DONE);
+    expect(idsOf(await waiting)).toEqual([ids[1]]);
+  });
+
+  test('notices a seek at another instance', async () => {
+    const { here, there, ids, deliveries } = await twoInstances(numbered(1));
+    await there.settle(await there.take(), DONE);
+    const waiting = there.take(WAITS);
+    await there.take();
+    await deliveries.seek(here.name, 'beginning');
+    expect(idsOf(await waiting)).toEqual(ids);
+  });
+
+  test('ends when it is aborted, and takes nothing away from others', async () => {
+    const { here, ids } = await twoInstances(numbered(1));
+    const ending = new AbortController();
+    const waiting = here.take({ ...WAITS, signal: ending.signal });
+    ending.abort();
+    expect(await waiting).toEqual([]);
+    expect(await here.take(WAITS)).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 1 }]);
   });
 });
 
-const event = (order: number, n: number): Content => ({ kind: 'json', text: JSON.stringify({ order, n }) });
-const contentsOf = (taken: readonly Delivery[]) => taken.map(({ item }) => item.content);
-
-describe('items with an order key', () => {
-  // In earlier versions, each log had its own clock, so ids were equal in a batch, and reversed after a failover.
-  test.each(['1000-0', '2000-0'])(
-    'come one after the other if an earlier version saved the first as %s',
-    async (id) => {
-      const own = await openTestStore();
-      const saveAt = (partition: number, at: string, { text }: Content) =>
-        redis.xadd(itemsKey(own.space, partition), at, 'c', text, 'm', 'j anonymous token');
-      const { take, settle } = await subscribe('old-ids', { from: 'beginning', orderKey: '/order' }, own);
-      await saveAt(3, id, event(1, 1));
-      const first = await take();
-      await saveAt(2, '1000-0', event(1, 2));
-      expect(await take()).toEqual([]);
-      await settle(first, DONE);
-      expect(contentsOf(await take())).toEqual([event(1, 2)]);
-    },
-  );
-
-  test('do not wait for an erased one after a replay', async () => {
-    const own = await openTestStore();
-    const { take, subscription } = await subscribe('skips', { from: 'beginning', orderKey: '/order' }, own);
-    // In different partitions.
-    const positions = await saved(own, ...Array.from({ length: 20 }, (_, n) => command(event(1, n))));
-    expect(await take()).toHaveLength(1);
-    const isBesideFirst = ({ partition }: ItemPosition) => partition === positions[0]!.partition;
-    for (const position of positions.filter(isBesideFirst)) expect(await own.erasure.erase(position)).toBe('erased');
-    await own.deliveries.seek(subscription.name, 'now');
-    const next = positions.findIndex((position) => !isBesideFirst(position));
-    expect(contentsOf(await take())).toEqual([event(1, next)]);
+describe('two instances', () => {
+  test('hand out each item once, and count each unwanted one once', async () => {
+    const contents = numbered(300).map(({ n }) => ({ n, type: n % 3 === 0 ? 'paid' : 'draft' }));
+    const { here, there, ids } = await twoInstances(contents, ofType('paid'));
+    const drain = async (one: typeof here): Promise<string[]> => {
+      const taken = idsOf(await one.take({ max: 3 }));
+      return taken.length === 0 ? [] : [...taken, ...(await drain(one))];
+    };
+    const all = await Promise.all([here, there, here, there].map(drain));
+    expect(all.flat().toSorted()).toEqual(ids.filter((_, n) => n % 3 === 0).toSorted());
+    expect(await here.state()).toMatchObject({ unread: 0, leased: 100, filtered: 200 });
   });
 
-  test('no longer wait for each other after the order key was removed', async () => {
-    const { some, subscription } = await subscribe('was-ordered', { orderKey: '/order' });
-    await save([event(4, 1), event(4, 2), event(4, 3)]);
-    await some(1);
-    const unordered = await subscribe(subscription.name);
-    expect(contentsOf(await unordered.some(2))).toEqual([event(4, 2), event(4, 3)]);
+  test('leave no gap if one has moved the position back', async () => {
+    const { here, there, ids, save, deliveries } = await twoInstances(numbered(8), ORDERED);
+    await there.settle(await there.take(), DONE);
+    ids.push(...(await save(numbered(8, { order: 1 }))));
+    await deliveries.seek(here.name, 'beginning');
+    expect(idsOf(await there.take({ max: 1 }))).toEqual([ids[0]]);
+  });
+
+  test('hand out no item that the other has erased after it was read', async () => {
+    const { there, ids, erase } = await twoInstances(numbered(3));
+    await there.take({ max: 1 });
+    await erase(ids[1]!);
+    expect(idsOf(await there.take())).toEqual([ids[2]]);
   });
 });
 
-/** Deliveries of the shared store over other connections. */
-const deliveriesOver = (shards: ReturnType<typeof onlyShard>) => {
-  const observer = { acknowledged() {}, unconfirmed() {} };
-  return new RedisDeliveries({ shards, observer, items: store.items, deadlineMs: 60_000 });
-};
-
-test('what a lost reply handed out comes at once, as if nobody had tried', async () => {
-  const { subscription } = await subscribe('loses-replies');
-  const ids = (await save(numbered('lost reply', 5))).map(formatItemId);
-  let replies = 0;
-  const ackRule = () => ({ commands: [], judge: () => (replies++ < 3 ? ('short_wait' as const) : null) });
-  const { space } = store;
-  const shards = singleShard({ ...onlyShard(redis, space).shardOf(0), deliveries: { redis, ackRule } }, space);
-  const taken = await deliveriesOver(shards).take(subscription, { ...LONG, leaseMs: 43_200_000 });
-  expect(idsOf(taken).toSorted()).toEqual(ids.toSorted());
-  expect(taken.map(({ attemptNumber }) => attemptNumber)).toEqual(ids.map(() => 1));
-  expect(replies).toBe(4);
-});
-
-test('a connection that breaks before a call takes nothing away from consumers', async () => {
-  const { subscription } = await subscribe('keeps-leases');
-  await save(['stays with its consumer']);
-  let isBroken = false;
-  const evalsha = async (...args: Parameters<Redis['evalsha']>) => {
-    if (!isBroken) return redis.evalsha(...args);
-    isBroken = false;
-    throw new Error('Connection is closed.');
+test('subscriptions of one instance read each content once', async () => {
+  const { redis, space, save, instance } = await openRedisStore();
+  const log = redisLogReader(onlyShard(redis, space));
+  let read = 0;
+  const after: LogReader['after'] = async (...args) => {
+    const pages = await log.after(...args);
+    read += pages.flatMap(({ entries }) => entries).length;
+    return pages;
   };
-  const breaking = new Proxy(redis, {
-    get: (target, name) => (name === 'evalsha' ? evalsha : Reflect.get(target, name, target)),
+  const deliveries = await instance({ log: { ...log, after } });
+  await save(numbered(10));
+  for (const name of ['first', 'second'])
+    expect(await (await subscribe({ deliveries }, { name })).take()).toHaveLength(10);
+  expect(read).toBe(10);
+});
+
+test('the rate counts only wanted items', async () => {
+  const contents = numbered(100).map(({ n }) => ({ n, type: n % 50 === 49 ? 'paid' : 'draft' }));
+  const { here, ids } = await twoInstances(contents, ofType('paid'));
+  const limits = { perSecond: 0.001 };
+  expect(idsOf(await here.take({ limits }))).toEqual([ids[49]]);
+  expect(await here.take({ limits })).toEqual([]);
+  expect(await here.state()).toMatchObject({ isAtRate: true });
+});
+
+test('`unread` is an estimate after a seek into a long log, until its end is read', async () => {
+  const { here, ids, deliveries } = await twoInstances(numbered(400));
+  await deliveries.seek(here.name, positionAt(ids[200]));
+  expect(await here.state()).toMatchObject({ isUnreadGuessed: true });
+  for (let n = 0; n < 3; n++) await here.take();
+  expect(await here.state()).toMatchObject({ isUnreadGuessed: false, unread: 0, leased: 200 });
+});
+
+describe('a connection', () => {
+  test('that loses a reply gives its items back at once, as if nobody had tried', async () => {
+    const { redis, space, save, instance } = await openRedisStore();
+    let lost = 0;
+    const ackRule = () => ({ commands: [], judge: () => (lost-- > 0 ? ('short_wait' as const) : null) });
+    const shards = singleShard({ ...onlyShard(redis, space).shardOf(0), deliveries: { redis, ackRule } }, space);
+    const { take } = await subscribe({ deliveries: await instance({ shards }) });
+    await take();
+    const ids = await save(numbered(5));
+    lost = 3;
+    expect(await take()).toMatchObject(ids.map((id) => ({ item: { id }, attemptNumber: 1, isRetry: false })));
+    expect(lost).toBeLessThan(0);
   });
-  const deliveries = deliveriesOver(onlyShard(breaking, store.space));
-  expect(await deliveries.take(subscription, LONG)).toHaveLength(1);
-  isBroken = true;
-  expect(await deliveries.take(subscription, LONG)).toEqual([]);
-  expect(isBroken).toBe(false);
+
+  test('that breaks before a call takes nothing away from consumers', async () => {
+    const { redis, save, instance } = await openRedisStore();
+    await save(numbered(1));
+    let isBroken = false;
+    const evalsha = async (...args: Parameters<Redis['evalsha']>) => {
+      if (!isBroken) return redis.evalsha(...args);
+      isBroken = false;
+      throw new Error('Connection is closed.');
+    };
+    const breaking = new Proxy(redis, {
+      get: (target, name) => (name === 'evalsha' ? evalsha : Reflect.get(target, name, target)),
+    });
+    const { take } = await subscribe({ deliveries: await instance({}, breaking) });
+    expect(await take()).toHaveLength(1);
+    isBroken = true;
+    expect(await take()).toEqual([]);
+    expect(isBroken).toBe(false);
+  });
+
+  test('that is replaced after a read hands out nothing that a failover has removed', async () => {
+    const { redis, space, save, instance } = await openRedisStore(1);
+    const own = await redisAtMaster();
+    const log = redisLogReader(onlyShard(own, space));
+    let unconfirmed: string | undefined;
+    const after: LogReader['after'] = async (...args) => {
+      const pages = await log.after(...args);
+      if (unconfirmed === undefined) return pages;
+      await redis.xdel(itemsKey(space, 0), unconfirmed.replace(/-0$/, ''));
+      unconfirmed = undefined;
+      own.disconnect(true);
+      await new Promise((resolve) => own.once('ready', resolve));
+      return pages;
+    };
+    const { take } = await subscribe({ deliveries: await instance({ log: { ...log, after } }, own) });
+    const ids = await save(numbered(2));
+    unconfirmed = ids[1];
+    expect(idsOf(await take())).toEqual([ids[0]]);
+  });
 });
 
-test('items whose contents expire are counted as missed, unread ones and others', async () => {
-  const own = await openTestStore();
-  const { take, state } = await subscribe('slow', { from: 'beginning' }, own);
-  await saved(own, ...numbered('expires', 20).map((text) => command(text)));
-  expect(await take({ ...ENDED, max: 3 })).toHaveLength(3);
-  await expire(redis, own.space, -60_000);
-  expect(await state()).toMatchObject({ unread: 0, missed: 17 });
-  await confirmed(own, [command('comes after them')]);
-  expect(await take()).toHaveLength(1);
-  expect(await state()).toMatchObject({ unread: 0, leased: 1, waiting: 0, missed: 20 });
+/** Moves the log to another key, which only the reader knows. */
+async function archived(contents: readonly object[], more = {}) {
+  const { redis, space, save, instance } = await openRedisStore(1);
+  const ids = await save(contents);
+  const elsewhere = { ...space, prefix: `${space.prefix}elsewhere:` };
+  await redis.rename(itemsKey(space, 0), itemsKey(elsewhere, 0));
+  const reader = redisLogReader(onlyShard(redis, elsewhere));
+  const broken = new Set<'after' | 'at'>();
+  const failure = new ServiceFailure('store-unavailable', 'the archive is away');
+  const log: LogReader = {
+    ...reader,
+    after: (...args) => (broken.has('after') ? Promise.reject(failure) : reader.after(...args)),
+    at: (...args) => (broken.has('at') ? Promise.reject(failure) : reader.at(...args)),
+  };
+  const open = async () => subscribe({ deliveries: await instance({ log }) }, more);
+  return { ids, broken, failure, open };
+}
+
+describe('entries from elsewhere', () => {
+  test('are delivered in order, and again', async () => {
+    const { ids, open } = await archived(numbered(2, { order: 1 }), ORDERED);
+    for (const [id, result] of [
+      [ids[0], AT_ONCE],
+      [ids[0], DONE],
+      [ids[1], DONE],
+    ] as const) {
+      const { take, settle } = await open();
+      const taken = await take();
+      expect(idsOf(taken)).toEqual([id]);
+      await settle(taken, result);
+    }
+  });
+
+  test('are never skipped while they cannot be read, and hold up no others', async () => {
+    const { ids, broken, failure, open } = await archived(numbered(3));
+    await (await open()).take({ ...ENDED, max: 1 });
+    broken.add('after');
+    const { take, state } = await open();
+    expect(idsOf(await take(ENDED))).toEqual([ids[0]]);
+    broken.add('at');
+    await expect(take()).rejects.toBe(failure);
+    broken.delete('after');
+    expect(idsOf(await take())).toEqual(ids.slice(1));
+    expect(await state()).toMatchObject({ waiting: 1, leased: 2, missed: 0 });
+  });
 });
 
-test('a call fails while the instance does not know the layout of the data', async () => {
-  const unchecked = openUncheckedStore({ deadlineMs: 100 });
-  await expect(unchecked.deliveries.take({ name: 'early', from: 'now' }, LONG)).rejects.toThrow(ServiceFailure);
+describe('what earlier versions have left', () => {
+  // In 0.2.0, each log had its own clock, so ids were equal in a batch, and reversed after a failover.
+  test.each(['1000-0', '2000-0'])('keeps its order if the first id is %s', async (id) => {
+    const store = await openRedisStore();
+    const saveAt = (partition: number, at: string, n: number) =>
+      store.redis.xadd(itemsKey(store.space, partition), at, 'c', `{"order":1,"n":${n}}`, 'm', 'j anonymous token');
+    const { take, settle } = await subscribe(store, ORDERED);
+    await saveAt(3, id, 1);
+    const first = await take();
+    await saveAt(2, '1000-0', 2);
+    expect(await take()).toEqual([]);
+    await settle(first, DONE);
+    expect(idsOf(await take())).toEqual(['1000-0-2']);
+  });
+
+  test('is filtered when its turn comes, is found, and has no outcome that nobody knows', async () => {
+    const store = await openRedisStore(1);
+    const { redis, space, erase } = store;
+    const types = ['paid', 'paid', 'paid', 'draft', 'paid'];
+    const ids = await store.save(types.map((type, n) => ({ type, n, order: 1 })));
+    const { name, take, settle, state, history, outcomes } = await subscribe(store, ORDERED);
+    await settle(await take(), DONE);
+    await settle(await take(), LATER);
+    // As 0.3.0 leaves it, which queues items before it applies the filter.
+    const keys = keysOfSubscription(space, 0, name);
+    await redis.del(keys.keys, keys.marks);
+    await redis.hdel(keys.state, 'own', 'filter');
+    const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
+    expect(await state()).toMatchObject({ hasFormerDone: true });
+    expect(await history(ids[4])).toMatchObject({ state: 'waiting' });
+    await erase(ids[1]!);
+    for (const id of [ids[2], ids[4]]) {
+      const taken = await updated.take();
+      expect(idsOf(taken)).toEqual([id]);
+      await settle(taken, DONE);
+    }
+    expect(await outcomes(ids)).toEqual([null, null, 'done', 'filtered', 'done']);
+  });
+});
+
+describe('outcomes', () => {
+  test('take no memory for items that are done or filtered out', async () => {
+    const { here, redis, space, save } = await twoInstances([], { ...ORDERED, ...ofType('paid') });
+    const finish = async (from: number): Promise<number[]> => {
+      await save(numbered(100).map(({ n }) => ({ order: from + n, type: n % 2 === 0 ? 'paid' : 'draft' })));
+      await here.settle(await here.take(), DONE);
+      const keys = Object.values(keysOfSubscription(space, 0, here.name));
+      const lengths = keys.map(async (key) =>
+        (await redis.type(key)) === 'hash' ? redis.hlen(key) : redis.zcard(key),
+      );
+      return Promise.all(lengths);
+    };
+    const first = await finish(0);
+    expect(await finish(100)).toEqual(first);
+  });
+
+  test('are unknown, and never done, when too many items were dropped since', async () => {
+    const store = await openRedisStore(1);
+    const deliveries = await store.instance({ maxWaiting: 2 });
+    const { name, take, settle, outcomes } = await subscribe({ deliveries });
+    const ids = await store.save(numbered(4));
+    for (const result of [PARK, DONE, PARK, PARK]) {
+      await settle(await take({ max: 1 }), result);
+      await deliveries.dropParked(name, 'all');
+    }
+    expect(await outcomes(ids)).toEqual([null, 'done', 'dropped', 'dropped']);
+  });
+});
+
+test('an id that is not erased lowers no count', async () => {
+  const { here, erase } = await twoInstances(numbered(20));
+  await erase('99999999999999-0-0');
+  expect(await here.state()).toMatchObject({ unread: 20 });
 });
 
 test('a changed space gets nothing of what waits in the former one', async () => {
-  const { some, subscription } = await subscribe('moves');
-  await save(['belongs to the former space']);
-  await some(1, ENDED);
-  const changed = { ...subscription, space: 'acme' };
-  expect(await store.deliveries.create(changed)).toBe(false);
-  expect(await store.deliveries.take(changed, LONG)).toEqual([]);
-  expect(await some(1)).toHaveLength(1);
-  await store.deliveries.remove(subscription.name);
-  expect(await store.deliveries.create(changed)).toBe(true);
+  const { here, deliveries } = await twoInstances(numbered(1));
+  await here.take(ENDED);
+  const changed = { name: here.name, space: 'acme', from: 'now' } as const;
+  expect(await deliveries.create(changed)).toBe(false);
+  expect(await deliveries.take(changed, { max: 1, leaseMs: 1, waitMs: 0 })).toEqual([]);
+  expect(await here.take()).toHaveLength(1);
+  await deliveries.remove(here.name);
+  expect(await deliveries.create(changed)).toBe(true);
+});
+
+test('a call fails while the instance does not know the layout of the data', async () => {
+  const { deliveries } = openUncheckedStore({ deadlineMs: 100 });
+  const taking = deliveries.take({ name: 'early', from: 'now' }, { max: 1, leaseMs: 1, waitMs: 0 });
+  await expect(taking).rejects.toThrow(ServiceFailure);
 });
 
 test('the last report about a receiver is kept', async () => {
-  await store.deliveries.reportReceiver('reported', 'too early');
-  const { state } = await subscribe('reported');
+  const store = await openRedisStore();
+  await store.deliveries.reportReceiver('example', 'too early');
+  const { state } = await subscribe(store);
   expect(await state()).toMatchObject({ receiver: null });
-  await store.deliveries.reportReceiver('reported', 'it is down');
-  expect((await state())?.receiver).toEqual({ ageMs: expect.any(Number), problem: 'it is down' });
-});
-
-test('limits hold for all consumers together', async () => {
-  const { take, some, settle } = await subscribe('limited');
-  await save(numbered('limited', 10));
-  const limited = { ...LONG, limits: { leased: 3 } };
-  const taken = await take(limited);
-  expect(taken).toHaveLength(3);
-  expect(await take(limited)).toEqual([]);
-  const next = some(2, limited);
-  await settle(taken.slice(0, 2), DONE);
-  expect(await next).toHaveLength(2);
-});
-
-test('a subscription gets only the items of its sources', async () => {
-  const { take } = await subscribe('filtered', { sources: ['payments', 'shop'] });
-  await save(['other source']);
-  const ids = (await save(['a payment'], 'payments')).map(formatItemId);
-  expect(idsOf(await take())).toEqual(ids);
+  await store.deliveries.reportReceiver('example', 'it is down \ud83d');
+  expect((await state())?.receiver).toEqual({ ageMs: expect.any(Number), problem: 'it is down \ufffd' });
 });
 
 test('all instances sign receipts with the same secret', async () => {
-  const other = await openTestStore({ space: store.space });
-  const secret = await store.deliveries.receiptSecret();
+  const { deliveries, space } = await openRedisStore();
+  const secret = await deliveries.receiptSecret();
   expect(secret).toHaveLength(32);
-  expect(await other.deliveries.receiptSecret()).toEqual(secret);
+  expect(await (await openTestStore({ space })).deliveries.receiptSecret()).toEqual(secret);
 });

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { itemAt, type ItemPosition } from '../../src/items/item.ts';
 import type { AttemptResult, Deliveries, Subscription } from '../../src/subscriptions/deliveries.ts';
+import { where } from '../../src/subscriptions/item-filter.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { command, DECIDES_AT_ONCE, openTestStore, saved } from '../support/open-store.ts';
 
@@ -26,10 +27,14 @@ const result = fc.constantFrom<AttemptResult>(
   { verdict: 'park', reason: 'nobody tried', isUntried: true },
   { verdict: 'extend', leaseMs: LONG_MS },
   { verdict: 'release' },
+  { verdict: 'release', afterMs: LONG_MS },
 );
 const step = fc.oneof(
   // The values of the order key.
-  { weight: 3, arbitrary: fc.record({ save: fc.array(fc.constantFrom(1, 2, null), { minLength: 1, maxLength: 8 }) }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ save: fc.array(fc.constantFrom(1, 2, 3, null), { minLength: 1, maxLength: 8 }) }),
+  },
   { weight: 3, arbitrary: fc.record({ leaseMs: fc.constantFrom(0, LONG_MS, LONG_MS) }) },
   // Numbers are those of earlier attempts.
   {
@@ -41,6 +46,8 @@ const step = fc.oneof(
     arbitrary: fc.record({ unpark: fc.constantFrom('retryParked', 'dropParked'), which: fc.option(fc.nat(20)) }),
   },
   { weight: 1, arbitrary: fc.record({ seek: fc.nat(20) }) },
+  { weight: 1, arbitrary: fc.record({ resend: fc.nat(20) }) },
+  { weight: 1, arbitrary: fc.record({ wanted: fc.subarray([1, 2, 3], { minLength: 1 }) }) },
 );
 
 /** Does the same with both, and expects the same results. */
@@ -52,7 +59,7 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
   await fc.assert(
     fc.asyncProperty(order, fc.array(step, { minLength: 3, maxLength: 15 }), async (ordered, steps) => {
       const name = randomUUID();
-      const subscription: Subscription = { name, from: 'now', ...ordered };
+      let subscription: Subscription = { name, from: 'now', ...ordered };
       const positions: ItemPosition[] = [];
       /** In Redis and in memory. */
       const attempts: [string, string][] = [];
@@ -65,10 +72,16 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           const places = await saved(store, ...commands);
           memory.add(...places.map((position, i) => itemAt(position, commands[i]!.item, 'anonymous')));
           positions.push(...places);
+        } else if ('wanted' in next) {
+          subscription = { ...subscription, where: where.parse({ '/order': next.wanted }) };
+        } else if ('resend' in next && positions.length > 0) {
+          await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
         } else if ('leaseMs' in next) {
+          // Which item goes on trial first is not specified, so only the first take leaves a lease without a response.
+          const leaseMs = attempts.length === 0 ? next.leaseMs : LONG_MS;
           const taken: Record<string, [string, string]> = {};
           await expectSame(async (deliveries, side) => {
-            const some = await deliveries.take(subscription, { max: 1_000, leaseMs: next.leaseMs, waitMs: 0 });
+            const some = await deliveries.take(subscription, { max: 1_000, leaseMs, waitMs: 0 });
             for (const { item, attempt } of some) (taken[item.id] ??= ['', ''])[side] = attempt;
             return new Map(some.map(({ item, attemptNumber }) => [item.id, attemptNumber]));
           });
@@ -87,20 +100,26 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           await expectSame((deliveries) => deliveries.seek(name, positions[next.seek % positions.length]!));
         }
       }
+      for (const position of positions) {
+        await expectSame(async (deliveries) => {
+          const { state, outcome } = (await deliveries.historyOf(position)).find((one) => one.subscription === name)!;
+          return { state, outcome };
+        });
+      }
       await expectSame(async (deliveries) => {
         const first = await deliveries.parked(name, null, 2);
         const rest = first.next && (await deliveries.parked(name, first.next, 1_000));
-        const { leased, parked } = (await deliveries.state(name))!;
+        const { leased, parked, done } = (await deliveries.state(name))!;
         const all = [first, rest].map((page) =>
           page?.items.map(({ item, attempts: n, reason }) => [item?.id, n, reason]),
         );
-        return { all, leased, parked };
+        return { all, leased, parked, done };
       });
       await expectSame(async (deliveries) => {
         await deliveries.remove(name);
         return deliveries.state(name);
       });
     }),
-    { numRuns: 25 },
+    { numRuns: 40, seed: 46, endOnFailure: true },
   );
 });

@@ -60,9 +60,9 @@ test('a subscription continues where it was', async () => {
   const options = { max: 100, leaseMs: 600_000, waitMs: 0 };
   // The test before has moved the partition to the second master.
   const [other, owner] = await moves.cluster.masters();
-  const clients = [owner!, other!].map((node) => new Redis(clientOptions(node)));
+  const clients = [owner!, other!].map((node) => new Redis({ ...clientOptions(node), protocol: 2 }));
   const [before, after] = clients.map((redis) => {
-    const shards = { ...onlyShard(redis, moves.space), isCluster: true, partitionsOf: () => [0] };
+    const shards = { ...onlyShard(redis, { ...moves.space, partitions: 1 }), isCluster: true };
     const observer = { acknowledged() {}, unconfirmed() {} };
     return new RedisDeliveries({ shards, observer, items: { find: async () => null }, deadlineMs: 60_000 });
   });

@@ -1,6 +1,6 @@
 // Counts past items that a subscription would get, to try a changed filter before `seek`.
 import type { ItemStore, ListCursor } from '../../items/ports.ts';
-import { meets } from '../../subscriptions/item-filter.ts';
+import { wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 
 const PAGE_ITEMS = 1_000;
@@ -16,7 +16,7 @@ type Counted = {
 
 /** Counts items that were saved at `sinceMs` or later. `isWanted` is false once the client is gone. */
 export async function countMatches(
-  { sources, where, space = '' }: Consumer,
+  consumer: Consumer,
   sinceMs: number,
   store: Pick<ItemStore, 'list'>,
   partitions: number,
@@ -32,14 +32,14 @@ export async function countMatches(
   while (from !== null && isWanted()) {
     const isLate = performance.now() - startedMs > MAX_COUNT_MS;
     if (isLate && last.ms > sinceMs) return { matching, untilMs: last.ms };
-    const page = await store.list(from, PAGE_ITEMS, { space, isWanted });
+    const page = await store.list(from, PAGE_ITEMS, { space: consumer.space ?? '', isWanted });
     for (const item of page.items) {
       const ms = Date.parse(item.createdAt);
       if (ms !== last.ms) {
         matching += last.matching;
         last = { ms, matching: 0 };
       }
-      if (sources?.includes(item.source) !== false && meets(where, item)) last.matching++;
+      if (wants(consumer, item)) last.matching++;
     }
     from = page.next;
   }

@@ -52,9 +52,10 @@ export async function historyOf(request: FastifyRequest, deps: Deps, position: I
     id: formatItemId(position),
     createdAt: new Date(position.ms).toISOString(),
     repeats: repeats.map(({ atMs, count, differing }) => ({ at: timeOf(atMs), count, differing })),
-    deliveries: visible.map(({ subscription, state, dueMs, attempts }) => ({
+    deliveries: visible.map(({ subscription, state, outcome: ending, dueMs, attempts }) => ({
       subscription,
       state,
+      outcome: ending,
       dueAt: timeOf(dueMs),
       attempts: attempts.map(({ atMs, attemptNumber, outcome }) => ({
         attempt: attemptNumber,

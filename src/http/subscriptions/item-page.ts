@@ -3,13 +3,12 @@ import { parse } from 'node:querystring';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { formatItemId, itemJson, type ItemPosition, parseItemId } from '../../items/item.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
-import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { pageWith } from '../routes/problem-pages.ts';
 import { spaceIn } from '../server/authentication.ts';
 import { addBodyParser } from '../server/body-parser.ts';
 import { HTML } from '../server/responses.ts';
 import { findItems, historyOf, type ItemHistory } from './item-history.ts';
-import { statesOf } from './subscription-states.ts';
+import { type StateDeps, statesOf } from './subscription-states.ts';
 
 const HEADERS = {
   'content-type': HTML,
@@ -37,7 +36,7 @@ const send = (reply: FastifyReply, title: string, text: string): FastifyReply =>
 const notFound = (reply: FastifyReply): FastifyReply =>
   send(reply.code(404), 'No such item', '<p>No item has this id, deduplication key or content, or it was erased.');
 
-export async function itemPage(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): Promise<void> {
+export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<void> {
   addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes.toString());
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
     const item = position && (await deps.store.find(position, spaceIn(request)));
@@ -83,7 +82,7 @@ function tableOf(states: Awaited<ReturnType<typeof statesOf>>): string {
     const { lastFailure: failure, oldestUnfinishedAt: oldest } = one;
     const cells = [
       escaped(one.name),
-      one.problem === null ? one.state : `${one.state}: ${escaped(one.problem)}`,
+      [one.problem === null ? one.state : `${one.state}: ${one.problem}`, ...one.warnings].map(escaped).join('<br>'),
       oldest === null ? '' : `since ${oldest}`,
       ...[one.unread, one.leased, one.waiting, one.parked, one.missed].map((count) => count ?? ''),
       failure === null ? '' : `${linkTo(failure.id)} ${escaped(failure.error)}`,
@@ -109,9 +108,10 @@ function textOf({ id, createdAt, repeats, deliveries }: ItemHistory): string {
   const again = repeats.reduce((sum, { count }) => sum + count, 0);
   const differing = repeats.reduce((sum, one) => sum + one.differing, 0);
   const last = repeats.at(-1)?.at;
-  const rows = deliveries.map(({ subscription, state, dueAt, attempts }) => {
+  const rows = deliveries.map(({ subscription, state, outcome: ending, dueAt, attempts }) => {
+    const shown = state === 'finished' ? `finished: ${ending ?? 'outcome unknown'}` : state;
     const lines = attempts.map(({ attempt, at, outcome }) => `${attempt}: ${at} ${escaped(outcome)}`);
-    return `<tr><td>${escaped(subscription)}<td>${state}${dueAt === null ? '' : ` until ${dueAt}`}<td>${lines.join('<br>')}`;
+    return `<tr><td>${escaped(subscription)}<td>${shown}${dueAt === null ? '' : ` until ${dueAt}`}<td>${lines.join('<br>')}`;
   });
   return `<p>Saved ${createdAt}. <a href="/item/${id}">Link to this page</a>
 <p>${again === 0 ? 'Not sent again lately.' : `Sent again ${again === 1 ? 'once' : `${again} times`}, last ${last}${differing === 0 ? '' : `, ${differing} of them with another content`}.`}

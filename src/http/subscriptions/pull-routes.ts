@@ -1,5 +1,6 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { z } from 'zod';
 import { itemJson } from '../../items/item.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../subscriptions/dispatcher.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
@@ -24,13 +25,19 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     { config: { scope: 'items:deliver', statusCodes: STATUS_CODES, isEndless: true } },
     async (request, reply) => {
       const consumer = consumerOf(request, deps);
-      const { max, waitSeconds, leaseSeconds, done } = readBody(pullBody, request.body);
+      const { max, maxRetries, waitSeconds, leaseSeconds, done } = readBody(pullBody, request.body);
       app.responseShare.rejectWhenFull();
       const options = {
         max,
+        maxRetries,
         waitMs: Math.min(waitSeconds * 1_000, MAX_WAIT_MS),
         leaseMs: leaseSeconds === undefined ? consumer.leaseMs : leaseSeconds * 1_000,
         limits: consumer.push && { leased: consumer.push.concurrency, perSecond: consumer.push.perSecond },
+        current: () => {
+          const current = deps.consumers().get(consumer.name);
+          // The API key was checked for this space.
+          return current?.space === consumer.space ? current : undefined;
+        },
       };
       const reports = done.map((receipt) => ({ receipt, verdict: 'done' }) as const);
       const release = (taken: readonly Receipted[]): void => {
@@ -54,7 +61,8 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
         if (taken.status === 'rejected') throw taken.reason;
         if (isRevoked) throw unauthorized();
         const results = done.length === 0 ? '' : `,"results":${JSON.stringify(resultsOf(reports, reported.value))}`;
-        return reply.headers(NO_STORE).send(`{"deliveries":[${items.map(deliveryJson).join()}]${results}}`);
+        const lease = `"leaseSeconds":${options.leaseMs / 1_000}`;
+        return reply.headers(NO_STORE).send(`{"deliveries":[${items.map(deliveryJson).join()}],${lease}${results}}`);
       });
     },
   );
@@ -64,7 +72,10 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     { config: { scope: 'items:deliver', statusCodes: STATUS_CODES } },
     async (request, reply) => {
       const consumer = consumerOf(request, deps);
-      const reports = reportsIn(request);
+      const body = readBody(settleBody, request.body);
+      const reports = reportsIn(body);
+      // First, or another worker would get the released items.
+      if (body.pauseSeconds !== undefined) await deliveries.pause(consumer.name, Math.ceil(body.pauseSeconds * 1_000));
       return settle(reply, reports, await dispatcher.report(consumer, reports));
     },
   );
@@ -76,25 +87,34 @@ const settle = (reply: FastifyReply, reports: readonly Report[], outcomes: reado
 const resultsOf = (reports: readonly Report[], outcomes: readonly ReportOutcome[]) =>
   reports.map(({ receipt }, index) => ({ receipt, outcome: outcomes[index] }));
 
-function reportsIn({ body }: FastifyRequest): Report[] {
-  const { done, release, retry, park, extend } = readBody(settleBody, body);
+const msOf = (seconds: number | undefined): number | undefined =>
+  seconds === undefined ? undefined : Math.ceil(seconds * 1_000);
+
+function reportsIn({ done, release, retry, park, extend }: z.output<typeof settleBody>): Report[] {
   return [
     ...done.map((receipt) => ({ receipt, verdict: 'done' }) as const),
-    ...release.map((receipt) => ({ receipt, verdict: 'release' }) as const),
+    ...release.map((one) =>
+      typeof one === 'string'
+        ? ({ receipt: one, verdict: 'release' } as const)
+        : ({ receipt: one.receipt, verdict: 'release', afterMs: msOf(one.afterSeconds) } as const),
+    ),
     ...retry.map(({ receipt, afterSeconds, error }) => ({
       receipt,
       verdict: 'retry' as const,
-      afterMs: afterSeconds === undefined ? undefined : afterSeconds * 1_000,
+      afterMs: msOf(afterSeconds),
       reason: error,
     })),
     ...park.map(({ receipt, error }) => ({ receipt, verdict: 'park', reason: error }) as const),
     ...extend.map(({ receipt, leaseSeconds }) => ({
       receipt,
       verdict: 'extend' as const,
-      leaseMs: leaseSeconds === undefined ? undefined : leaseSeconds * 1_000,
+      leaseMs: msOf(leaseSeconds),
     })),
   ];
 }
 
-const deliveryJson = ({ receipt, attemptNumber, leasedUntilMs, item }: Receipted): string =>
-  `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${new Date(leasedUntilMs).toISOString()}","item":${itemJson(item)}}`;
+function deliveryJson({ receipt, attemptNumber, leasedUntilMs, isRetry, item }: Receipted): string {
+  const leasedUntil = new Date(leasedUntilMs).toISOString();
+  const redelivered = isRetry ? '"redelivered":true,' : '';
+  return `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}"item":${itemJson(item)}}`;
+}

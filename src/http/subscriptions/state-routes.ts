@@ -3,7 +3,6 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../access/keyring.ts';
 import { formatItemId, itemJson, parseItemId, withMember } from '../../items/item.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
-import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { audit } from '../server/audit.ts';
 import { ProblemError } from '../server/problems.ts';
 import { matchesQuery, parkedQuery } from '../server/queries.ts';
@@ -12,8 +11,8 @@ import { parseQuery } from '../server/validation.ts';
 import { countMatches } from './count-matches.ts';
 import { timeOf } from './item-history.ts';
 import { consumerOf, nameIn, noSubscription, visibleNames } from './subscription-access.ts';
-import { stateOf, statesOf } from './subscription-states.ts';
-import { readBody, receiverBody, retryBody, seekBody } from './subscription-bodies.ts';
+import { type StateDeps, stateOf, statesOf } from './subscription-states.ts';
+import { readBody, receiverBody, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
 
 const READ = {
   config: { scope: ['items:read', 'items:deliver'] as const, statusCodes: [200, 401, 403, 404, 422, 429, 500, 503] },
@@ -32,7 +31,7 @@ const REPORT = {
 };
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
-export function stateRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
+export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   const { deliveries, consumers, auditLog, store } = deps;
   const isActive = (name: string): boolean => consumers().has(name);
   /** The name of a subscription that is in the file or was. */
@@ -88,6 +87,22 @@ export function stateRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDe
       throw new ProblemError('item-not-found', 'no parked item has this id');
     }
     return reply.code(204).send();
+  });
+
+  app.post('/v1/subscriptions/:name/resend', CHANGE, async (request, reply) => {
+    const wanted = readBody(resendBody, request.body);
+    const consumer = consumerOf(request, deps);
+    await change(request, 'resend');
+    if ('all' in wanted) {
+      return reply.headers(NO_STORE).send(JSON.stringify({ resent: await deliveries.resendWaiting(consumer.name) }));
+    }
+    const results = [];
+    // One after the other, because each reads its content.
+    for (const [id, position] of new Map(wanted.ids.map((one) => [formatItemId(one), one]))) {
+      results.push({ id, outcome: await deliveries.resend(consumer, position) });
+    }
+    const resent = results.filter(({ outcome }) => outcome === 'resent').length;
+    return reply.headers(NO_STORE).send(JSON.stringify({ resent, results }));
   });
 
   app.post('/v1/subscriptions/:name/seek', CHANGE, async (request, reply) => {

@@ -12,7 +12,9 @@ const MAX_RECEIPTS = 1_000;
 /** As in SQS. */
 const MAX_WAIT_SECONDS = 20;
 const MAX_RETRY_SECONDS = 2_592_000;
+const MAX_PAUSE_SECONDS = 86_400;
 const MAX_REASON_LENGTH = 500;
+const MAX_RESENT = 100;
 
 /** Far more than the largest valid body has. */
 const MAX_VALUES = 8_192;
@@ -44,6 +46,10 @@ export const pullBody = z
       leaseSeconds: leaseSeconds.meta({
         description: 'How long nobody else gets the items. The default is that of the subscription.',
       }),
+      maxRetries: z.int().min(0).max(MAX_TAKEN).optional().meta({
+        description:
+          'At most so many of the items may have been tried before. By default, retries and new items take turns.',
+      }),
       done: receipts.meta({ description: 'Receipts of earlier deliveries that are done.' }),
     },
     OBJECT,
@@ -55,6 +61,7 @@ const entryOf = <T extends z.ZodRawShape>(members: T) =>
     .array(z.strictObject({ receipt, ...members }, OBJECT))
     .max(MAX_RECEIPTS)
     .default([]);
+const afterSeconds = z.number().min(0).max(MAX_RETRY_SECONDS).optional();
 const error = z
   .string()
   .transform((text) => text.slice(0, MAX_REASON_LENGTH).toWellFormed())
@@ -65,28 +72,40 @@ export const settleBody = z
   .strictObject(
     {
       done: receipts.meta({ description: 'These items never come again.' }),
-      retry: entryOf({
-        afterSeconds: z.int().min(0).max(MAX_RETRY_SECONDS).optional(),
-        error,
-      }).meta({ description: 'These come again, by default after the pause of the subscription.' }),
+      retry: entryOf({ afterSeconds, error }).meta({
+        description: 'These come again, by default after the pause of the subscription.',
+      }),
       park: entryOf({ error }).meta({ description: 'These are set aside until somebody retries or drops them.' }),
       extend: entryOf({ leaseSeconds }).meta({ description: 'The leases of these end later, counted from now.' }),
-      release: receipts.meta({ description: 'Somebody else gets these at once, and the attempt does not count.' }),
+      release: z
+        .array(
+          z.union([receipt, z.strictObject({ receipt, afterSeconds })], 'must be a receipt, or an object with one'),
+        )
+        .max(MAX_RECEIPTS)
+        .default([])
+        .meta({
+          description: 'Somebody else gets these at once, or after `afterSeconds`. The attempt does not count.',
+        }),
+      pauseSeconds: z.number().min(0).max(MAX_PAUSE_SECONDS).optional().meta({
+        description: 'No worker of this subscription gets an item for so long. A longer pause stays.',
+      }),
     },
     OBJECT,
   )
   .refine(
-    (body) => Object.values(body).reduce((sum, list) => sum + list.length, 0) <= MAX_RECEIPTS,
+    ({ done, retry, park, extend, release }) => [done, retry, park, extend, release].flat().length <= MAX_RECEIPTS,
     `must have at most ${MAX_RECEIPTS} receipts`,
   )
   .meta({ id: 'Settle' });
 
-export const retryBody = z
-  .union(
-    [z.strictObject({ ids: z.array(itemPosition).min(1).max(MAX_RECEIPTS) }), z.strictObject({ all: z.literal(true) })],
-    'must be {"ids": […]} with ids of items, or {"all": true}',
-  )
-  .meta({ id: 'RetryParked' });
+const idsOrAll = (most: number) =>
+  z.union(
+    [z.strictObject({ ids: z.array(itemPosition).min(1).max(most) }), z.strictObject({ all: z.literal(true) })],
+    `must be {"ids": […]} with up to ${most} ids of items, or {"all": true}`,
+  );
+
+export const retryBody = idsOrAll(MAX_RECEIPTS).meta({ id: 'RetryParked' });
+export const resendBody = idsOrAll(MAX_RESENT).meta({ id: 'Resend' });
 
 export const searchBody = z
   .strictObject(

@@ -1,14 +1,18 @@
 // All routes of subscriptions.
 import type { FastifyInstance } from 'fastify';
+import { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { historyRoutes } from './item-history.ts';
 import { itemPage } from './item-page.ts';
+import { logWarnings } from './log-warnings.ts';
 import { pullRoutes } from './pull-routes.ts';
 import { stateRoutes } from './state-routes.ts';
 
 export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
   if (deps.subscriptions === null) return;
-  const all = { ...deps, ...deps.subscriptions };
+  const all = { ...deps, ...deps.subscriptions, warnings: new SubscriptionWarnings(deps) };
+  const stopLogging = logWarnings(all.consumers, all.warnings, deps.logger);
+  app.addHook('onClose', async () => stopLogging());
   pullRoutes(app, all);
   stateRoutes(app, all);
   historyRoutes(app, all);

@@ -1,26 +1,47 @@
 // How far subscriptions are, as clients see it.
 import type { FastifyRequest } from 'fastify';
-import { statusOf } from '../../subscriptions/subscription-status.ts';
-import type { SubscriptionDeps } from '../app-deps.ts';
+import { spaceOf } from '../../items/space.ts';
+import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
+import { isSelective } from '../../subscriptions/selection.ts';
+import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
+import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
+import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { spaceIn } from '../server/authentication.ts';
 import { timeOf } from './item-history.ts';
 import { visibleNames } from './subscription-access.ts';
 
+export type StateDeps = AppDeps & SubscriptionDeps & { readonly warnings: SubscriptionWarnings };
+
 /** Of all that the API key may use. */
-export async function statesOf(request: FastifyRequest, deps: SubscriptionDeps) {
+export async function statesOf(request: FastifyRequest, deps: StateDeps) {
   const names = await visibleNames(request, deps);
   return Promise.all([...names].map((name) => stateOf(request, deps, name)));
 }
 
-export async function stateOf(request: FastifyRequest, { deliveries, consumers }: SubscriptionDeps, name: string) {
-  const state = await deliveries.state(name);
+export async function stateOf(request: FastifyRequest, deps: StateDeps, name: string) {
+  const consumer = deps.consumers().get(name);
+  const [state, warnings = []] = await Promise.all([
+    deps.deliveries.state(name),
+    consumer && deps.warnings.of(consumer),
+  ]);
   const { unread = 0, leased = 0, waiting = 0, parked = 0, missed = 0, done = 0 } = state ?? {};
-  const { oldestUnfinishedMs = null, lastFailure = null } = state ?? {};
-  // These include items of other spaces.
+  const {
+    filtered = 0,
+    keyless = 0,
+    oldestUnfinishedMs = null,
+    pausedUntilMs = null,
+    lastFailure = null,
+  } = state ?? {};
+  // Some figures include items of other spaces.
   const isWhole = spaceIn(request) === '';
+  const estimates = state === null ? [] : estimatesIn(state, consumer, deps.senders());
   return {
     name,
-    ...statusOf(consumers().get(name), state),
+    ...statusOf(consumer, state),
+    limit: state && limitOf(consumer, state),
+    pausedUntil: timeOf(pausedUntilMs),
+    warnings,
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
     unread: isWhole ? unread : null,
     leased,
@@ -28,10 +49,21 @@ export async function stateOf(request: FastifyRequest, { deliveries, consumers }
     parked,
     missed: isWhole ? missed : null,
     done,
+    filtered: isWhole ? filtered : null,
+    withoutOrderKey: keyless,
+    estimates: estimates.filter((figure) => isWhole || figure !== 'unread'),
     lastFailure: lastFailure && {
       id: lastFailure.itemId,
       at: timeOf(lastFailure.atMs),
       error: lastFailure.reason,
     },
   };
+}
+
+/** The figures that can include items which the subscription does not want, or that are guessed. */
+function estimatesIn(state: SubscriptionState, consumer: Consumer | undefined, senders: readonly string[]) {
+  const leavesOut = consumer === undefined || isSelective(consumer);
+  const hasOtherSpaces = senders.some((sender) => spaceOf(sender) !== (consumer?.space ?? ''));
+  const isUnreadExact = !state.isUnreadGuessed && (state.unread === 0 || !(leavesOut || hasOtherSpaces));
+  return [...(isUnreadExact ? [] : ['unread']), ...(state.hasFormerDone && leavesOut ? ['done'] : [])];
 }

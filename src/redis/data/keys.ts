@@ -162,6 +162,9 @@ export const keysOfSubscription = (space: Keyspace, partition: number, name: str
     parked: keyOf('parked'),
     failures: keyOf('failures'),
     lanes: keyOf('lanes'),
+    keys: keyOf('keys'),
+    marks: keyOf('marks'),
+    endings: keyOf('endings'),
   };
 };
 

@@ -1,32 +1,37 @@
-// Delivers items to subscriptions. Only the script changes anything; this file translates its arguments and replies.
+// Delivers items to subscriptions. Only the script changes anything; the files of this folder prepare its calls.
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { ItemPosition } from '../../items/item.ts';
 import type { ItemStore } from '../../items/ports.ts';
-import type {
-  Deliveries,
-  Delivery,
-  DeliveryStart,
-  ItemDelivery,
-  ItemRepeat,
-  ParkedPage,
-  SettleOutcome,
-  Settlement,
-  Subscription,
-  SubscriptionState,
-  TakeOptions,
+import {
+  type Deliveries,
+  type Delivery,
+  type DeliveryStart,
+  type ItemDelivery,
+  type ItemRepeat,
+  MAX_WAITING,
+  type ParkedPage,
+  type ResendOutcome,
+  type SettleOutcome,
+  type Settlement,
+  type Subscription,
+  type SubscriptionState,
+  type TakeOptions,
 } from '../../subscriptions/deliveries.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { metaKey, subscriptionsKey } from '../data/keys.ts';
-import { allPartitions, type Shards } from '../data/shards.ts';
+import { type LogReader, redisLogReader } from '../data/log-reader.ts';
+import type { Shards } from '../data/shards.ts';
 import { parseAttempt } from './attempt.ts';
+import type { ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';
-import { startText } from './delivery-start.ts';
+import { startAt } from './delivery-start.ts';
 import { parkedPage, unpark } from './parked-items.ts';
-import { stateFrom } from './subscription-state.ts';
-import { changeAfter, takeNow } from './taking.ts';
+import { Pulls } from './pulls.ts';
+import { SingleItems, sweep } from './single-items.ts';
+import { readState } from './subscription-state.ts';
 
-const MAX_SETTLED_AT_ONCE = 500;
+const MAX_SETTLED_AT_ONCE = 100;
 const MAX_REASON_LENGTH = 500;
 const NOT_HERE = -1;
 const OUTCOMES: Readonly<Record<number, SettleOutcome>> = { 0: 'taken-over', 1: 'settled', 2: 'too-many-parked' };
@@ -37,18 +42,30 @@ type Deps = {
   readonly items: Pick<ItemStore, 'find'>;
   /** How long to repeat a call while it cannot be confirmed. */
   readonly deadlineMs: number;
+  /** By default, entries come from Redis. */
+  readonly log?: LogReader;
+  /** Tests lower it. */
+  readonly maxWaiting?: number;
 };
 
+const isHere = (outcomes: readonly number[]): boolean => !outcomes.includes(NOT_HERE);
+
+/** The script cannot decode half of a surrogate pair. */
+const shortened = (text: string): string => text.slice(0, MAX_REASON_LENGTH).toWellFormed();
+
 export class RedisDeliveries implements Deliveries {
-  readonly #deps: Deps & { readonly masters: DeliveryMasters };
+  readonly #deps: Required<Deps> & { readonly masters: DeliveryMasters };
   readonly #masters: DeliveryMasters;
-  readonly #closing = new AbortController();
+  readonly #items: SingleItems;
+  readonly #pulls = new Map<string, Pulls>();
   #secret: Promise<Buffer> | null = null;
 
   /** Connects when it is first used. */
-  constructor(deps: Deps) {
-    this.#masters = new DeliveryMasters(deps);
+  constructor(given: Deps) {
+    const deps = { log: redisLogReader(given.shards), maxWaiting: MAX_WAITING, ...given };
+    this.#masters = new DeliveryMasters({ ...deps, onNews: (name, news) => this.#pulls.get(name)?.tell(news) });
     this.#deps = { ...deps, masters: this.#masters };
+    this.#items = new SingleItems(this.#deps);
   }
 
   get supportsOrderKeys(): boolean {
@@ -58,50 +75,35 @@ export class RedisDeliveries implements Deliveries {
   async create(subscription: Subscription): Promise<boolean> {
     this.#check(subscription);
     const { name, from, space = '' } = subscription;
-    await this.#masters.everywhere('create', { name, from: startText(from), space });
-    return (await this.spaces()).get(name) === space;
+    const spaces = (): Promise<(string | undefined)[]> =>
+      Promise.all(this.#masters.partitions.map((partition) => this.#spaceOf(name, partition)));
+    if ((await spaces()).includes(undefined)) {
+      await this.#masters.everywhere('create', { name, space, ...(await startAt(this.#deps, from)) });
+    }
+    return (await spaces()).every((stored) => stored === space);
   }
 
   async take(subscription: Subscription, options: TakeOptions): Promise<readonly Delivery[]> {
     this.#check(subscription);
-    const { signal } = options;
-    const untilMs = performance.now() + options.waitMs;
-    for (;;) {
-      const found = await takeNow(this.#deps, subscription, options);
-      if (found.deliveries.length > 0 && signal?.aborted !== true) return found.deliveries;
-      const released = found.deliveries.map(({ attempt }) => ({ attempt, verdict: 'release' as const }));
-      if (released.length > 0) this.settle(subscription, released).catch(() => {});
-      const restMs = untilMs - performance.now();
-      if (restMs <= 0 || signal?.aborted === true || this.#closing.signal.aborted) return [];
-      const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
-      await changeAfter(found, this.#masters, subscription.name, restMs, signals);
-    }
+    return this.#pullsOf(subscription.name).take(subscription, options);
   }
 
   async settle(
-    { name, whenParked }: Pick<Subscription, 'name' | 'whenParked'>,
+    subscription: Pick<Subscription, 'name' | 'whenParked'>,
     settlements: readonly Settlement[],
   ): Promise<readonly SettleOutcome[]> {
     const asked = settlements.map((settlement) => ({
       ...parseAttempt(settlement.attempt),
       verdict: settlement.verdict,
       ms: 'afterMs' in settlement ? settlement.afterMs : 'leaseMs' in settlement ? settlement.leaseMs : undefined,
-      reason: 'reason' in settlement ? settlement.reason.slice(0, MAX_REASON_LENGTH) : undefined,
+      reason: 'reason' in settlement ? shortened(settlement.reason) : undefined,
       isUntried: 'isUntried' in settlement ? settlement.isUntried : undefined,
     }));
-    const outcomes: SettleOutcome[] = [];
-    const deadlineMs = this.#masters.deadlineMs();
-    const settleSome = async ([partition, places]: [number, number[]]): Promise<void> => {
-      for (let from = 0; from < places.length; from += MAX_SETTLED_AT_ONCE) {
-        const some = places.slice(from, from + MAX_SETTLED_AT_ONCE);
-        const call = { name, holdsKey: whenParked !== 'continue', settlements: some.map((i) => asked[i] as never) };
-        const isHere = (found: readonly number[]): boolean => !found.includes(NOT_HERE);
-        const reply = await this.#masters.at(partition, 'settle', call, deadlineMs, isHere);
-        some.forEach((place, i) => (outcomes[place] = OUTCOMES[reply[i] as number] as SettleOutcome));
-      }
-    };
-    await Promise.all([...Map.groupBy(asked.keys(), (i) => asked[i]?.partition ?? 0)].map(settleSome));
-    return outcomes;
+    return this.#settle(subscription, asked);
+  }
+
+  async pause(name: string, ms: number): Promise<void> {
+    await this.#masters.ofAll('pause', { name, ms });
   }
 
   receiptSecret(): Promise<Buffer> {
@@ -114,76 +116,132 @@ export class RedisDeliveries implements Deliveries {
   }
 
   async spaces(): Promise<ReadonlyMap<string, string>> {
-    return new Map(await this.#masters.ofAll('names', {}));
+    // After an interrupted `create` or `remove`, only some partitions have a name.
+    const named = await Promise.all(
+      this.#masters.partitions.map(async (partition) => {
+        const names = await this.#masters.at(partition, 'names', { partition });
+        return names.map((name) => [name, partition] as const);
+      }),
+    );
+    const spaces = await Promise.all(
+      [...new Map(named.flat())].map(async ([name, partition]) => {
+        const space = await this.#spaceOf(name, partition);
+        return space === undefined ? [] : [[name, space] as const];
+      }),
+    );
+    return new Map(spaces.flat());
   }
 
-  async state(name: string): Promise<SubscriptionState | null> {
-    return stateFrom(name, await this.#masters.ofAll('state', { name }));
+  state(name: string): Promise<SubscriptionState | null> {
+    return readState(this.#deps, name);
   }
 
   async reportReceiver(name: string, problem: string): Promise<void> {
-    await this.#masters.at(0, 'receiver', { name, problem: problem.slice(0, MAX_REASON_LENGTH) });
+    await this.#masters.at(0, 'receiver', { name, problem: shortened(problem) });
   }
 
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage> {
-    return parkedPage({ ...this.#deps, partitions: this.#partitions }, name, after, limit);
+    return parkedPage(this.#deps, name, after, limit);
   }
 
   retryParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number> {
-    return unpark({ masters: this.#masters, partitions: this.#partitions }, name, which, true);
+    return unpark(this.#masters, name, which, true);
   }
 
   dropParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number> {
-    return unpark({ masters: this.#masters, partitions: this.#partitions }, name, which, false);
+    return unpark(this.#masters, name, which, false);
+  }
+
+  async resend(subscription: Subscription, position: ItemPosition): Promise<ResendOutcome> {
+    return this.#exists(position) ? this.#items.resend(subscription, position) : 'not-found';
+  }
+
+  async resendWaiting(name: string): Promise<number> {
+    const resendIn = async (partition: number): Promise<number> => {
+      let total = 0;
+      // Items that fail again meanwhile must not keep this going.
+      for (let left = Number.MAX_SAFE_INTEGER; left > 0;) {
+        const [count, rest] = await this.#masters.at(partition, 'resendWaiting', { name, partition, most: left });
+        total += count;
+        left = Math.min(left - count, rest);
+      }
+      return total;
+    };
+    const counts = await Promise.all(this.#masters.partitions.map(resendIn));
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   async seek(name: string, to: DeliveryStart): Promise<void> {
-    await this.#masters.everywhere('seek', { name, from: startText(to), token: randomUUID() });
+    await this.#masters.everywhere('seek', { name, token: randomUUID(), ...(await startAt(this.#deps, to)) });
+    await sweep(this.#masters, name, false);
   }
 
   async remove(name: string): Promise<void> {
     await this.#masters.everywhere('remove', { name });
   }
 
-  async repeatsOf({ partition, ms, seq }: ItemPosition): Promise<readonly ItemRepeat[]> {
-    if (partition >= this.#deps.shards.space.partitions) return [];
-    const found = await this.#masters.at(partition, 'repeats', { partition, id: `${ms}-${seq}` });
-    return found.map(([atMs, count, differing]) => ({ atMs, count, differing }));
+  async repeatsOf(position: ItemPosition): Promise<readonly ItemRepeat[]> {
+    return this.#exists(position) ? this.#items.repeatsOf(position) : [];
   }
 
   async historyOf(position: ItemPosition): Promise<readonly ItemDelivery[]> {
-    const { partition, ms, seq } = position;
-    if (partition >= this.#deps.shards.space.partitions) return [];
-    const histories = await this.#masters.at(partition, 'history', { partition, id: `${ms}-${seq}` });
-    return histories.map(([subscription, state, dueMs, attempts]) => ({
-      subscription,
-      state: state as ItemDelivery['state'],
-      dueMs: dueMs === 0 ? null : dueMs,
-      attempts: attempts.map(([atMs, attemptNumber, outcome]) => ({ atMs, attemptNumber, outcome })),
-    }));
+    return this.#exists(position) ? this.#items.historyOf(position) : [];
   }
 
-  /** Removes what subscriptions know of an erased item. */
-  async forget({ partition, ms, seq }: ItemPosition): Promise<void> {
+  /** Removes what subscriptions know of an erased item. `wasErased` is false if it was gone before. */
+  async forget(position: ItemPosition, wasErased = true): Promise<void> {
     const { shards } = this.#deps;
-    if (partition >= shards.space.partitions) return;
+    if (!this.#exists(position)) return;
     // On a connection that exists already. Users of an earlier version may not read it, and have no subscriptions.
     const names = await shards
-      .shardOf(partition)
-      .commands.smembers(subscriptionsKey(shards.space, partition))
+      .shardOf(position.partition)
+      .commands.smembers(subscriptionsKey(shards.space, position.partition))
       .catch((error: Error) => (reasonOf(error) === 'other' ? [] : null));
-    if (names?.length === 0) return;
-    await this.#masters.at(partition, 'forget', { partition, id: `${ms}-${seq}` });
+    if (names?.length !== 0) await this.#items.forget(position, wasErased);
   }
 
   /** Ends all waits. */
   close(): void {
-    this.#closing.abort();
+    for (const pulls of this.#pulls.values()) pulls.close();
     this.#masters.close();
   }
 
-  get #partitions(): readonly number[] {
-    return allPartitions(this.#deps.shards.space);
+  #pullsOf(name: string): Pulls {
+    const pulls =
+      this.#pulls.get(name) ??
+      new Pulls({
+        ...this.#deps,
+        create: (subscription) => this.create(subscription),
+        settle: (subscription, settlements) => this.#settle(subscription, settlements),
+      });
+    this.#pulls.set(name, pulls);
+    return pulls;
+  }
+
+  async #settle(
+    { name, whenParked }: Pick<Subscription, 'name' | 'whenParked'>,
+    asked: readonly ScriptSettlement[],
+  ): Promise<readonly SettleOutcome[]> {
+    const outcomes: SettleOutcome[] = [];
+    const deadlineMs = this.#masters.deadlineMs();
+    const settleSome = async ([partition, entries]: [number, [number, ScriptSettlement][]]): Promise<void> => {
+      for (let from = 0; from < entries.length; from += MAX_SETTLED_AT_ONCE) {
+        const some = entries.slice(from, from + MAX_SETTLED_AT_ONCE);
+        const call = { name, holdsKey: whenParked !== 'continue', settlements: some.map(([, one]) => one) };
+        const reply = await this.#masters.at(partition, 'settle', call, deadlineMs, isHere);
+        some.forEach(([place], i) => (outcomes[place] = OUTCOMES[reply[i] as number] as SettleOutcome));
+      }
+    };
+    await Promise.all([...Map.groupBy(asked.entries(), ([, { partition }]) => partition)].map(settleSome));
+    return outcomes;
+  }
+
+  async #spaceOf(name: string, partition: number): Promise<string | undefined> {
+    return (await this.#masters.at(partition, 'space', { name, partition }))[0];
+  }
+
+  #exists({ partition }: ItemPosition): boolean {
+    return partition < this.#deps.shards.space.partitions;
   }
 
   #check({ orderKey }: Subscription): void {

@@ -4,9 +4,12 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { retryDelayMs } from '../../items/retry.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
+import type { LogReader } from '../data/log-reader.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
+import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
 import { DeliveryQueue, PartitionMoved } from './delivery-queue.ts';
-import { type CallKind, type DeliveryCalls, DeliveryScript } from './delivery-script.ts';
+import { DeliveryScript } from './delivery-script.ts';
+import { LogCache } from './log-cache.ts';
 import { WorkWatch } from './work-watch.ts';
 
 type Deps = {
@@ -14,8 +17,18 @@ type Deps = {
   readonly observer: AckObserver;
   /** How long to repeat a call while it cannot be confirmed. */
   readonly deadlineMs: number;
+  readonly log: LogReader;
+  readonly maxWaiting: number;
+  readonly onNews: (subscription: string, news: News) => void;
 };
-type Master = { readonly queue: DeliveryQueue; readonly watch: WorkWatch };
+
+/** What all subscriptions of this instance share at one master. */
+export type Master = {
+  readonly shard: Shard;
+  readonly queue: DeliveryQueue;
+  readonly cache: LogCache;
+  readonly watch: WorkWatch;
+};
 type Reply<K extends CallKind> = DeliveryCalls[K]['reply'];
 
 export class DeliveryMasters {
@@ -25,22 +38,24 @@ export class DeliveryMasters {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#script = new DeliveryScript(deps.shards, deps.observer);
+    this.#script = new DeliveryScript(deps.shards, deps.observer, deps.maxWaiting);
   }
 
   deadlineMs(): number {
     return performance.now() + this.#deps.deadlineMs;
   }
 
-  /** Runs a call at this master. */
-  run<K extends CallKind>(shard: Shard, kind: K, args: DeliveryCalls[K]['args'], deadlineMs = this.deadlineMs()) {
-    return this.#masterAt(shard).queue.run(kind, args, deadlineMs);
+  get partitions(): readonly number[] {
+    return allPartitions(this.#deps.shards.space);
   }
 
-  /** Runs a call at each master. Returns their replies together. */
-  async ofAll<K extends 'names' | 'state'>(kind: K, args: DeliveryCalls[K]['args']): Promise<Reply<K>> {
-    const replies = await Promise.all(this.#deps.shards.all.map((shard) => this.run(shard, kind, args)));
-    return replies.flatMap(({ reply }): unknown[] => reply) as Reply<K>;
+  get all(): readonly Master[] {
+    return this.#deps.shards.all.map((shard) => this.#masterAt(shard));
+  }
+
+  /** Runs a call at each master. */
+  ofAll<K extends 'pause' | 'sweep'>(kind: K, args: DeliveryCalls[K]['args']): Promise<Reply<K>[]> {
+    return Promise.all(this.all.map(async ({ queue }) => (await queue.run(kind, args, this.deadlineMs())).reply));
   }
 
   /** Runs a call at the master with this partition, which can move meanwhile. `isHere`: whether the reply says that it did not. */
@@ -53,7 +68,7 @@ export class DeliveryMasters {
   ): Promise<Reply<K>> {
     for (;;) {
       try {
-        const { reply } = await this.run(this.#deps.shards.shardOf(partition), kind, args, deadlineMs);
+        const { reply } = await this.#masterAt(this.#deps.shards.shardOf(partition)).queue.run(kind, args, deadlineMs);
         if (isHere(reply)) return reply;
       } catch (error) {
         if (!(error instanceof PartitionMoved) && reasonOf(error as Error) !== 'cluster_down') throw error;
@@ -67,7 +82,7 @@ export class DeliveryMasters {
   /** Runs a call at all masters until each partition has it. */
   async everywhere<K extends 'create' | 'seek' | 'remove'>(kind: K, args: DeliveryCalls[K]['args']): Promise<void> {
     const deadlineMs = this.deadlineMs();
-    const left = new Set(allPartitions(this.#deps.shards.space));
+    const left = new Set(this.partitions);
     for (const partition of left) {
       const isHere = (reply: Reply<K>): boolean => {
         for (const done of reply as readonly number[]) left.delete(done);
@@ -77,20 +92,20 @@ export class DeliveryMasters {
     }
   }
 
-  /** Notices when there may be items at this master. */
-  watchOf(shard: Shard): WorkWatch {
-    return this.#masterAt(shard).watch;
-  }
-
   close(): void {
-    for (const { queue } of this.#masters.values()) queue.close();
+    for (const { queue, cache } of this.#masters.values()) {
+      queue.close();
+      cache.clear();
+    }
   }
 
   #masterAt(shard: Shard): Master {
     const known = this.#masters.get(shard);
     if (known !== undefined) return known;
-    const watch = new WorkWatch(this.#deps.shards, shard);
-    const master = { watch, queue: new DeliveryQueue(shard, this.#script, () => watch.wake()) };
+    const { shards, log, onNews } = this.#deps;
+    const cache = new LogCache(shard, log);
+    const queue = new DeliveryQueue(shard, this.#script, onNews);
+    const master = { shard, queue, cache, watch: new WorkWatch(shards, shard, cache) };
     this.#masters.set(shard, master);
     return master;
   }

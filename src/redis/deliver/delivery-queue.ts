@@ -1,20 +1,25 @@
 // Gathers the calls of all workers of this instance, because one script for each call would cost many times as much.
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { ServiceFailure } from '../../items/errors.ts';
 import { retryDelayMs } from '../../items/retry.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
 import type { Shard } from '../data/shards.ts';
-import type { CallKind, DeliveryCall, DeliveryCalls, DeliveryScript } from './delivery-script.ts';
+import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
+import type { DeliveryScript } from './delivery-script.ts';
 
-/** Limits how long a script blocks Redis. */
+/** The script has a budget of its own. These limits keep it from receiving much more than it can run. */
 const MAX_BATCH = 200;
-const MAX_WAITING = 10_000;
+const MAX_BATCH_LENGTH = 131_072;
+const MAX_PENDING = 50_000;
 /** For how long to give back what was handed out to nobody. Then the leases end by themselves. */
 const UNDO_FOR_MS = 60_000;
+const MAX_HOLD_MS = 5;
 
+/** A function is called each time that the call is sent. */
+export type ArgsOf<K extends CallKind> = DeliveryCalls[K]['args'] | (() => DeliveryCalls[K]['args']);
 type Reply<K extends CallKind> = { readonly reply: DeliveryCalls[K]['reply']; readonly nowMs: number };
 type Pending = {
-  readonly call: DeliveryCall;
+  readonly json: () => string;
   readonly deadlineMs: number;
   readonly resolve: (reply: Reply<CallKind>) => void;
   readonly reject: (error: Error) => void;
@@ -27,34 +32,41 @@ export class PartitionMoved extends Error {}
 export class DeliveryQueue {
   readonly #shard: Shard;
   readonly #script: DeliveryScript;
-  /** Called when items became due. */
-  readonly #onMoreDue: () => void;
+  readonly #onNews: (subscription: string, news: News) => void;
+  readonly #holds = new Set<Promise<unknown>>();
   #pending: Pending[] = [];
   #isSending = false;
   /** The first batch whose result is unknown, so that items may be leased to nobody. */
   #lost: { readonly batch: number; readonly atMs: number } | null = null;
   #isClosed = false;
 
-  constructor(shard: Shard, script: DeliveryScript, onMoreDue: () => void) {
+  constructor(shard: Shard, script: DeliveryScript, onNews: (subscription: string, news: News) => void) {
     this.#shard = shard;
     this.#script = script;
-    this.#onMoreDue = onMoreDue;
+    this.#onNews = onNews;
   }
 
   /** Repeats the call until it is confirmed. Throws `ServiceFailure` after the deadline (monotonic), or `PartitionMoved`. */
-  run<K extends CallKind>(kind: K, args: DeliveryCalls[K]['args'], deadlineMs: number): Promise<Reply<K>> {
+  run<K extends CallKind>(kind: K, args: ArgsOf<K>, deadlineMs: number): Promise<Reply<K>> {
     if (this.#isClosed) return Promise.reject(new ServiceFailure('draining', 'the deliveries are closed'));
-    if (this.#pending.length >= MAX_WAITING) {
+    if (this.#pending.length >= MAX_PENDING) {
       return Promise.reject(new ServiceFailure('overloaded', 'too many calls of subscriptions wait'));
     }
+    const json = (): string => JSON.stringify({ kind, ...(typeof args === 'function' ? args() : args) });
     return new Promise((resolve, reject) => {
-      const call = { kind, ...args } as DeliveryCall;
-      this.#pending.push({ call, deadlineMs, resolve: resolve as Pending['resolve'], reject });
-      if (this.#isSending) return;
-      this.#isSending = true;
-      // After all calls that have already arrived.
-      setImmediate(() => void this.#sendAll());
+      this.#pending.push({ json, deadlineMs, resolve: resolve as Pending['resolve'], reject });
+      if (!this.#isSending) void this.#sendAll();
     });
+  }
+
+  /** The next batch waits a moment for this work, which leads to a call. So a pull settles and takes in one script. */
+  async holdFor<T>(work: Promise<T>): Promise<T> {
+    this.#holds.add(work);
+    try {
+      return await work;
+    } finally {
+      this.#holds.delete(work);
+    }
   }
 
   close(): void {
@@ -62,39 +74,71 @@ export class DeliveryQueue {
   }
 
   async #sendAll(): Promise<void> {
+    this.#isSending = true;
     while (this.#pending.length > 0 || this.#mustUndo()) {
-      if (!(await this.#send(this.#pending.splice(0, MAX_BATCH)))) await sleep(retryDelayMs());
+      await this.#gather();
+      if (!(await this.#send())) await sleep(retryDelayMs());
     }
     this.#lost = null;
     this.#isSending = false;
+  }
+
+  /** Lets the calls join that are about to come. */
+  async #gather(): Promise<void> {
+    await nextTurn();
+    if (this.#holds.size === 0) return;
+    await Promise.race([Promise.allSettled(this.#holds), sleep(MAX_HOLD_MS)]);
+    await nextTurn();
   }
 
   #mustUndo(): boolean {
     return !this.#isClosed && this.#lost !== null && performance.now() - this.#lost.atMs < UNDO_FOR_MS;
   }
 
+  #nextBatch(): { readonly batch: readonly Pending[]; readonly calls: readonly string[] } {
+    const calls: string[] = [];
+    let length = 0;
+    for (const { json } of this.#pending) {
+      const call = json();
+      calls.push(call);
+      length += call.length;
+      if (calls.length === MAX_BATCH || length >= MAX_BATCH_LENGTH) break;
+    }
+    return { batch: this.#pending.splice(0, calls.length), calls };
+  }
+
   /** Returns whether the result is known. */
-  async #send(batch: readonly Pending[]): Promise<boolean> {
-    const undo: DeliveryCall[] = this.#lost === null ? [] : [{ kind: 'undo', since: this.#lost.batch }];
-    const result = await this.#script.run(this.#shard, [...undo, ...batch.map(({ call }) => call)]);
+  async #send(): Promise<boolean> {
+    const { batch, calls } = this.#nextBatch();
+    const undo = this.#lost === null ? [] : [JSON.stringify({ kind: 'undo', since: this.#lost.batch })];
+    const result = await this.#script.run(this.#shard, [...undo, ...calls]);
     if (result.kind === 'unknown') {
       if (result.mayHaveRun !== null) this.#lost ??= { batch: result.mayHaveRun, atMs: performance.now() };
-      const failure = new ServiceFailure(failureOf(result.reason), `not confirmed: ${result.reason}`);
-      const nowMs = performance.now();
-      for (const { reject, deadlineMs } of batch) if (deadlineMs <= nowMs) reject(failure);
-      this.#pending.unshift(...batch.filter(({ deadlineMs }) => deadlineMs > nowMs));
+      this.#pending.unshift(...batch);
+      this.#rejectLate(new ServiceFailure(failureOf(result.reason), `not confirmed: ${result.reason}`));
       return false;
     }
     this.#lost = null;
-    batch.forEach(({ resolve, reject }, i) => {
-      const reply = result.replies[i + undo.length];
-      if (Array.isArray(reply) && reply[0] === 'error') reject(errorOf(String(reply[1])));
+    const replies = result.replies.slice(undo.length);
+    this.#pending.unshift(...batch.slice(replies.length));
+    for (const [i, { resolve, reject }] of batch.slice(0, replies.length).entries()) {
+      const reply = replies[i];
+      if (isError(reply)) reject(errorOf(reply[1]));
       else resolve({ reply: reply as Reply<CallKind>['reply'], nowMs: result.nowMs });
-    });
-    if (result.isMoreDue) this.#onMoreDue();
+    }
+    for (const [subscription, news] of result.news) this.#onNews(subscription, news);
     return true;
   }
+
+  #rejectLate(failure: ServiceFailure): void {
+    const nowMs = performance.now();
+    for (const { reject, deadlineMs } of this.#pending) if (deadlineMs <= nowMs) reject(failure);
+    this.#pending = this.#pending.filter(({ deadlineMs }) => deadlineMs > nowMs);
+  }
 }
+
+/** No name of a subscription or a space has an exclamation mark. */
+const isError = (reply: unknown): reply is [string, string] => Array.isArray(reply) && reply[0] === '!error';
 
 function errorOf(text: string): Error {
   if (reasonOf(new Error(text)) === 'moved') return new PartitionMoved(text);

@@ -1,21 +1,25 @@
 #!lua flags=no-writes,allow-cross-slot-keys
--- Finds subscriptions with items that are due.
+-- Counts open items for pulls that wait. states.lua explains the scores.
 --
 -- ARGV, because KEYS must be in one slot of a Redis Cluster:
---   1 open  for each subscription a line with the keys of its open items, see parts.lua
+--   1 asked  for each subscription a line: what to count (due, ready or leased), the key of its state in one partition, and the
+--            keys of its open items
 --
--- Returns 1 for each subscription with a due item, else 0.
+-- Returns for each subscription the count, and how often `seek` was used.
 
-local open = ARGV[1]
+local asked = ARGV[1]
 
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local SCORES = { due = { -now, now }, ready = { 0, 0 }, leased = { '(' .. now, '+inf' } }
+
+-- A partition can be on its way to another master.
+local function numberOr0(...) return tonumber(redis.pcall(...) or 0) or 0 end
+
 local found = {}
-for line in open:gmatch('[^\n]+') do
-  found[#found + 1] = 0
-  for key in line:gmatch('%S+') do
-    local due = redis.pcall('ZRANGEBYSCORE', key, -now, now, 'LIMIT', 0, 1)
-    if due[1] then found[#found] = 1 end
-  end
+for kind, state, keys in asked:gmatch('(%a+) (%S+) ([^\n]+)') do
+  local count = 0
+  for key in keys:gmatch('%S+') do count = count + numberOr0('ZCOUNT', key, unpack(SCORES[kind])) end
+  found[#found + 1] = { count, numberOr0('HGET', state, 'replay') }
 end
 return found

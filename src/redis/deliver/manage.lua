@@ -1,160 +1,178 @@
--- Creates, moves and removes subscriptions, and decides about parked items.
+-- Creates, moves and removes subscriptions, and does what operators ask for single items.
 
--- How many items were saved in a log up to this id: exact near its end, else estimated from the times of its entries.
-local function passedAt(log, id)
-  local saved, stored = tonumber(redis.call('HGET', log.counts, 'saved') or 0), redis.call('XLEN', log.items)
-  local after = redis.call('XRANGE', log.items, '(' .. id, '+', 'COUNT', READ)
-  if #after < READ then return saved - #after end
-  local firstMs = numbersOf(redis.call('XRANGE', log.items, '-', '+', 'COUNT', 1)[1][1])
-  local lastMs = numbersOf(redis.call('XREVRANGE', log.items, '+', '-', 'COUNT', 1)[1][1])
-  local part = (lastMs - math.max(firstMs, (numbersOf(id)))) / math.max(1, lastMs - firstMs)
-  return math.floor(saved - math.max(READ, stored * part))
-end
-
-local function moveTo(part, from)
-  if from == 'now' then
-    local last = redis.call('XREVRANGE', part.log.items, '+', '-', 'COUNT', 1)[1]
-    from = last and last[1] or redis.call('HGET', part.log.counts, 'expired') or '0-0'
+-- `call.from` is `now`, or the id after which to continue. `call.passed` has the instance's count of items up to that id.
+local function placeAt(part, call)
+  local log, counts = part.log, countsOf(part.log)
+  local isCounted = call.from ~= 'now' and not hasExpired(log, call.from)
+  if call.from == 'now' then
+    moveTo(part, lastIdIn(log), counts.saved)
+  elseif isCounted then
+    moveTo(part, call.from, math.min(counts.saved, call.passed[log.number + 1]))
+  else
+    moveTo(part, counts.expired, math.max(0, counts.saved - storedIn(log)))
   end
-  part.pos, part.passed = from, passedAt(part.log, from)
-  redis.call('HSET', part.state, 'pos', part.pos, 'passed', string.format('%.0f', part.passed), 'replay', part.replay)
+  setField(part, 'guessed', isCounted and 1)
 end
 
--- Returns all parts that are here and in its space. `from`: now, or the id after which a new subscription begins.
-local function created(call)
-  local parts = {}
+-- Calls `change` for the partitions that are here, and returns the numbers of those that are done. In a Redis Cluster, it stops
+-- when the budget is spent. Elsewhere it must not, because the order queues span all partitions.
+local function eachPart(name, isDone, change)
+  local numbers, hasChanged = {}, false
   for _, log in ipairs(allLogs) do
-    if isHere(log) then
-      local part = partOf(log, call.name)
-      if not part.pos then
-        moveTo(part, call.from)
-        part.space = call.space
-        redis.call('HSET', part.state, 'space', part.space)
-        redis.call('SADD', log.subs, call.name)
-      end
-      if part.space == call.space then parts[#parts + 1] = part end
+    local part = isHere(log) and partOf(log, name)
+    if part and not isDone(part) and not (clock == '' and hasChanged and isSpent()) then
+      change(part)
+      hasChanged = true
     end
+    if part and isDone(part) then numbers[#numbers + 1] = log.number end
   end
-  return parts
-end
-
-local function numbersIn(parts)
-  local numbers = {}
-  for i, part in ipairs(parts) do numbers[i] = part.log.number end
   return numbers
 end
 
--- Also the partitions where it is in another space, see `names`.
+local function deleteKeys(part)
+  local keys = {}
+  for i, name in ipairs(KEY_NAMES) do keys[i] = part[name] end
+  command('DEL', unpack(keys))
+end
+
 function run.create(call)
-  created(call)
-  return numbersIn(partsOf(call.name))
+  return eachPart(call.name, function(part) return part.pos end, function(part)
+    -- Version 0.3.0 leaves keys behind that it does not know.
+    deleteKeys(part)
+    placeAt(part, call)
+    setField(part, 'replay', 0)
+    setField(part, 'space', call.space)
+    local expired = countsOf(part.log).expired
+    setMark(part, '0-0', call.from == '0-0' and expired ~= '0-0' and 'expired' or 'skipped')
+    command('SADD', part.log.subs, call.name)
+  end)
+end
+
+local function isForward(call)
+  if call.from == 'now' then return true end
+  for _, part in ipairs(partsOf(call.name)) do
+    if isAfter(part.pos, call.from) then return false end
+  end
+  return true
+end
+
+-- `token` names this call, because a repetition must not begin again. sweep.lua does the rest.
+function run.seek(call)
+  local direction = isForward(call) and 'forward' or 'back'
+  local function hasSought(part) return not part.pos or command('HGET', part.state, 'token') == call.token end
+  tell(call.name, DUE)
+  return eachPart(call.name, hasSought, function(part)
+    local before = adopt(part).pos
+    setField(part, 'replay', part.replay + 1)
+    placeAt(part, call)
+    setField(part, 'token', call.token)
+    setField(part, 'sought', part.pos)
+    setField(part, 'seeking', direction)
+    if isAfter(part.pos, before) then setMark(part, before, 'skipped') else setMark(part, part.pos, 'unknown') end
+    if isFormer(part, part.pos) then setField(part, 'former', part.pos) end
+    beginSweep(part)
+  end)
+end
+
+function run.remove(call)
+  return eachPart(call.name, function(part) return not part.pos end, function(part)
+    deleteKeys(part)
+    command('SREM', part.log.subs, call.name)
+    for _, field in ipairs(FIELDS) do part[field] = false end
+    part.passed, part.replay, part.space = 0, 0, ''
+  end)
+end
+
+function run.pause(call)
+  for _, part in ipairs(partsOf(call.name)) do
+    local untilMs = tonumber(command('HGET', part.state, 'paused') or 0)
+    setField(part, 'paused', digits(math.max(untilMs, now + call.ms)))
+  end
+  return 1
 end
 
 -- Keeps what the push workers say about the receiver.
 function run.receiver(call)
   local part = partOf(logAt(0), call.name)
-  if part.pos then redis.call('HSET', part.state, 'receiver', string.format('%.0f ', now) .. call.problem) end
+  if part.pos then setField(part, 'receiver', digits(now) .. ' ' .. call.problem) end
   return 1
 end
 
--- Forgets the items after `pos`, so that they are new again.
-local function forgetAfter(part, pos)
-  for _, item in ipairs(redis.call('ZRANGE', part.open, 0, -1)) do
-    if isAfter(item, pos) then redis.call('ZREM', part.open, item) end
-  end
-  redis.call('ZREMRANGEBYLEX', part.parked, '(' .. placeOf(pos) .. '!', '+')
-  for _, id in ipairs(redis.call('HKEYS', part.tried)) do
-    if isAfter(id, pos) then redis.call('HDEL', part.tried, id) end
-  end
-end
+local CHANGED_AT_ONCE = 100
 
--- `token` names this call, because a repetition must not begin again.
-function run.seek(call)
-  local parts = partsOf(call.name)
-  for _, part in ipairs(parts) do
-    if part.token ~= call.token then
-      part.replay, part.token = part.replay + 1, call.token
-      moveTo(part, call.from)
-      part.sought = part.pos
-      redis.call('HSET', part.state, 'token', part.token, 'sought', part.sought)
-      forgetAfter(part, part.pos)
-    end
-  end
-  if logOf[0] then
-    local lanes, shortened = lanesOf(call.name), {}
-    for _, waiting in ipairs(redis.call('ZRANGE', lanes, 0, -1)) do
-      local key, place, number = waiting:match('^(%S+) (%S+) (%S+)$')
-      if isAfter(place, partOf(logOf[tonumber(number)], call.name).pos) then
-        redis.call('ZREM', lanes, waiting)
-        shortened[key] = true
-      end
-    end
-    for key in pairs(shortened) do openFirst(call.name, key) end
-  end
-  isMoreDue = true
-  return numbersIn(parts)
-end
-
-function run.remove(call)
-  local removed = {}
-  for _, log in ipairs(allLogs) do
-    if isHere(log) then
-      local part = partOf(log, call.name)
-      redis.call('DEL', part.state, part.open, part.tried, part.parked, part.failures, log.subs .. call.name .. ':lanes')
-      redis.call('SREM', log.subs, call.name)
-      log.parts[call.name] = nil
-      removed[#removed + 1] = log.number
-    end
-  end
-  return removed
-end
-
--- Retries or drops parked items: those with these ids, or the first ones. Returns how many.
+-- Retries or drops parked items: those with these ids, or the next ones after `after`. Returns how many, and the last one if
+-- there can be more.
 function run.unpark(call)
-  local part = partOf(logAt(call.partition), call.name)
-  local records = {}
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  local items, last = {}, nil
   if call.ids then
-    for _, id in ipairs(call.ids) do records[#records + 1] = parkedAt(part, id) end
+    for _, id in ipairs(call.ids) do items[#items + 1] = parkedAt(part, id) end
   else
-    records = redis.call('ZRANGE', part.parked, 0, 999)
+    local records = list('ZRANGEBYLEX', part.parked, '(' .. placeOf(call.after) .. '!', '+', 'LIMIT', 0, CHANGED_AT_ONCE)
+    for i, record in ipairs(records) do items[i] = parkedIn(part, record) end
+    last = #records == CHANGED_AT_ONCE and items[#items].id or nil
   end
-  for _, record in ipairs(records) do
-    local id, key = idAt(record), keyIn(record)
-    redis.call('ZREM', part.parked, record)
-    if call.isRetry then
-      local tries = triesOf(part, id)
-      setTries(part, id, tries.serial, 0, tries.serial)
-      redis.call('ZADD', part.open, 0, itemOf(id, key))
-      isMoreDue = true
-    else
-      finish(part, id, key)
-    end
+  for _, item in ipairs(items) do
+    if call.isRetry then reopen(item) else finish(item, 'dropped') end
   end
-  return #records
+  return { #items, last }
 end
 
--- Removes what subscriptions know of an erased item. It can quote the content. `take` finds out about open ones.
-function run.forget(call)
-  local log = logAt(call.partition)
-  for _, name in ipairs(redis.call('SMEMBERS', log.subs)) do
-    local part = partOf(log, name)
-    if isAfter(call.id, part.pos) then redis.call('HINCRBY', part.state, 'passed', 1) end
-    local record = parkedAt(part, call.id)
-    if record then
-      redis.call('ZREM', part.parked, record)
-      finish(part, call.id, keyIn(record))
-    end
-    for _, attempt in ipairs(redis.call('XRANGE', part.failures, '-', '+')) do
-      if attempt[2][2] == call.id then redis.call('XDEL', part.failures, attempt[1]) end
-    end
+local function hurry(item)
+  local tries = triesOf(item.part, item.id)
+  if hasLease(item) then loseLease(item, tries) end
+  postpone(item, tries, AT_ONCE)
+end
+
+-- Makes one item due. A finished one only with `mayReopen`, because the instance must look at it first. Returns its state before.
+function run.resend(call)
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  if not part.pos then return STATE.unread end
+  local state, item = find(part, call.id)
+  if state == STATE.waiting and item.score ~= READY then
+    hurry(item)
+  elseif state == STATE.parked then
+    reopen(item)
+  elseif state == STATE.finished and call.mayReopen and not isAfter(call.id, part.pos) then
+    reopen(itemOf(part, call.id, ''))
+    -- Shown when it is finished again. Any other end replaces it.
+    setEnding(part, call.id, 'done')
   end
+  return state
+end
+
+-- Makes some of the items due that wait for a retry, and ends a pause. Returns how many, and how many are left.
+function run.resendWaiting(call)
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  if part.pos then setField(part, 'paused', false) end
+  tell(call.name, DUE)
+  local items = notDueIn(part, math.min(call.most, CHANGED_AT_ONCE))
+  for _, item in ipairs(items) do postpone(item, triesOf(part, item.id), now) end
+  return { #items, countNotDue(part) }
+end
+
+-- Removes what a subscription knows of an erased item, because reasons can quote the content. Frees its order key, too.
+function run.forget(call)
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  if not part.pos then return 1 end
+  local state, item = find(part, call.id)
+  if state == STATE.leased then
+    local tries = triesOf(part, call.id)
+    tries.isErased = true
+    storeTries(part, call.id, tries)
+  elseif item then
+    finish(item, nil)
+  elseif call.wasErased and isAfter(call.id, part.pos) then
+    moveTo(part, part.pos, part.passed + 1)
+  end
+  for _, attempt in ipairs(attemptsOf(part, call.id)) do command('XDEL', part.failures, attempt[1]) end
   return 1
 end
 
 -- The secret of receipts, which is created by the first call.
 function run.secret(call)
-  redis.call('HSETNX', call.meta, 'receipts', call.secret)
-  local fields = redis.call('HGETALL', call.meta)
+  command('HSETNX', call.meta, 'receipts', call.secret)
+  local fields = list('HGETALL', call.meta)
   for i = 1, #fields, 2 do
     if fields[i] == 'receipts' then return fields[i + 1] end
   end

@@ -9,20 +9,18 @@ import { idBefore } from './delivery-start.ts';
 /** Contents of one page; a single one may exceed it. */
 const MAX_PAGE_LENGTH = 8_388_608;
 
-type At = {
-  readonly masters: Pick<DeliveryMasters, 'at'>;
-  readonly partitions: readonly number[];
-};
+/** As in manage.lua. */
+const CHANGED_AT_ONCE = 100;
 
 /** See `Deliveries.parked`. */
 export async function parkedPage(
-  { masters, partitions, items: store }: At & { readonly items: Pick<ItemStore, 'find'> },
+  { masters, items: store }: { readonly masters: DeliveryMasters; readonly items: Pick<ItemStore, 'find'> },
   name: string,
   after: ItemPosition | null,
   limit: number,
 ): Promise<ParkedPage> {
   const pages = await Promise.all(
-    partitions.map(async (partition) => {
+    masters.partitions.map(async (partition) => {
       const start =
         after === null ? '0-0' : idBefore({ ...after, seq: after.seq + (partition > after.partition ? 0 : 1) });
       const records = await masters.at(partition, 'parked', { name, partition, after: start, limit: limit + 1 });
@@ -49,22 +47,32 @@ export async function parkedPage(
 
 /** Retries or drops parked items. Returns how many. */
 export async function unpark(
-  { masters, partitions }: At,
+  masters: DeliveryMasters,
   name: string,
   which: readonly ItemPosition[] | 'all',
   isRetry: boolean,
 ): Promise<number> {
-  let count = 0;
-  if (which !== 'all') {
-    for (const [partition, positions] of Map.groupBy(which, (position) => position.partition)) {
-      const ids = positions.map(({ ms, seq }) => `${ms}-${seq}`);
-      count += await masters.at(partition, 'unpark', { name, partition, ids, isRetry });
+  const unparkAll = async (partition: number): Promise<number> => {
+    let total = 0;
+    // In the order of ids, so that an item that is parked again meanwhile is not retried twice.
+    for (let after: string | undefined = '0-0'; after !== undefined;) {
+      const reply: [number, string?] = await masters.at(partition, 'unpark', { name, partition, isRetry, after });
+      total += reply[0];
+      after = reply[1];
     }
-    return count;
-  }
-  for (const partition of partitions) {
-    for (let more = 1; more > 0; count += more)
-      more = await masters.at(partition, 'unpark', { name, partition, isRetry });
-  }
-  return count;
+    return total;
+  };
+  const unparkSome = async (partition: number, positions: readonly ItemPosition[]): Promise<number> => {
+    const all = new Set(positions.filter((one) => one.partition === partition).map(({ ms, seq }) => `${ms}-${seq}`));
+    let total = 0;
+    for (let from = 0; from < all.size; from += CHANGED_AT_ONCE) {
+      const ids = [...all].slice(from, from + CHANGED_AT_ONCE);
+      total += (await masters.at(partition, 'unpark', { name, partition, isRetry, ids }))[0];
+    }
+    return total;
+  };
+  const counts = await Promise.all(
+    masters.partitions.map((partition) => (which === 'all' ? unparkAll(partition) : unparkSome(partition, which))),
+  );
+  return counts.reduce((sum, count) => sum + count, 0);
 }

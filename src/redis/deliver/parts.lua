@@ -1,62 +1,39 @@
--- What the other files of this folder share. All of them are one script, see delivery-script.ts.
---
--- ARGV:
---   1 logs   for each partition of this master a line: its number, its lock (see keys.ts), the keys of its log and counts,
---            and the start of the keys of subscriptions
---   2 given  string with a TTL: what the last call of this instance handed out
---   3 calls  JSON, see delivery-script.ts
---   4 batch  the number of this batch of calls. Those of an instance grow
---
--- The keys of a subscription in a partition, after that start and its name:
---   state     hash        pos: the last item that was opened; passed: how many were saved until then; done, missed; replay:
---                         how often `seek` was used; token and sought: of the last time; space: if it has one; receiver,
---                         only in partition 0: when the push workers reported its problem, and the text, empty without one
---   open      sorted set  ITEM -> the end of its lease, or minus the time of its next attempt, or 0 if it was never handed out
---   tried     hash        id -> attempts, when the first one failed, and how many of them do not count. Only of items that
---                         failed, or were handed out again
---   parked    sorted set  in the order of ids: PLACE, time, KEY if later items wait, reason
+-- A part is what a subscription keeps in one partition. Its keys, after the start of the keys of subscriptions and its name:
+--   state     hash        the fields below
+--   open      sorted set  "ID", or "ID KEY", of items that are ready, leased or waiting; states.lua explains the scores
+--   tried     hash        id -> the attempts of an item that was handed out and came back, see `triesOf`
+--   parked    sorted set  "PLACE TIME KEY REASON"; KEY is empty unless later items wait for this one
 --   failures  stream      the last failed attempts
---   lanes     sorted set  only with an order key, in partition 0: KEY, PLACE and partition of each item that is not finished.
---                         One of each key is open or parked, normally the first, and the others wait for it
--- add-answers.lua describes one more key after that start.
--- ITEM is the id, with an order key followed by KEY, a digest. PLACE is an id with leading zeros.
+--   lanes     sorted set  the order queues, only in partition 0: "KEY PLACE PARTITION" of each unfinished item with a key
+--   keys      hash        id -> KEY, so that an item is found without a search
+--   marks, endings        see outcomes.lua
+-- KEY is a digest of the order key. add-answers.lua describes one more key with the same start.
+--
+-- The fields of `state`:
+--   pos, passed             the last item that was read, and how many were saved until then
+--   guessed                 1 while `passed` is an estimate
+--   space                   of its items, if it has one
+--   done, filtered, missed  counts of finished items. `keyless` counts wanted items without a value for the order key
+--   replay, token, sought   how often `seek` was used, the name of the last call, and where it went
+--   seeking, sweep          what is left to do after `seek`, see sweep.lua
+--   rate, paused            the times from which `perSecond`, and a pause, allow the next item
+--   trial                   the item that is on trial, see take.lua
+--   receiver                only in partition 0: when the push workers reported its problem, and the text
+--   filter, forgotten       see outcomes.lua
+--   own, former, formerDone, unindexed   see `adopt` in outcomes.lua
 
-local logs, given, calls, batch = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
--- The most items that wait or are parked in a partition, and the entries in one read of a log.
-local MAX_WAITING, READ = 10000, 16
+local KEY_NAMES = { 'state', 'open', 'tried', 'parked', 'failures', 'lanes', 'keys', 'marks', 'endings' }
+local FIELDS = { 'pos', 'passed', 'replay', 'sought', 'space', 'own', 'former', 'filter', 'seeking', 'guessed' }
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
+-- Most calls use few of the keys.
+local WITH_KEYS = { __index = function(part, name) return part.start .. name end }
 
-local allLogs, logOf = {}, {}
-for number, lock, items, counts, subs in logs:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+)') do
-  local log = { number = tonumber(number), lock = lock, items = items, counts = counts, subs = subs, parts = {} }
-  allLogs[#allLogs + 1], logOf[log.number] = log, log
-end
-
--- An error means that the partition is on another master.
-local isLocked = {}
-local function isHere(log)
-  if isLocked[log.lock] == nil then isLocked[log.lock] = redis.pcall('EXISTS', log.lock) ~= 0 end
-  return not isLocked[log.lock]
-end
-
-local function logAt(number)
-  local log = logOf[number]
-  if not log or not isHere(log) then error({ err = 'TRYAGAIN the partition is on another master, or being moved' }) end
-  return log
-end
-
--- The part of a subscription in a partition. `pos` is nil if there is none.
+-- `pos` is false if the subscription does not exist here.
 local function partOf(log, name)
-  local part = log.parts[name]
-  if part then return part end
-  local start = log.subs .. name .. ':'
-  part = { log = log, name = name }
-  for _, key in ipairs({ 'state', 'open', 'tried', 'parked', 'failures' }) do part[key] = start .. key end
-  local fields = redis.call('HMGET', part.state, 'pos', 'passed', 'replay', 'sought', 'token', 'space')
-  part.pos, part.passed, part.replay = fields[1] or nil, tonumber(fields[2] or 0), tonumber(fields[3] or 0)
-  part.sought, part.token, part.space = fields[4], fields[5], fields[6] or ''
+  if log.parts[name] then return log.parts[name] end
+  local part = setmetatable({ log = log, name = name, start = log.subs .. name .. ':' }, WITH_KEYS)
+  for i, value in ipairs(command('HMGET', part.state, unpack(FIELDS))) do part[FIELDS[i]] = value end
+  part.passed, part.replay, part.space = tonumber(part.passed or 0), tonumber(part.replay or 0), part.space or ''
   log.parts[name] = part
   return part
 end
@@ -70,83 +47,90 @@ local function partsOf(name)
   return parts
 end
 
-local function numbersOf(id)
-  local ms, seq = id:match('(%d+)-(%d+)')
-  return tonumber(ms), tonumber(seq)
+-- `false` removes the field.
+local function setField(part, field, value)
+  part[field] = value
+  if value then command('HSET', part.state, field, value) else command('HDEL', part.state, field) end
 end
 
-local function isAfter(a, b)
-  local ms, seq = numbersOf(a)
-  local otherMs, otherSeq = numbersOf(b)
-  return ms > otherMs or ms == otherMs and seq > otherSeq
+-- Positions and counts are written once, at the end of each call.
+local moved, counted = {}, {}
+
+local function moveTo(part, id, passed)
+  part.pos, part.passed, part.own = id, passed, part.replay .. ' ' .. id
+  moved[part] = true
 end
 
-local function placeOf(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
-local function idAt(place) return string.format('%.0f-%.0f', numbersOf(place)) end
-local function itemOf(id, key) return key == '' and id or id .. ' ' .. key end
+local function count(part, field, number)
+  counted[part] = counted[part] or {}
+  counted[part][field] = (counted[part][field] or 0) + number
+end
 
--- The attempts of an item. `serial` counts all of them, `number` those that count. `since`: when the first one failed, or 0.
+-- After an error, the position stays where it was, so that no item is passed.
+local function forgetParts()
+  for _, log in ipairs(allLogs) do log.parts = {} end
+  moved, counted = {}, {}
+end
+
+local function storeParts()
+  for part in pairs(moved) do command('HSET', part.state, 'pos', part.pos, 'passed', digits(part.passed), 'own', part.own) end
+  for part, numbers in pairs(counted) do
+    for field, number in pairs(numbers) do command('HINCRBY', part.state, field, number) end
+  end
+  moved, counted = {}, {}
+end
+
+-- The attempts of an item:
+--   serial     counts all of them, `uncounted` those that were given back
+--   since      when the first one failed, or 0
+--   silent     how many leases in a row ended without a response
+--   isWanted   a worker or an operator has dealt with the item, so no filter applies to it any more
+--   isSeen     a worker has tried it, even if that attempt did not count
+--   isErased   it was erased while a worker had it
+-- Version 0.3.0 reads and writes only the first three numbers.
 local function triesOf(part, id)
-  local found = redis.call('HGET', part.tried, id) or '1 0 0'
-  local serial, since, uncounted = found:match('(%d+) (%d+) (%d+)')
-  return { serial = tonumber(serial), since = tonumber(since), uncounted = tonumber(uncounted), number = serial - uncounted }
+  local stored = command('HGET', part.tried, id)
+  local serial, since, uncounted, silent, flags = (stored or '1 0 0'):match('^(%d+) (%d+) (%d+) ?(%d*) ?(%a*)')
+  return {
+    isStored = stored ~= false,
+    serial = tonumber(serial),
+    since = tonumber(since),
+    uncounted = tonumber(uncounted),
+    silent = tonumber(silent) or 0,
+    isWanted = flags:find('w') ~= nil or silent == '' and since ~= '0',
+    isSeen = flags:find('s') ~= nil or since ~= '0',
+    isErased = flags:find('e') ~= nil,
+  }
 end
 
-local function setTries(part, id, serial, since, uncounted)
-  redis.call('HSET', part.tried, id, string.format('%.0f %.0f %.0f', serial, since, uncounted))
+local function storeTries(part, id, tries)
+  local flags = (tries.isWanted and 'w' or '') .. (tries.isSeen and 's' or '') .. (tries.isErased and 'e' or '')
+  local text = string.format('%d %.0f %d %d %s', tries.serial, tries.since, tries.uncounted, tries.silent, flags)
+  command('HSET', part.tried, id, text)
 end
 
-local function noteAttempt(part, id, number, outcome)
-  redis.call('XADD', part.failures, 'MAXLEN', '~', 1000, '*', 'i', id, 'n', number, 'o', outcome)
+local function attemptNumber(tries) return tries.serial - tries.uncounted end
+
+local function noteAttempt(part, id, tries, outcome)
+  command('XADD', part.failures, 'MAXLEN', '~', 1000, '*', 'i', id, 'n', attemptNumber(tries), 'o', outcome)
 end
 
-local function lanesOf(name) return logOf[0].subs .. name .. ':lanes' end
-
-local function firstOf(lanes, key)
-  return redis.call('ZRANGEBYLEX', lanes, '[' .. key .. ' ', '(' .. key .. '!', 'LIMIT', 0, 1)[1]
+-- The noted attempts of an item, as entries of `failures`.
+local function attemptsOf(part, id)
+  local attempts = {}
+  for _, attempt in ipairs(list('XRANGE', part.failures, '-', '+')) do
+    if attempt[2][2] == id then attempts[#attempts + 1] = attempt end
+  end
+  return attempts
 end
-
--- Whether an item became due, so that a waiting consumer can have it.
-local isMoreDue = false
-
--- The record of a parked item, or nil.
-local function parkedAt(part, id)
-  local place = placeOf(id)
-  return redis.call('ZRANGEBYLEX', part.parked, '[' .. place .. ' ', '(' .. place .. '!', 'LIMIT', 0, 1)[1]
-end
-
--- Makes the first item of a key due, unless it is open or parked. Nobody else would: an item of an earlier version can have
--- an earlier id than one that is open.
-local function openFirst(name, key)
-  local first = firstOf(lanesOf(name), key)
-  if not first then return end
-  local place, number = first:match('^%S+ (%S+) (%S+)$')
-  local part, id = partOf(logOf[tonumber(number)], name), idAt(place)
-  if not parkedAt(part, id) and redis.call('ZADD', part.open, 'NX', 0, itemOf(id, key)) == 1 then isMoreDue = true end
-end
-
--- The item no longer holds up its key.
-local function leaveLane(part, id, key)
-  if key == '' then return end
-  redis.call('ZREM', lanesOf(part.name), key .. ' ' .. placeOf(id) .. ' ' .. part.log.number)
-  openFirst(part.name, key)
-end
-
--- Ends the last attempt of an open item.
-local function finish(part, id, key)
-  redis.call('ZREM', part.open, itemOf(id, key))
-  redis.call('HDEL', part.tried, id)
-  leaveLane(part, id, key)
-end
-
-local function keyIn(record) return record:match('^%S+ %d+ (%S*) ') end
 
 -- How many items expired after `pos`. Those that were erased there are counted by `forget`.
 local function missedIn(part)
-  local saved, expired = unpack(redis.call('HMGET', part.log.counts, 'saved', 'expired'))
-  saved = tonumber(saved or 0)
-  if not expired or not isAfter(expired, part.pos) then return 0, saved end
-  return math.max(0, saved - part.passed - redis.call('XLEN', part.log.items)), saved
+  if not isAfter(countsOf(part.log).expired, part.pos) then return 0 end
+  return math.max(0, countsOf(part.log).saved - part.passed - storedIn(part.log))
 end
 
-local run = {}
+-- What waiting pulls of this instance should know, by subscription: a place became free, or an item became due.
+local FREED, DUE = 1, 2
+local news = {}
+local function tell(name, what) news[name] = math.max(news[name] or 0, what) end

@@ -1,118 +1,114 @@
--- Reads the state of subscriptions and of their items. Writes nothing.
+-- Reads the state of subscriptions and of their items. Writes nothing. delivery-calls.ts describes the replies.
 
-local reports = { names = true, state = true, parked = true, history = true, repeats = true }
+local reports = { names = true, space = true, state = true, parked = true, history = true, repeats = true, indexed = true }
 
--- Each name with its space.
-function run.names()
-  local names = {}
-  for _, log in ipairs(allLogs) do
-    if isHere(log) then
-      for _, name in ipairs(redis.call('SMEMBERS', log.subs)) do names[#names + 1] = { name, partOf(log, name).space } end
-    end
-  end
-  return names
+function run.names(call) return list('SMEMBERS', logAt(call.partition).subs) end
+
+function run.space(call)
+  local part = partOf(logAt(call.partition), call.name)
+  return part.pos and { part.space } or {}
 end
 
--- The open item that was saved first. If there are many, among those that have failed for the longest time, and those whose
--- lease ends first.
-local function oldestIn(part)
-  local items = redis.call('ZRANGE', part.open, 0, 99)
-  local leased = redis.call('ZRANGEBYSCORE', part.open, '(0', '+inf', 'LIMIT', 0, 100)
-  local unread = redis.call('XRANGE', part.log.items, '(' .. part.pos, '+', 'COUNT', 1)[1]
-  local oldest = unread and unread[1]
-  for _, list in ipairs({ items, leased }) do
-    for _, item in ipairs(list) do
-      if not oldest or isAfter(oldest, item) then oldest = item end
-    end
-  end
-  return oldest and numbersOf(oldest) or 0
+function run.indexed(call)
+  local part = partOf(logAt(call.partition), call.name)
+  return part.pos and needsSweep(part) and 0 or 1
 end
 
-local function lastFailure(part)
-  for _, attempt in ipairs(redis.call('XREVRANGE', part.failures, '+', '-', 'COUNT', 50)) do
+local SAMPLED = 50
+
+-- When the oldest open item was saved. If there are many: among those that have failed for the longest time, those that are
+-- due, and those whose lease ends first.
+local function oldestOpenIn(part)
+  local oldestMs = nil
+  for _, from in ipairs({ '-inf', -now, '(0' }) do
+    for _, member in ipairs(list('ZRANGEBYSCORE', part.open, from, '+inf', 'LIMIT', 0, SAMPLED)) do
+      oldestMs = math.min(oldestMs or math.huge, (numbersOf(member)))
+    end
+  end
+  return oldestMs
+end
+
+local function lastFailureIn(part)
+  for _, attempt in ipairs(list('XREVRANGE', part.failures, '+', '-', 'COUNT', SAMPLED)) do
     local id, outcome = attempt[2][2], attempt[2][6]
-    if outcome ~= 'done' then return { numbersOf(attempt[1]), id .. '-' .. part.log.number, outcome } end
+    if outcome ~= 'done' then
+      return { atMs = numbersOf(attempt[1]), itemId = id .. '-' .. part.log.number, reason = outcome }
+    end
   end
-  return {}
 end
 
-local function receiverOf(part)
-  local at, problem = (redis.call('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
-  return at and { now - at, problem } or {}
+-- If the queues are full: the first item of the key in their middle, which is the longest queue if one has most items.
+local function queuesIn(part, partitions)
+  local length = command('ZCARD', part.lanes)
+  if length < maxWaiting * partitions then return { length = length } end
+  local middle = math.floor(length / 2)
+  local first = firstInQueue(part.name, command('ZRANGE', part.lanes, middle, middle)[1]:match('^%S+'))
+  return { length = length, heldBy = first.id .. '-' .. first.part.log.number }
 end
 
--- For each partition: unread, leased, waiting, parked, oldest, missed, done, whether it is blocked, and the last failure.
--- In partition 0 also the number of items with an order key, and the last report about the receiver with its age in ms.
+local COUNTED = { 'missed', 'done', 'filtered', 'keyless', 'rate', 'paused', 'formerDone' }
+
+local function stateOf(part, partitions)
+  local state = { partition = part.log.number, pos = part.pos, isGuessed = part.guessed ~= false }
+  for i, value in ipairs(command('HMGET', part.state, unpack(COUNTED))) do
+    state[COUNTED[i]] = math.ceil(tonumber(value or 0))
+  end
+  if not isOwn(part) then state.formerDone = state.done end
+  local missed, open = missedIn(part), command('ZCARD', part.open)
+  state.missed = state.missed + missed
+  state.unread = math.max(0, countsOf(part.log).saved - part.passed - missed)
+  state.leased = countLeased(part)
+  state.waiting = open - state.leased
+  state.parked = command('ZCARD', part.parked)
+  state.limit = limitIn(part)
+  state.oldestOpenMs = open > 0 and oldestOpenIn(part) or nil
+  state.lastFailure = lastFailureIn(part)
+  if part.log.number == 0 then
+    state.queues = queuesIn(part, partitions)
+    local atMs, problem = (command('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
+    state.receiver = atMs and { ageMs = now - atMs, problem = problem }
+  end
+  state.nowMs = now
+  return state
+end
+
 function run.state(call)
-  local states = {}
-  for _, part in ipairs(partsOf(call.name)) do
-    local missed, saved = missedIn(part)
-    local counted = redis.call('HMGET', part.state, 'missed', 'done')
-    local leased = redis.call('ZCOUNT', part.open, '(' .. now, '+inf')
-    local all, parked = redis.call('ZCARD', part.open), redis.call('ZCARD', part.parked)
-    local lanes = part.log.number == 0 and redis.call('ZCARD', lanesOf(call.name)) or 0
-    states[#states + 1] = {
-      math.max(0, saved - part.passed - missed), leased, all - leased, parked, oldestIn(part), (counted[1] or 0) + missed,
-      tonumber(counted[2] or 0), isBlocked(part) and 1 or 0, lanes, lastFailure(part), receiverOf(part),
-    }
-  end
-  return states
+  local part = partOf(logAt(call.partition), call.name)
+  return part.pos and cjson.encode(stateOf(part, #allLogs)) or 'null'
 end
 
--- The next parked items of a partition: id, time, attempts and reason.
 function run.parked(call)
   local part, page = partOf(logAt(call.partition), call.name), {}
-  local records = redis.call('ZRANGEBYLEX', part.parked, '(' .. placeOf(call.after) .. '!', '+', 'LIMIT', 0, call.limit)
+  local records = list('ZRANGEBYLEX', part.parked, '(' .. placeOf(call.after) .. '!', '+', 'LIMIT', 0, call.limit)
   for i, record in ipairs(records) do
     local at, reason = record:match('^%S+ (%d+) %S* (.*)$')
-    page[i] = { idAt(record), tonumber(at), triesOf(part, idAt(record)).number, reason }
+    page[i] = { idAt(record), tonumber(at), attemptNumber(triesOf(part, idAt(record))), reason }
   end
   return page
 end
 
--- The last times when an item was sent again: time, how often, and how often with another content. See add-answers.lua.
+local REPEATS_AT_ONCE = 1000
+
+-- See add-answers.lua. Also returns the last note that it has read, if there can be more.
 function run.repeats(call)
-  local log, found = logAt(call.partition), {}
-  for _, entry in ipairs(redis.call('XRANGE', log.subs .. 'repeats', numbersOf(call.id), '+')) do
-    local fields = entry[2]
-    if fields[2] == call.id then found[#found + 1] = { numbersOf(entry[1]), tonumber(fields[4]), tonumber(fields[6]) } end
+  local notes = list('XRANGE', logAt(call.partition).subs .. 'repeats', '(' .. call.after, '+', 'COUNT', REPEATS_AT_ONCE)
+  local found = {}
+  for _, note in ipairs(notes) do
+    local fields = note[2]
+    if fields[2] == call.id then found[#found + 1] = { numbersOf(note[1]), tonumber(fields[4]), tonumber(fields[6]) } end
   end
-  return found
+  return { found, #notes == REPEATS_AT_ONCE and notes[#notes][1] or nil }
 end
 
--- Finds an item by its id in a set whose members also have an order key.
-local function memberWith(key, pattern)
-  local cursor = '0'
-  repeat
-    local found
-    cursor, found = unpack(redis.call('ZSCAN', key, cursor, 'MATCH', pattern, 'COUNT', 10000))
-    if found[1] then return found[1], tonumber(found[2]) end
-  until cursor == '0'
-end
-
--- For each subscription: name, state, when it is due, and the attempts with time, number and outcome.
 function run.history(call)
-  local log, histories = logAt(call.partition), {}
-  for _, name in ipairs(redis.call('SMEMBERS', log.subs)) do
-    local part = partOf(log, name)
-    local due = tonumber(redis.call('ZSCORE', part.open, call.id) or nil)
-    if not due then due = select(2, memberWith(part.open, call.id .. ' *')) end
-    local state = 'finished'
-    if due then
-      state = due > now and 'leased' or 'waiting'
-    elseif isAfter(call.id, part.pos) then
-      state = 'unread'
-    elseif parkedAt(part, call.id) then
-      state = 'parked'
-    elseif logOf[0] and memberWith(lanesOf(name), '* ' .. placeOf(call.id) .. ' ' .. call.partition) then
-      state = 'waiting'
-    end
-    local attempts = {}
-    for _, attempt in ipairs(redis.call('XRANGE', part.failures, '-', '+')) do
-      local fields = attempt[2]
-      if fields[2] == call.id then attempts[#attempts + 1] = { numbersOf(attempt[1]), tonumber(fields[4]), fields[6] } end
-    end
-    histories[#histories + 1] = { name, state, math.abs(due or 0), attempts }
+  local part = partOf(logAt(call.partition), call.name)
+  if not part.pos then return {} end
+  local state, item = find(part, call.id)
+  local dueMs = item and item.score and dueMsOf(item) or 0
+  local outcome = state == STATE.finished and (isAfter(call.id, part.pos) and 'expired' or outcomeOf(part, call.id))
+  local attempts = {}
+  for i, attempt in ipairs(attemptsOf(part, call.id)) do
+    attempts[i] = { numbersOf(attempt[1]), tonumber(attempt[2][4]), attempt[2][6] }
   end
-  return histories
+  return { state, dueMs > AT_ONCE and dueMs or 0, outcome or 'unknown', attempts }
 end

@@ -1,12 +1,12 @@
--- Runs the calls, and remembers what they handed out: the reply can be lost. Then the next call begins with `undo`, and the
--- items do not have to wait for the end of their leases. It always writes, except for reports, because without a write, WAIT
--- confirms nothing.
+-- Runs the calls while the budget lasts, and remembers what they handed out: the reply can be lost. Then the next script begins
+-- with `undo`, and the items do not have to wait for the end of their leases. It always writes, except for reports, because
+-- without a write, WAIT confirms nothing.
 
 local GIVEN_TTL_MS = 300000
 
 -- `since`: the number of the first lost reply. Consumers have what earlier ones handed out.
 function run.undo(call)
-  local last, items = (redis.call('GET', given) or ''):match('^(%d+)\n(.*)$')
+  local last, items = (command('GET', given) or ''):match('^(%d+)\n(.*)$')
   if not last or tonumber(last) < call.since then return 1 end
   for line in items:gmatch('[^\n]+') do
     local name, number, id, serial, replay, key = line:match('^(%S+) (%d+) (%S+) (%d+) (%d+) (%S*)$')
@@ -18,10 +18,22 @@ function run.undo(call)
 end
 
 local replies, isReport = {}, true
-for i, call in ipairs(cjson.decode(calls)) do
-  local isDone, reply = pcall(run[call.kind], call)
-  replies[i] = isDone and reply or { 'error', type(reply) == 'table' and reply.err or reply }
+
+local function runCall(line)
+  local call = cjson.decode(line)
   isReport = isReport and reports[call.kind]
+  return run[call.kind](call)
+end
+
+for line in calls:gmatch('[^\n]+') do
+  if isSpent() then break end
+  spend(#line / 1024)
+  local isDone, reply = pcall(runCall, line)
+  if isDone then storeParts() else forgetParts() end
+  replies[#replies + 1] = isDone and reply or { '!error', type(reply) == 'table' and reply.err or reply }
 end
 if not isReport then redis.pcall('SET', given, batch .. '\n' .. table.concat(handedOut, '\n'), 'PX', GIVEN_TTL_MS) end
-return { isMoreDue and 1 or 0, now, replies }
+
+local told = {}
+for name, what in pairs(news) do told[#told + 1] = { name, what } end
+return { now, replies, told }

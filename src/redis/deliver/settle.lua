@@ -1,105 +1,83 @@
--- Ends or extends attempts. The outcomes are those of delivery-script.ts.
+-- Ends or extends attempts. The outcomes are those of delivery-calls.ts.
 
 local SETTLED, TAKEN_OVER, TOO_MANY, NOT_HERE = 1, 0, 2, -1
 local PARK_LATER_MS = 600000
 
--- Finishes an item that a later attempt has parked. Returns how many: 0 or 1.
-local function finishParked(part, id)
-  local record = parkedAt(part, id)
-  if not record then return 0 end
-  redis.call('ZREM', part.parked, record)
-  redis.call('HDEL', part.tried, id)
-  leaveLane(part, id, keyIn(record))
-  return 1
+-- What the latest attempt of an open item can report. Each returns its outcome, or nil for SETTLED.
+local verdicts = {}
+
+function verdicts.done(item, tries)
+  if tries.isStored then noteAttempt(item.part, item.id, tries, 'done') end
+  finish(item, 'done')
 end
 
--- Without an order key, any attempt can finish its item, even a late one. All at once, because each call takes time.
-local function finishAll(part, ids)
-  local finished = redis.call('ZREM', part.open, unpack(ids))
-  if finished < #ids then
-    for _, id in ipairs(ids) do finished = finished + finishParked(part, id) end
-  end
-  local retried = {}
-  for i, tries in ipairs(redis.call('HMGET', part.tried, unpack(ids))) do
-    if tries then
-      retried[#retried + 1] = ids[i]
-      noteAttempt(part, ids[i], triesOf(part, ids[i]).number, 'done')
-    end
-  end
-  if #retried > 0 then redis.call('HDEL', part.tried, unpack(retried)) end
-  redis.call('HINCRBY', part.state, 'done', finished)
+function verdicts.park(item, tries, one, holdsKey)
+  if one.isUntried then tries.uncounted = tries.uncounted + 1 end
+  if command('ZCARD', item.part.parked) < maxWaiting then return park(item, tries, one.reason, holdsKey) end
+  fail(item, tries, now + PARK_LATER_MS, one.reason)
+  return TOO_MANY
 end
 
-local function park(part, one, holdsKey)
-  local item = itemOf(one.id, one.key)
-  if redis.call('ZCARD', part.parked) >= MAX_WAITING then
-    redis.call('ZADD', part.open, -(now + PARK_LATER_MS), item)
-    return TOO_MANY
-  end
-  redis.call('ZREM', part.open, item)
-  local key = holdsKey and one.key or ''
-  redis.call('ZADD', part.parked, 0, string.format('%s %.0f %s ', placeOf(one.id), now, key) .. one.reason)
-  if key == '' then leaveLane(part, one.id, one.key) end
-  return SETTLED
+-- Without a lease, the call is a repetition, and the item waits already.
+function verdicts.retry(item, tries, one)
+  if hasLease(item) then fail(item, tries, now + one.ms, one.reason) end
 end
 
--- With an order key, or not done. Only the latest attempt can do this, because somebody else has the item.
-local function settleOpen(part, one, holdsKey)
-  local item, verdict = itemOf(one.id, one.key), one.verdict
-  local due = tonumber(redis.call('ZSCORE', part.open, item) or nil)
-  if not due then
-    if verdict == 'done' then redis.call('HINCRBY', part.state, 'done', finishParked(part, one.id)) end
-    return verdict == 'extend' and TAKEN_OVER or SETTLED
+function verdicts.release(item, tries, one)
+  if hasLease(item) then release(item, tries, one.ms and now + one.ms) end
+end
+
+function verdicts.extend(item, _, one)
+  if not hasLease(item) then return TAKEN_OVER end
+  extend(item, now + one.ms)
+end
+
+-- From the instance: version 0.3.0 has opened the item, and the filter does not want it.
+function verdicts.filtered(item) finish(item, 'filtered') end
+
+-- From the instance: it found no entry. It may have asked a node that was behind, so the master looks again.
+function verdicts.gone(item, tries)
+  local log = item.part.log
+  local entry = command('XRANGE', log.items, item.id, item.id)[1]
+  if not entry then return finish(item, hasExpired(log, item.id) and 'expired' or nil) end
+  spend(BUDGET)
+  if hasLease(item) then release(item, tries) end
+end
+
+local function isReplayed(part, one)
+  if one.replay == part.replay then return false end
+  return one.replay ~= part.replay - 1 or isAfter(one.id, part.sought)
+end
+
+local function settleOne(part, one, holdsKey)
+  if isReplayed(part, one) then return TAKEN_OVER end
+  local item = openAt(part, one.id, one.key)
+  if not item then
+    local parked = one.verdict == 'done' and parkedAt(part, one.id)
+    if parked then finish(parked, 'done') end
+    return one.verdict == 'extend' and TAKEN_OVER or SETTLED
   end
   local tries = triesOf(part, one.id)
-  if tries.serial ~= one.serial then return TAKEN_OVER end
-  if verdict == 'done' then
-    if tries.serial > 1 then noteAttempt(part, one.id, tries.number, 'done') end
-    finish(part, one.id, one.key)
-    redis.call('HINCRBY', part.state, 'done', 1)
-  elseif verdict == 'park' then
-    local untried = one.isUntried and 1 or 0
-    noteAttempt(part, one.id, tries.number - untried, one.reason)
-    setTries(part, one.id, tries.serial, tries.since, tries.uncounted + untried)
-    return park(part, one, holdsKey)
-  elseif due <= 0 then
-    -- The call is a repetition, and the item waits already.
-    return verdict == 'extend' and TAKEN_OVER or SETTLED
-  elseif verdict == 'extend' then
-    redis.call('ZADD', part.open, now + one.ms, item)
-  elseif verdict == 'release' then
-    setTries(part, one.id, tries.serial, tries.since, tries.uncounted + 1)
-    redis.call('ZADD', part.open, -now, item)
-    isMoreDue = true
-  else
-    noteAttempt(part, one.id, tries.number, one.reason)
-    setTries(part, one.id, tries.serial, tries.since > 0 and tries.since or now, tries.uncounted)
-    redis.call('ZADD', part.open, -(now + one.ms), item)
-    isMoreDue = isMoreDue or one.ms == 0
-  end
-  return SETTLED
+  -- Any attempt can finish an item without a key. With one, the next item would begin while another worker has this one.
+  local isLateDone = one.verdict == 'done' and item.key == ''
+  if tries.serial ~= one.serial and not isLateDone then return TAKEN_OVER end
+  if one.verdict ~= 'extend' then tell(part.name, FREED) end
+  -- The reason of a failure can quote the content.
+  if tries.isErased and one.verdict ~= 'extend' then return finish(item, nil) end
+  return verdicts[one.verdict](item, tries, one, holdsKey)
 end
 
 function run.settle(call)
-  local outcomes, done = {}, {}
+  local outcomes = {}
   for i, one in ipairs(call.settlements) do
     local log = logOf[one.partition]
-    local part = log and isHere(log) and partOf(log, call.name)
+    local part = log and isHere(log) and adopt(partOf(log, call.name))
     if not part then
       outcomes[i] = NOT_HERE
-    elseif not part.pos then
-      -- The subscription was removed.
-      outcomes[i] = SETTLED
-    elseif one.replay ~= part.replay and (one.replay ~= part.replay - 1 or isAfter(one.id, part.sought)) then
-      outcomes[i] = TAKEN_OVER
-    elseif one.verdict == 'done' and one.key == '' then
-      done[part] = done[part] or {}
-      table.insert(done[part], one.id)
-      outcomes[i] = SETTLED
     else
-      outcomes[i] = settleOpen(part, one, call.holdsKey)
+      -- Without a position, the subscription was removed.
+      outcomes[i] = part.pos and settleOne(part, one, call.holdsKey) or SETTLED
     end
   end
-  for part, ids in pairs(done) do finishAll(part, ids) end
   return outcomes
 end

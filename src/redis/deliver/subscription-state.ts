@@ -1,34 +1,81 @@
 // Adds up the state of a subscription over all partitions.
-import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
-import type { PartState } from './delivery-script.ts';
+import type { Blockage, SubscriptionState } from '../../subscriptions/deliveries.ts';
+import type { LogReader } from '../data/log-reader.ts';
+import type { Shards } from '../data/shards.ts';
+import { positionOf } from '../data/stream-entry.ts';
+import type { DeliveryMasters } from './delivery-masters.ts';
+
+type Count = 'unread' | 'leased' | 'waiting' | 'parked' | 'missed' | 'done' | 'formerDone' | 'filtered' | 'keyless';
+
+/** See `stateOf` in report.lua. */
+type PartState = Readonly<Record<Count, number>> & {
+  readonly partition: number;
+  readonly pos: string;
+  readonly isGuessed: boolean;
+  readonly nowMs: number;
+  /** The times from which the rate, and a pause, allow the next item. */
+  readonly rate: number;
+  readonly paused: number;
+  readonly limit?: 'waiting-items' | 'parked-items';
+  readonly oldestOpenMs?: number;
+  readonly lastFailure?: NonNullable<SubscriptionState['lastFailure']>;
+  /** Only in partition 0. */
+  readonly queues?: { readonly length: number; readonly heldBy?: string };
+  readonly receiver?: NonNullable<SubscriptionState['receiver']>;
+};
+
+type Deps = { readonly masters: DeliveryMasters; readonly shards: Shards; readonly log: LogReader };
 
 /** Null if no partition knows the subscription. */
-export function stateFrom(name: string, parts: readonly PartState[]): SubscriptionState | null {
+export async function readState(deps: Deps, name: string): Promise<SubscriptionState | null> {
+  const { masters } = deps;
+  const texts = await Promise.all(
+    masters.partitions.map((partition) => masters.at(partition, 'state', { name, partition })),
+  );
+  const parts = texts.flatMap((text) => (JSON.parse(text) as PartState | null) ?? []);
   if (parts.length === 0) return null;
-  const total = { unread: 0, leased: 0, waiting: 0, parked: 0, missed: 0, done: 0 };
-  let oldestUnfinishedMs: number | null = null;
-  let isBlocked = false;
-  let lastFailure: SubscriptionState['lastFailure'] = null;
-  let lanes = 0;
-  let receiver: SubscriptionState['receiver'] = null;
-  for (const [unread, leased, waiting, parked, oldestMs, missed, done, blocked, inLanes, failure, report] of parts) {
-    total.unread += unread;
-    total.leased += leased;
-    total.waiting += waiting;
-    total.parked += parked;
-    total.missed += missed;
-    total.done += done;
-    if (oldestMs > 0) oldestUnfinishedMs = Math.min(oldestUnfinishedMs ?? oldestMs, oldestMs);
-    isBlocked ||= blocked === 1;
-    lanes += inLanes;
-    const [atMs, itemId, reason] = failure;
-    if (atMs !== undefined && itemId !== undefined && reason !== undefined && atMs > (lastFailure?.atMs ?? 0)) {
-      lastFailure = { atMs, itemId, reason };
-    }
-    const [ageMs, problem] = report;
-    if (ageMs !== undefined && problem !== undefined) receiver = { ageMs, problem };
+  const sum = (count: Count): number => parts.reduce((total, part) => total + part[count], 0);
+  const { queues, receiver = null } = parts.find(({ partition }) => partition === 0) ?? {};
+  const oldest = await Promise.all(parts.map((part) => oldestIn(deps, part)));
+  const failures = parts.flatMap(({ lastFailure }) => lastFailure ?? []);
+  // The order queues have all unfinished items with a key. Those that are neither open nor parked wait.
+  const queued = Math.max(0, (queues?.length ?? 0) - sum('leased') - sum('waiting') - sum('parked'));
+  return {
+    name,
+    unread: sum('unread'),
+    isUnreadGuessed: parts.some(({ isGuessed }) => isGuessed),
+    leased: sum('leased'),
+    waiting: sum('waiting') + queued,
+    parked: sum('parked'),
+    oldestUnfinishedMs: Math.min(...oldest) === Infinity ? null : Math.min(...oldest),
+    missed: sum('missed'),
+    done: sum('done'),
+    hasFormerDone: sum('formerDone') > 0,
+    filtered: sum('filtered'),
+    keyless: sum('keyless'),
+    blockedBy: blockageOf(parts, queues?.heldBy),
+    pausedUntilMs: parts.find(({ paused, nowMs }) => paused > nowMs)?.paused ?? null,
+    isAtRate: parts.some(({ rate, nowMs }) => rate > nowMs),
+    lastFailure: failures.toSorted((a, b) => b.atMs - a.atMs)[0] ?? null,
+    receiver,
+  };
+}
+
+function blockageOf(parts: readonly PartState[], heldBy: string | undefined): Blockage | null {
+  if (heldBy !== undefined) return { limit: 'order-queue', heldBy };
+  const limit = parts.find((part) => part.limit !== undefined)?.limit;
+  return limit === undefined ? null : { limit };
+}
+
+/** When the oldest item was saved that is open or unread; Infinity if there is none. */
+async function oldestIn({ shards, log }: Deps, { partition, pos, unread, oldestOpenMs }: PartState): Promise<number> {
+  if (oldestOpenMs !== undefined || unread === 0) return oldestOpenMs ?? Infinity;
+  try {
+    const [page] = await log.after(shards.shardOf(partition).pages, [{ partition, id: pos }], 1);
+    const id = page?.entries[0]?.[0];
+    return id === undefined ? Infinity : positionOf(id, partition).ms;
+  } catch {
+    // The state matters most when items cannot be read. The next one was saved after the position.
+    return positionOf(pos, partition).ms || Infinity;
   }
-  // With an order key, `lanes` has all unfinished items, and those that are not first wait.
-  total.waiting += Math.max(0, lanes - total.leased - total.waiting - total.parked);
-  return { name, ...total, oldestUnfinishedMs, isBlocked, lastFailure, receiver };
 }

@@ -1,246 +1,281 @@
--- Hands out items under a lease: first those that are due again, then new ones.
+-- Hands out items under a lease. New items come from the offer of the instance, which has read and judged them.
+--
+-- Returns one of:
+--   {'taken', ...}  see `TakeReply` in delivery-calls.ts
+--   {'missing'}     the subscription must be created first
+--   {'elsewhere'}   it belongs to another space, or no partition is here
+--   {'busy'}        the call has continued other work, and must be repeated
 
-local MAX_BYTES, MAX_SCANNED = 8388608, 2000
-local FIRST = { serial = 1, number = 1, since = 0 }
--- Of all calls together. A subscription is exhausted if it had fewer items than it could hand out.
-local bytes, handedOut, isExhausted = 0, {}, {}
+-- After so many leases in a row without a response, an item may be what kills its workers. It is then on trial: alone in its
+-- pull, and one such item at a time, so that the others get through.
+local SILENT_BEFORE_TRIAL = 2
+local MAX_TRIAL_MS, TRIAL_RETRY_MS = 30000, 1000
 
--- The order key of an item, as a digest because it can be long or personal data; empty without one.
-local function keyOf(fields, pointer)
-  local isJson, value = pcall(cjson.decode, fields[2])
-  if fields[4]:sub(1, 1) ~= 'j' or not isJson then return '' end
-  for name in pointer:gmatch('/([^/]*)') do
-    if type(value) ~= 'table' then return '' end
-    name = name:gsub('~1', '/'):gsub('~0', '~')
-    -- Arrays are tables, too.
-    value = value[name] or name:match('^%d+$') and value[name + 1]
-  end
-  if type(value) == 'number' then value = string.format('%.17g', value) end
-  return type(value) == 'string' and redis.sha1hex(value):sub(1, 16) or ''
-end
+-- Of all calls together, see run.lua.
+local handedOut = {}
 
 -- The time when the next item may leave, which is at most a second ago.
-local function nextByRate(call, part)
+local function nextByRate(call, rateMs)
   local eachMs = 1000 / call.perSecond
-  local nextMs = tonumber(redis.call('HGET', part.state, 'rate') or 0)
-  return math.max(nextMs, now - math.max(1000, eachMs) + eachMs), eachMs
+  return math.max(rateMs, now - math.max(1000, eachMs) + eachMs), eachMs
 end
 
--- How many items the limits allow, and in how many ms the rate allows more.
-local function allowed(call, parts)
-  local want, pauseMs = call.max, 0
+-- How many items the limits allow, the limit that allows no more, and in how many ms it will if that is known.
+local function roomFor(call, parts, rateMs, pausedMs)
+  if pausedMs > now then return 0, 'pause', pausedMs - now end
+  local room, limit, waitMs = math.huge, '', 0
   if call.leased then
-    for _, part in ipairs(parts) do
-      call.leased = call.leased - redis.call('ZCOUNT', part.open, '(' .. now, '+inf')
-    end
-    want = math.min(want, call.leased)
+    room, limit = call.leased, 'concurrency'
+    for _, part in ipairs(parts) do room = room - countLeased(part) end
   end
   if call.perSecond then
-    local nextMs, eachMs = nextByRate(call, parts[1])
+    local nextMs, eachMs = nextByRate(call, rateMs)
     local ready = math.max(0, math.floor((now - nextMs) / eachMs) + 1)
-    if ready < want then
-      want, pauseMs = ready, math.ceil(nextMs + ready * eachMs - now)
+    if ready < room then
+      room, limit, waitMs = ready, 'rate', math.ceil(nextMs + ready * eachMs - now)
     end
   end
-  return want, pauseMs
+  return math.max(0, room), limit, waitMs
 end
 
-local function isWanted(call, fields)
-  local source = fields[4]:match('^%S+ (%S*)')
-  if (source:match('^(.*)/') or '') ~= call.space then return false end
-  if not call.sources then return true end
-  for _, name in ipairs(call.sources) do
-    if name == source then return true end
+-- Returns a function that returns the next item of the parts, or nil. Each part gets its turn to be the first.
+local function fromParts(take, itemsOf)
+  local items, at, visited = {}, 0, 0
+  return function()
+    while at == #items and visited < #take.parts do
+      visited = visited + 1
+      local part = take.parts[(visited + now) % #take.parts + 1]
+      take.due[part] = take.due[part] or countDue(part)
+      items, at = take.due[part] > 0 and itemsOf(part, take.room) or {}, 0
+    end
+    if at == #items then return nil end
+    at = at + 1
+    return items[at]
+  end
+end
+
+-- An offer is void if it would leave a gap after `seek`, or if an item may have been erased since it was read.
+local function isValid(offer, name)
+  for _, read in ipairs(offer.logs) do
+    local log = logOf[read.partition]
+    if not log or not isHere(log) or isAfter(read.from, partOf(log, name).pos) then return false end
+    if read.deleted and read.deleted ~= countsOf(log).deleted then return false end
+  end
+  return true
+end
+
+-- Each mark needs the text of its filter. The instance sends it only on request.
+local function hasFilter(call, parts)
+  for _, part in ipairs(parts) do
+    if part.filter ~= call.filter then
+      if not call.filterText then return false end
+      setMark(part, part.pos, call.filterText)
+      setField(part, 'filter', call.filter)
+    end
+  end
+  return true
+end
+
+local function isBlocked(take, part)
+  if take.blocked[part] == nil then take.blocked[part] = limitIn(part) ~= nil end
+  return take.blocked[part]
+end
+
+local function isQueueFull(take)
+  take.queued = take.queued or command('ZCARD', queuesOf(take.call.name))
+  return take.queued >= maxWaiting * #take.parts
+end
+
+-- Version 0.3.0 rounded long numbers. While such a queue exists, later items of that number must join it.
+local function keyOf(take, step)
+  local hasFormerQueue = step.formerKey and memberWith(queuesOf(take.call.name), step.formerKey)
+  return hasFormerQueue and step.formerKey or step.key
+end
+
+-- Follows one step of the offer. Returns an item to lease or nil, and whether the offer ends here.
+local function follow(take, step)
+  local part = partOf(logOf[step.partition], take.call.name)
+  local isOrdered = take.call.isOrdered
+  if step.from ~= part.pos then
+    -- Another instance was here first, or a limit has stopped this partition.
+    return nil, (isOrdered or not take.blocked[part]) and isAfter(step.id, part.pos)
+  elseif step.unwanted then
+    return passOver(part, step.id, step.unwanted)
+  elseif isBlocked(take, part) then
+    return nil, isOrdered
+  elseif step.key == '' then
+    if isOrdered then count(part, 'keyless', 1) end
+  elseif isQueueFull(take) then
+    take.limit = 'order-queue'
+    return nil, true
+  else
+    take.queued = take.queued + 1
+  end
+  return admit(part, step.id, keyOf(take, step))
+end
+
+-- Reads only as far as items are needed: later ones are judged by the filter of their time.
+local function fromOffer(take, steps)
+  local at = 0
+  return function()
+    while at < #steps and not (at > 0 and isSpent()) do
+      at = at + 1
+      spend(1)
+      local item, isOver = follow(take, steps[at])
+      if isOver then at = #steps end
+      if item then return item end
+    end
+  end
+end
+
+local function isTrialRunning(take)
+  if take.hasTrial then return true end
+  local untilMs, number, member = (command('HGET', take.parts[1].state, 'trial') or ''):match('^(%d+) (%d+) (.*)$')
+  local log = untilMs and tonumber(untilMs) > now and logOf[tonumber(number)]
+  return log and isHere(log) and isLeased(withScore(itemIn(partOf(log, take.call.name), member)))
+end
+
+local function beginTrial(take, item)
+  take.hasTrial, item.isOnTrial = true, true
+  setField(take.parts[1], 'trial', digits(now + MAX_TRIAL_MS) .. ' ' .. item.part.log.number .. ' ' .. memberOf(item))
+end
+
+local function nextRetry(take, isPullEmpty)
+  for item in take.nextDueAgain do
+    local tries = triesOf(item.part, item.id)
+    item.tries, item.isRetry = tries, true
+    if hasLease(item) then loseLease(item, tries) end
+    -- It is not to blame for a silence that it has shared with others.
+    item.mayBeParked = tries.silent == 0 or tries.silent > SILENT_BEFORE_TRIAL or isAlone(item)
+    if tries.silent < SILENT_BEFORE_TRIAL then return item end
+    local isWaiting = isTrialRunning(take)
+    if isPullEmpty and not isWaiting then
+      beginTrial(take, item)
+      return item
+    end
+    postpone(item, tries, isWaiting and now + TRIAL_RETRY_MS or now)
+    if isSpent() then return nil end
+  end
+end
+
+local function nextFresh(take)
+  local item = take.nextReady()
+  if not item then return take.nextOffered() end
+  item.tries = triesOf(item.part, item.id)
+  return item
+end
+
+-- Retries and fresh items take turns, so that neither kind delays the other.
+local function choose(take, pull)
+  local items, retries = {}, 0
+  while #items < pull.max and take.room > 0 do
+    local mayRetry = retries < pull.maxRetries
+    local item = mayRetry and take.isRetryTurn and nextRetry(take, #items == 0)
+    item = item or nextFresh(take) or mayRetry and nextRetry(take, #items == 0)
+    if not item then break end
+    items[#items + 1], take.room, take.isRetryTurn = item, take.room - 1, not item.isRetry
+    if item.isRetry then retries = retries + 1 end
+    if item.isOnTrial then break end
+  end
+  return items
+end
+
+local FIRST = { serial = 1, uncounted = 0, since = 0 }
+
+-- Leases the items of one pull. Returns a line for each, see `takenIn` in delivery-calls.ts.
+local function handOut(items, pull)
+  local lines = {}
+  for i, item in ipairs(items) do
+    local part, tries = item.part, item.tries or FIRST
+    lease(item, item.tries, now + pull.leaseMs, #items == 1)
+    local isUndecided = isFormer(part, item.id) and not tries.isWanted
+    local flags = (item.isRetry and 'r' or '') .. (item.mayBeParked and 'p' or '') .. (isUndecided and 'u' or '')
+    local attempt = table.concat({ part.log.number, item.id, tries.serial, part.replay, item.key }, ' ')
+    handedOut[#handedOut + 1] = part.name .. ' ' .. attempt
+    lines[i] = string.format('%s %d %.0f %s', attempt, attemptNumber(tries), tries.since, flags)
+  end
+  return table.concat(lines, '\n')
+end
+
+-- Returns whether none are left.
+local function dissolveQueues(name)
+  local members = hasQueues() and list('ZRANGE', queuesOf(name), 0, SWEPT_AT_ONCE - 1) or {}
+  for _, member in ipairs(members) do dissolve(queuedIn(name, member)) end
+  return #members < SWEPT_AT_ONCE
+end
+
+-- At the end of a log, `passed` is known again after an estimate.
+local function correctPassed(offer, name)
+  for _, read in ipairs(offer.logs) do
+    local part = partOf(logOf[read.partition], name)
+    local isAtEnd = read.saved and not isAfter(read.last, part.pos)
+    local passed = math.min(countsOf(part.log).saved, math.max(part.passed, isAtEnd and read.saved or 0))
+    if passed ~= part.passed then moveTo(part, part.pos, passed) end
+    if isAtEnd and part.guessed then setField(part, 'guessed', false) end
+  end
+end
+
+local function takeFrom(take)
+  local call, parts = take.call, take.parts
+  local rateMs, pausedMs = unpack(command('HMGET', parts[1].state, 'rate', 'paused'))
+  rateMs = tonumber(rateMs or 0)
+  local allowed, limit, waitMs = roomFor(call, parts, rateMs, tonumber(pausedMs or 0))
+  local asked = 0
+  for _, pull in ipairs(call.pulls) do asked = asked + pull.max end
+  local room = math.min(asked, allowed)
+  take.room = room
+
+  take.needsFilter = not hasFilter(call, parts)
+  local offer = not take.needsFilter and call.offer and isValid(call.offer, call.name) and call.offer
+  take.nextReady, take.nextDueAgain = fromParts(take, readyIn), fromParts(take, dueAgainIn)
+  take.nextOffered = fromOffer(take, offer and offer.steps or {})
+  -- All are chosen first, because a short lease would make an item due again at once.
+  local chosen = {}
+  for i, pull in ipairs(call.pulls) do chosen[i] = choose(take, pull) end
+  for i, pull in ipairs(call.pulls) do take.pulls[i] = handOut(chosen[i], pull) end
+  if offer then correctPassed(offer, call.name) end
+
+  local handed = room - take.room
+  if call.perSecond and handed > 0 then
+    local nextMs, eachMs = nextByRate(call, rateMs)
+    setField(parts[1], 'rate', string.format('%.3f', nextMs + handed * eachMs))
+  end
+  if handed == allowed then
+    take.limit, take.waitMs = limit, waitMs
+  end
+end
+
+local function isSeeking(parts)
+  for _, part in ipairs(parts) do
+    if part.seeking then return true end
   end
   return false
 end
 
-local function isBlocked(part)
-  return redis.call('ZCOUNT', part.open, '-inf', 0) >= MAX_WAITING or redis.call('ZCARD', part.parked) >= MAX_WAITING
-end
-
--- Items with their scores. If there are too many, the oldest waiting ones, or those whose lease has ended first.
-local function dueIn(part, count)
-  local due = redis.call('ZRANGEBYSCORE', part.open, -now, now, 'WITHSCORES', 'LIMIT', 0, count)
-  if #due < 2 * count then return due end
-  local waiting = redis.call('ZREVRANGEBYSCORE', part.open, 0, -now, 'WITHSCORES', 'LIMIT', 0, count)
-  local ended = redis.call('ZRANGEBYSCORE', part.open, '(0', now, 'WITHSCORES', 'LIMIT', 0, count)
-  return (#ended == 0 or #waiting > 0 and now % 2 == 0) and waiting or ended
-end
-
--- One call: its limits, and what it has handed out.
-local function taking(call, want)
-  local found, scanned, moved = {}, 0, {}
-  local take = { found = found, want = want }
-
-  function take.isEnough() return #found >= want or bytes >= MAX_BYTES or scanned >= MAX_SCANNED end
-
-  function take.hand(part, id, key, tries, fields)
-    local number = part.log.number
-    found[#found + 1] = { number, id, key, tries.serial, part.replay, tries.number, tries.since, fields }
-    handedOut[#handedOut + 1] = table.concat({ call.name, number, id, tries.serial, part.replay, key }, ' ')
-    bytes = bytes + #fields[2]
-  end
-
-  -- Items with the score 0 were never handed out.
-  local function handAgain(part, item, due)
-    local id, key = item:match('^(%S+) ?(.*)$')
-    local entry = redis.call('XRANGE', part.log.items, id, id)[1]
-    if not entry then
-      local expired = redis.call('HGET', part.log.counts, 'expired')
-      if expired and not isAfter(id, expired) then redis.call('HINCRBY', part.state, 'missed', 1) end
-      return finish(part, id, key)
-    end
-    redis.call('ZADD', part.open, now + call.leaseMs, item)
-    local tries = triesOf(part, id)
-    if due ~= 0 or tries.uncounted > 0 then
-      if due > 0 then
-        noteAttempt(part, id, tries.number, 'no response')
-        if tries.since == 0 then tries.since = due end
-      end
-      tries.serial, tries.number = tries.serial + 1, tries.number + 1
-      setTries(part, id, tries.serial, tries.since, tries.uncounted)
-    end
-    take.hand(part, id, key, tries, entry[2])
-  end
-
-  function take.handDue(part)
-    if take.isEnough() then return end
-    local due = dueIn(part, want - #found)
-    for i = 1, #due, 2 do
-      if take.isEnough() then return end
-      handAgain(part, due[i], tonumber(due[i + 1]))
-    end
-  end
-
-  -- The next entries of a log. Counts those that expired before them.
-  function take.readNext(part, count)
-    local entries = redis.call('XRANGE', part.log.items, '(' .. part.pos, '+', 'COUNT', count)
-    scanned = scanned + #entries
-    if #entries > 0 and not part.saved then
-      local missed, saved = missedIn(part)
-      part.saved, part.passed = saved, part.passed + missed
-      if missed > 0 then redis.call('HINCRBY', part.state, 'missed', missed) end
-    end
-    return entries
-  end
-
-  function take.moveTo(part, id, isEnd)
-    part.pos, part.passed, moved[part] = id, isEnd and part.saved or part.passed + 1, true
-  end
-
-  function take.storePositions()
-    for part in pairs(moved) do
-      redis.call('HSET', part.state, 'pos', part.pos, 'passed', string.format('%.0f', part.passed))
-    end
-  end
-  return take
-end
-
--- Hands out at most `share` items of this log.
-local function handNew(call, take, part, share)
-  local last = #take.found + share
-  while not part.isRead and #take.found < last and not take.isEnough() do
-    local count = math.min(READ, last - #take.found)
-    local entries, opened = take.readNext(part, count), {}
-    part.isRead = #entries < count
-    if #entries == 0 or isBlocked(part) then return end
-    for i, entry in ipairs(entries) do
-      if take.isEnough() then
-        part.isRead = false
-        break
-      end
-      if isWanted(call, entry[2]) then
-        take.hand(part, entry[1], '', FIRST, entry[2])
-        opened[#opened + 1], opened[#opened + 2] = now + call.leaseMs, entry[1]
-      end
-      take.moveTo(part, entry[1], i == #entries and i < count)
-    end
-    if #opened > 0 then redis.call('ZADD', part.open, unpack(opened)) end
-  end
-end
-
--- Each log gives an equal share, so that items come roughly in the order of their ids.
-local function handEvenly(call, take, parts)
-  repeat
-    local before = #take.found
-    for i = 1, #parts do
-      local share = math.ceil((take.want - #take.found) / (#parts - i + 1))
-      handNew(call, take, parts[(i + now) % #parts + 1], share)
-    end
-  until take.isEnough() or #take.found == before
-end
-
--- Opens the next items of all logs in the order of their ids, up to the first place where a log was not read further.
--- Those that are not handed out now are due, so that a log is not read again for each call. Returns whether there were any.
-local function handInOrder(call, take, parts)
-  local lanes, all, horizon = lanesOf(call.name), {}, '9'
-  if redis.call('ZCARD', lanes) >= MAX_WAITING * #parts then return false end
-  for _, part in ipairs(parts) do
-    local entries = take.readNext(part, READ)
-    if #entries > 0 and isBlocked(part) then return false end
-    for i, entry in ipairs(entries) do
-      local isEnd = i == #entries and i < READ
-      all[#all + 1] = { place = placeOf(entry[1]), part = part, id = entry[1], fields = entry[2], isEnd = isEnd }
-    end
-    if #entries == READ and all[#all].place < horizon then horizon = all[#all].place end
-  end
-  table.sort(all, function(a, b) return a.place < b.place end)
-  for _, one in ipairs(all) do
-    if one.place > horizon then break end
-    local key = isWanted(call, one.fields) and keyOf(one.fields, call.orderKey)
-    if key then
-      local isFirst = key == '' or not firstOf(lanes, key)
-      if key ~= '' then redis.call('ZADD', lanes, 0, key .. ' ' .. one.place .. ' ' .. one.part.log.number) end
-      if isFirst then
-        local isLater = take.isEnough()
-        redis.call('ZADD', one.part.open, isLater and 0 or now + call.leaseMs, itemOf(one.id, key))
-        if not isLater then take.hand(one.part, one.id, key, FIRST, one.fields) end
-      end
-    end
-    take.moveTo(one.part, one.id, one.isEnd)
-  end
-  return #all > 0
-end
-
--- If the subscription no longer has an order key, the items that wait for others are due.
-local function emptyLanes(name)
-  if not logOf[0] or not isHere(logOf[0]) then return end
-  local lanes = lanesOf(name)
-  for _, waiting in ipairs(redis.call('ZRANGE', lanes, 0, 999)) do
-    local key, place, number = waiting:match('^(%S+) (%S+) (%S+)$')
-    local part, id = partOf(logOf[tonumber(number)], name), idAt(place)
-    if not parkedAt(part, id) then redis.call('ZADD', part.open, 'NX', 0, itemOf(id, key)) end
-    redis.call('ZREM', lanes, waiting)
-  end
-end
-
--- Returns the items; 1 if there may be more now, else 0; in how many ms the rate allows more; and without items, where each
--- log was read to.
 function run.take(call)
-  local parts = created(call)
-  if #parts == 0 then return { {}, 0, 0, {} } end
-  if not call.orderKey then emptyLanes(call.name) end
-  local want, pauseMs = allowed(call, parts)
-  local take = taking(call, want)
-  if want > 0 and not isExhausted[call.name] then
-    -- So that each partition has its turn.
-    for i = 1, #parts do take.handDue(parts[(i + now) % #parts + 1]) end
-    if call.orderKey then
-      while not take.isEnough() and handInOrder(call, take, parts) do end
-    else
-      handEvenly(call, take, parts)
-    end
-    take.storePositions()
-    isExhausted[call.name] = not take.isEnough()
+  local parts, here = ownPartsOf(call.name), 0
+  for _, log in ipairs(allLogs) do here = here + (isHere(log) and 1 or 0) end
+  if #parts < here then return { 'missing' } end
+  if #parts == 0 or parts[1].space ~= call.space then return { 'elsewhere' } end
+  if isSeeking(parts) and not sweepParts(parts) then return { 'busy' } end
+  if not call.isOrdered and not dissolveQueues(call.name) then return { 'busy' } end
+  for _, part in ipairs(parts) do passExpired(part) end
+
+  local take = { call = call, parts = parts, pulls = {}, due = {}, blocked = {}, limit = '', waitMs = 0 }
+  take.isRetryTurn = call.isRetryTurn
+  -- This call sees what earlier ones have changed.
+  if #call.pulls > 0 then news[call.name] = nil end
+  for _, number in ipairs(call.blocked) do
+    if logOf[number] and isHere(logOf[number]) then isBlocked(take, partOf(logOf[number], call.name)) end
   end
-  if call.perSecond and #take.found > 0 then
-    local nextMs, eachMs = nextByRate(call, parts[1])
-    redis.call('HSET', parts[1].state, 'rate', string.format('%.3f', nextMs + #take.found * eachMs))
+  takeFrom(take)
+
+  local lines = {}
+  for i, part in ipairs(parts) do
+    local counts, blocked = countsOf(part.log), take.blocked[part] and 1 or 0
+    local log = string.format('%d %d %d %s', part.log.number, counts.saved, counts.deleted, counts.expired)
+    lines[i] = string.format('%s %s %d %d', log, part.pos, part.replay, blocked)
   end
-  local ends = {}
-  if #take.found == 0 then
-    for _, part in ipairs(parts) do ends[#ends + 1] = { part.log.number, part.pos } end
-  end
-  return { take.found, #take.found < want and take.isEnough() and 1 or 0, pauseMs, ends }
+  local flags = (take.needsFilter and 'f' or '') .. (take.isRetryTurn and 'r' or '')
+  return { 'taken', take.pulls, table.concat(lines, '\n'), take.limit, take.waitMs, flags }
 end

@@ -1,103 +1,128 @@
-// Wakes consumers that wait for items. Nothing is taken meanwhile, so waiting costs a few reads a second.
+// Wakes pulls that wait. Nothing is taken or written meanwhile, so waiting costs a few reads a second.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retryDelayMs } from '../../items/retry.ts';
-import { isBefore, positionOf } from '../data/stream-entry.ts';
-import { itemsKey, keyLine, keysOfSubscription } from '../data/keys.ts';
+import { reasonOf } from '../connection/faults.ts';
+import { keyLine, keysOfSubscription } from '../data/keys.ts';
+import type { LogPosition } from '../data/log-reader.ts';
 import type { Shard, Shards } from '../data/shards.ts';
+import { isBefore, positionOf } from '../data/stream-entry.ts';
+import type { LogState } from './delivery-calls.ts';
+import type { LogCache, Page } from './log-cache.ts';
 
 const DUE_SCRIPT = readFileSync(new URL('find-due.lua', import.meta.url), 'utf8');
-/** How long XREAD waits, and how often to look for items that are due again. */
+const MAX_KEYS_IN_SCRIPT = 256;
+/** How long a read waits for new items, and how often to count open ones. */
 const LOOK_EVERY_MS = 200;
-/** A Redis Cluster allows no XREAD that waits for several partitions. */
+const ENTRIES_OF_A_LOG = 8;
+/** A Redis Cluster allows no read that waits for several partitions. */
 const CLUSTER_PAUSE_MS = 10;
 
-/** How far each log was read when there was nothing to take. */
-export type LogEnds = readonly (readonly [partition: number, id: string])[];
-type Waiting = { readonly name: string; readonly ends: ReadonlyMap<number, string>; readonly wake: () => void };
+/** What the pulls of a subscription wait for at one master. A `seek` always wakes them. */
+export type Awaited = {
+  readonly name: string;
+  /** All of its partitions here. */
+  readonly logs: readonly LogState[];
+  /** An entry after one of these positions. */
+  readonly newAfter: readonly LogPosition[];
+  /** An item that is due, or one that no worker has tried, or fewer leases than this number. */
+  readonly open: 'due' | 'ready' | { readonly leasedBelow: number };
+};
+
+/** `hasEntry`: the reason is a new entry, which the cache probably has. */
+type Waiting = Awaited & { readonly wake: (hasEntry: boolean) => void };
+
+const endsAfter = (page: Page | undefined, { partition, id }: LogPosition): boolean =>
+  page?.partition === partition && isBefore(positionOf(id, partition), page.entries.at(-1)?.position ?? null);
 
 /** For the logs of one master. */
 export class WorkWatch {
   readonly #shards: Shards;
   readonly #shard: Shard;
+  readonly #cache: LogCache;
   readonly #waiting = new Set<Waiting>();
-  #isLooking = false;
+  #isReading = false;
+  #isCounting = false;
 
-  constructor(shards: Shards, shard: Shard) {
+  constructor(shards: Shards, shard: Shard, cache: LogCache) {
     this.#shards = shards;
     this.#shard = shard;
+    this.#cache = cache;
   }
 
-  /** Calls `wake` when the subscription may have items, perhaps several times. Returns a function that ends this. */
-  add(name: string, ends: LogEnds, wake: () => void): () => void {
-    const waiting = { name, ends: new Map(ends), wake };
+  /** Calls `wake` once, when the subscription may have items. Returns a function that ends the wait. */
+  add(awaited: Awaited, wake: Waiting['wake']): () => void {
+    const waiting = { ...awaited, wake };
     this.#waiting.add(waiting);
-    if (!this.#isLooking) void this.#lookWhileNeeded();
+    // The running read may have begun after entries that were read for another subscription.
+    const isCached = (at: LogPosition): boolean =>
+      endsAfter(this.#cache.pageAfter(positionOf(at.id, at.partition)), at);
+    if (awaited.newAfter.some(isCached)) this.#wake(waiting, true);
+    if (!this.#isReading) void this.#readWhileNeeded();
+    if (!this.#isCounting) void this.#countWhileNeeded();
     return () => this.#waiting.delete(waiting);
   }
 
-  /** Wakes those that wait for items of this subscription, or all. */
-  wake(name?: string): void {
-    for (const waiting of this.#waiting) if (name === undefined || waiting.name === name) waiting.wake();
+  #wake(waiting: Waiting, hasEntry: boolean): void {
+    if (this.#waiting.delete(waiting)) waiting.wake(hasEntry);
   }
 
-  async #lookWhileNeeded(): Promise<void> {
-    this.#isLooking = true;
-    let lookedAtMs = Number.NEGATIVE_INFINITY;
-    while (this.#waiting.size > 0) {
+  async #readWhileNeeded(): Promise<void> {
+    this.#isReading = true;
+    for (let positions = this.#earliest(); positions.length > 0; positions = this.#earliest()) {
       try {
-        if (performance.now() - lookedAtMs >= LOOK_EVERY_MS) {
-          lookedAtMs = performance.now();
-          await this.#findDue();
+        const pages = await this.#cache.readWaiting(positions, ENTRIES_OF_A_LOG, LOOK_EVERY_MS);
+        for (const waiting of this.#waiting) {
+          if (waiting.newAfter.some((at) => pages.some((page) => endsAfter(page, at)))) this.#wake(waiting, true);
         }
-        await this.#findNew();
-      } catch {
+        if (this.#shards.isCluster) await sleep(CLUSTER_PAUSE_MS);
+      } catch (error) {
         await sleep(retryDelayMs());
+        // The next take finds out which partitions are here.
+        if (reasonOf(error as Error) === 'moved') for (const waiting of this.#waiting) this.#wake(waiting, false);
       }
     }
-    this.#isLooking = false;
+    this.#isReading = false;
   }
 
-  async #findDue(): Promise<void> {
-    const names = [...new Set([...this.#waiting].map(({ name }) => name))];
-    const partitions = this.#shards.partitionsOf(this.#shard);
-    const keysOf = (name: string): string =>
-      keyLine(partitions.map((partition) => keysOfSubscription(this.#shards.space, partition, name).open));
-    const found = (await this.#shard.waits.eval(DUE_SCRIPT, 0, names.map(keysOf).join('\n'))) as (0 | 1)[];
-    names.forEach((name, i) => found[i] === 1 && this.wake(name));
-  }
-
-  async #findNew(): Promise<void> {
-    const known = [...this.#waiting];
-    const earliest = new Map<number, string>();
-    for (const { ends } of known) {
-      for (const [partition, id] of ends) {
-        const other = earliest.get(partition);
-        if (other === undefined || isEarlier(id, other)) earliest.set(partition, id);
+  /** For each partition, the earliest position that somebody waits at. */
+  #earliest(): LogPosition[] {
+    const earliest = new Map<number, LogPosition>();
+    for (const { newAfter } of this.#waiting) {
+      for (const at of newAfter) {
+        const other = earliest.get(at.partition);
+        if (other === undefined || isBefore(positionOf(at.id, 0), positionOf(other.id, 0)))
+          earliest.set(at.partition, at);
       }
     }
-    const newest = await this.#readNew([...earliest]);
-    for (const { ends, wake } of known) {
-      if (newest.some(([partition, id]) => isEarlier(ends.get(partition) ?? id, id))) wake();
-    }
+    return [...earliest.values()];
   }
 
-  /** The next entry of each log that has one. Waits a little if there is none. */
-  async #readNew(ends: LogEnds): Promise<LogEnds> {
-    const { waits } = this.#shard;
-    const keys = ends.map(([partition]) => itemsKey(this.#shards.space, partition));
-    const ids = ends.map(([, id]) => id);
-    type Streams = [key: string, entries: [id: string][]][] | null;
-    let streams: Streams;
-    if (this.#shards.isCluster) {
-      const reads = keys.map((key, i) => waits.xread('COUNT', 1, 'STREAMS', key, ids[i] as string) as Promise<Streams>);
-      streams = (await Promise.all(reads)).flatMap((read) => read ?? []);
-      if (streams.length === 0) await sleep(CLUSTER_PAUSE_MS);
-    } else {
-      streams = (await waits.xread('COUNT', 1, 'BLOCK', LOOK_EVERY_MS, 'STREAMS', ...keys, ...ids)) as Streams;
+  async #countWhileNeeded(): Promise<void> {
+    this.#isCounting = true;
+    while (this.#waiting.size > 0) {
+      await sleep(LOOK_EVERY_MS);
+      const all = [...this.#waiting].filter(({ logs }) => logs.length > 0);
+      const atOnce = Math.ceil(MAX_KEYS_IN_SCRIPT / (all[0]?.logs.length ?? 1));
+      for (let from = 0; from < all.length; from += atOnce) {
+        // A failed count is repeated in a moment.
+        await this.#count(all.slice(from, from + atOnce)).catch(() => {});
+      }
     }
-    return (streams ?? []).map(([key, [entry]]) => [ends[keys.indexOf(key)]?.[0] ?? 0, entry?.[0] ?? '0-0']);
+    this.#isCounting = false;
+  }
+
+  async #count(some: readonly Waiting[]): Promise<void> {
+    const lines = some.map(({ name, logs, open }) => {
+      const keys = logs.map(({ partition }) => keysOfSubscription(this.#shards.space, partition, name));
+      return keyLine([typeof open === 'string' ? open : 'leased', keys[0]?.state ?? '', ...keys.map((of) => of.open)]);
+    });
+    const found = (await this.#shard.commands.eval(DUE_SCRIPT, 0, lines.join('\n'))) as [number, number][];
+    for (const [i, waiting] of some.entries()) {
+      const [count = 0, replay = 0] = found[i] ?? [];
+      const { open, logs } = waiting;
+      const hasWork = typeof open === 'string' ? count > 0 : count < open.leasedBelow;
+      if (hasWork || replay !== logs[0]?.replay) this.#wake(waiting, false);
+    }
   }
 }
-
-const isEarlier = (a: string, b: string): boolean => isBefore(positionOf(a, 0), positionOf(b, 0));

@@ -136,14 +136,14 @@ test('the items command shows what failed, and delivers it again', async () => {
   expect(await run('parked', 'shop')).toMatch(new RegExp(`^${id} .* 1 attempts  no such customer\n  1\n`));
   deliveries.repeats.set(id, [{ atMs: 0, count: 3, differing: 1 }]);
   const history =
-    /^[\d-]+  saved .*\n  sent again 1970.*, 3 times, 1 with .*\nshop: parked until .*\n  1 .* no such customer\n$/;
+    /^[\d-]+  saved .*\n  sent again 1970.*, 3 times, 1 with .*\nshop: parked\n  1 .* no such customer\n$/;
   for (const text of [id, '1']) expect(await run('deliveries', text)).toMatch(history);
   await runTo(4, ['deliveries', 'unknown']);
   await run('parked', 'shop', '--retry', id);
   await run('parked', 'shop', '--drop', 'all');
   await runTo(4, ['parked', 'shop', '--drop', id]);
   expect(await runTo(4, ['subscriptions', 'other'])).toBe('');
-  expect(await shop.state()).toMatchObject({ waiting: 1, parked: 0, done: 1 });
+  expect(await shop.state()).toMatchObject({ waiting: 1, parked: 0, done: 0 });
   expect(await run('seek', 'shop', 'beginning', '--yes', '--json')).toContain('"unread":2');
 });
 

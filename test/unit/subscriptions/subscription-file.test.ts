@@ -34,7 +34,7 @@ test('the examples of the documentation are right', () => {
   const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, text = '']) => [
     ...readSubscriptions(text).keys(),
   ]);
-  expect(examples).toEqual([['billing', 'warehouse'], ['warehouse']]);
+  expect(examples).toEqual([['billing', 'warehouse']]);
 });
 
 test('every mistake has a line with its place', () => {

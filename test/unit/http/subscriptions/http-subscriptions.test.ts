@@ -13,7 +13,8 @@ const FILE = {
   tenant: { space: 'acme', from: 'beginning' },
   pushed: { push: { url: 'https://a.example/', secretFile: 'a.secret' } },
 };
-const consumers = readSubscriptions(JSON.stringify({ subscriptions: FILE }));
+const readFile = (changes = {}) => readSubscriptions(JSON.stringify({ subscriptions: { ...FILE, ...changes } }));
+let consumers = readFile();
 const deliveries = new MemoryDeliveries();
 const PUSH_KEY = 'k'.repeat(32);
 let keyring: Keyring | null = null;
@@ -29,6 +30,7 @@ const service = await sharedTestApp({
 beforeEach(() => {
   deliveries.reset();
   keyring = null;
+  consumers = readFile();
 });
 
 type Taken = { receipt: string; attempt: number; item: { id: string; content: unknown } };
@@ -65,7 +67,7 @@ describe('a worker', () => {
     expect(headers['cache-control']).toBe('no-store');
     const [receipt] = /(?<="receipt":")[^"]+/.exec(body) ?? [];
     const last = await post('shop/pull', { done: [receipt] });
-    expect(last.json()).toEqual({ deliveries: [], results: [{ receipt, outcome: 'settled' }] });
+    expect(last.json()).toEqual({ deliveries: [], leaseSeconds: 30, results: [{ receipt, outcome: 'settled' }] });
     const finished = { state: 'active', done: 1, unread: 0, oldestUnfinishedAt: null };
     expect(await read('subscriptions/shop')).toMatchObject(finished);
   });
@@ -99,6 +101,26 @@ describe('a worker', () => {
     expect(await pull('billing')).toMatchObject([{ attempt: 3 }]);
   });
 
+  test('that waits gets an item that a changed filter wants, and none of another space', async () => {
+    const waiting = [pull('billing', { waitSeconds: 20 }), pull('shop', { waitSeconds: 20 })];
+    await expect.poll(() => deliveries.takes).toBe(2);
+    consumers = readFile({ billing: { where: { '/type': 'refunded' } }, shop: { space: 'acme' } });
+    deliveries.save('{"type":"refunded"}');
+    expect(await Promise.all(waiting)).toMatchObject([[{ item: { content: { type: 'refunded' } } }], []]);
+  });
+
+  test('can give an item back for later, pause the subscription, and ask for fresh items only', async () => {
+    for (const text of ['1', '2']) deliveries.save(text);
+    const { receipt } = await take('shop');
+    await settle('shop', { release: [{ receipt, afterSeconds: 0.5 }], pauseSeconds: 1.37 });
+    deliveries.nowMs += 1_369;
+    expect(await pull('shop')).toEqual([]);
+    expect(await read('subscriptions/shop')).toMatchObject({ limit: 'pause', pausedUntil: '2027-01-01T00:00:01.370Z' });
+    deliveries.nowMs += 1;
+    expect(await pull('shop', { max: 2, maxRetries: 0 })).toMatchObject([{ item: { content: 2 } }]);
+    expect(await pull('shop')).toMatchObject([{ attempt: 1, redelivered: true }]);
+  });
+
   test('that waits gets a 401 when its key is revoked', async () => {
     const { headers, revoke } = keyWith(['items:deliver']);
     const waiting = post('shop/pull', { waitSeconds: 20 }, headers);
@@ -130,12 +152,58 @@ describe('an item that fails', () => {
     expect(await read('subscriptions/shop')).toMatchObject({ parked: 1, lastFailure });
   });
 
+  test.each([1, 3])('by killing its workers is parked alone, with parkAfter %i', async (parkAfter) => {
+    consumers = readFile({ shop: { from: 'beginning', parkAfter } });
+    for (let n = 0; n < 10; n++) deliveries.save(`${n}`);
+    for (let round = 0; round < 20; round++) {
+      const taken = await pull('shop', { max: 10 });
+      if (taken.some(({ item }) => item.content === 4)) deliveries.nowMs += 30_000;
+      else await settle('shop', { done: taken.map(({ receipt }) => receipt) });
+    }
+    expect(await read('subscriptions/shop')).toMatchObject({ done: 9, parked: 1 });
+  });
+
   test('is not parked because nobody pulled for a long time', async () => {
     deliveries.save('{"type":"paid"}');
     await pull('billing');
     deliveries.nowMs += 10 * 86_400_000;
     expect(await pull('billing')).toMatchObject([{ attempt: 2 }]);
   });
+});
+
+const outcomeOf = async (id?: string) => (await read(`items/${id}/deliveries`))['deliveries'];
+
+test('an operator sees the outcome of an item, and sends it again, or all that wait', async () => {
+  const [draft, done, failed] = ['draft', 'paid', 'paid'].map((type) => deliveries.save(`{"type":"${type}"}`).id);
+  const [first, second] = await pull('billing', { max: 2 });
+  await settle('billing', { done: [first!.receipt], retry: [{ receipt: second!.receipt }] });
+  expect(await outcomeOf(draft)).toMatchObject([{ state: 'finished', outcome: 'filtered' }]);
+  expect(await outcomeOf(done)).toMatchObject([{ state: 'finished', outcome: 'done' }]);
+  const results = [
+    { id: done, outcome: 'resent' },
+    { id: draft, outcome: 'not-wanted' },
+  ];
+  expect((await post('billing/resend', { ids: [done, draft, done] })).json()).toEqual({ resent: 1, results });
+  expect((await post('billing/resend', { all: true })).json()).toEqual({ resent: 1 });
+  expect((await pull('billing', { max: 3 })).map(({ item }) => item.id)).toEqual([done, failed]);
+  expect((await post('billing/resend', { ids: [] })).statusCode).toBe(422);
+  expect((await post('billing/resend', { all: true }, keyWith(['items:deliver']).headers)).statusCode).toBe(403);
+});
+
+test('the state names estimates, warnings and limits', async () => {
+  await Promise.all([pull('billing'), pull('shop'), pull('pushed')]);
+  for (let n = 0; n < 11; n++) deliveries.save(`${n}`);
+  expect(await read('subscriptions/shop')).toMatchObject({ unread: 11, warnings: [], limit: null });
+  expect(await read('subscriptions/billing')).toMatchObject({ unread: 11, estimates: ['unread'] });
+  await pull('billing');
+  expect(await read('subscriptions/billing')).toMatchObject({ unread: 0, done: 0, filtered: 11, estimates: [] });
+  expect(await read('subscriptions/audit')).toMatchObject({ warnings: [expect.stringContaining('"payments"')] });
+  expect(await pull('pushed', { max: 100 })).toHaveLength(10);
+  expect(await read('subscriptions/pushed')).toMatchObject({ limit: 'concurrency' });
+  deliveries.maxWaiting = 1;
+  await settle('shop', { park: [{ receipt: (await take('shop')).receipt }] });
+  const blocked = { state: 'blocked', limit: 'parked-items', problem: expect.stringContaining('Retry or drop') };
+  expect(await read('subscriptions/shop')).toMatchObject(blocked);
 });
 
 test('one that is not in the file is paused, and only then can be deleted', async () => {
@@ -298,5 +366,5 @@ test('a shutdown ends a waiting pull', async () => {
   const waiting = post('shop/pull', { waitSeconds: 20 });
   await expect.poll(() => deliveries.takes).toBe(1);
   service.readiness.drain();
-  expect((await waiting).json()).toEqual({ deliveries: [] });
+  expect((await waiting).json()).toEqual({ deliveries: [], leaseSeconds: 30 });
 });

@@ -1,0 +1,158 @@
+// The calls of the delivery script, and their replies. The script has a function of the same name for each.
+import type { Attempt } from './attempt.ts';
+
+/** `filtered` and `gone` are for items that no worker gets, see settle.lua. */
+export type ScriptSettlement = Attempt & {
+  readonly verdict: 'done' | 'retry' | 'park' | 'extend' | 'release' | 'filtered' | 'gone';
+  readonly ms?: number | undefined;
+  readonly reason?: string | undefined;
+  readonly isUntried?: boolean | undefined;
+};
+
+/** Moves the position of a partition from one id to another: over unwanted items, or to one wanted item with its order key. */
+export type OfferStep = { readonly partition: number; readonly from: string; readonly id: string } & (
+  | { readonly unwanted: number }
+  | { readonly key: string; readonly formerKey?: string }
+);
+
+/** What an offer covers of one log. */
+export type OfferedLog = {
+  readonly partition: number;
+  readonly from: string;
+  readonly last: string;
+  /** The count of erased items before its entries were read. Absent without entries. */
+  readonly deleted?: number | undefined;
+  /** If `last` was the end of the log: so many items were saved before it was read. */
+  readonly saved?: number | undefined;
+};
+
+export type TakeArgs = {
+  readonly name: string;
+  readonly space: string;
+  readonly isOrdered: boolean;
+  /** A digest of `filterText`, which is sent only until all partitions have it. */
+  readonly filter: string;
+  readonly filterText?: string | undefined;
+  readonly pulls: readonly { readonly max: number; readonly maxRetries: number; readonly leaseMs: number }[];
+  readonly leased?: number | undefined;
+  readonly perSecond?: number | undefined;
+  /** The last item was fresh. */
+  readonly isRetryTurn: boolean;
+  /** Partitions that were blocked, to look at them again. */
+  readonly blocked: readonly number[];
+  readonly offer?: { readonly logs: readonly OfferedLog[]; readonly steps: readonly OfferStep[] } | undefined;
+};
+
+/** What ended a take although items may be left; empty for nothing. */
+export type TakeLimit = '' | 'pause' | 'rate' | 'concurrency' | 'order-queue';
+
+/** `flags` has f if the script needs `filterText`, and r if the next turn is that of a retry. See take.lua for the others. */
+export type TakeReply =
+  | readonly [status: 'taken', pulls: string[], logs: string, limit: TakeLimit, waitMs: number, flags: string]
+  | readonly [status: 'missing' | 'elsewhere' | 'busy'];
+
+/** `from` is `now`, or the stream id after which to continue. For an id, `passed` has the items up to it in each partition. */
+type Start = { name: string; from: string; passed: readonly number[] };
+type OfPart = { name: string; partition: number };
+type OfItem = OfPart & { id: string };
+export type ItemState = 'unread' | 'queued' | 'leased' | 'waiting' | 'parked' | 'finished';
+export type History = [
+  state: ItemState,
+  dueMs: number,
+  outcomeOrFilter: string,
+  attempts: [atMs: number, attempt: number, outcome: string][],
+];
+
+export type DeliveryCalls = {
+  /** These three return the partitions where it is done. */
+  create: { args: Start & { space: string }; reply: number[] };
+  seek: { args: Start & { token: string }; reply: number[] };
+  remove: { args: { name: string }; reply: number[] };
+  take: { args: TakeArgs; reply: TakeReply };
+  /** For each one 1: settled, 0: taken over, 2: too many are parked, -1: its partition is on another master. */
+  settle: { args: { name: string; holdsKey: boolean; settlements: readonly ScriptSettlement[] }; reply: number[] };
+  sweep: { args: { name: string; isFirst: boolean }; reply: 0 | 1 };
+  pause: { args: { name: string; ms: number }; reply: 1 };
+  receiver: { args: { name: string; problem: string }; reply: 1 };
+  unpark: {
+    args: OfPart & { isRetry: boolean } & ({ ids: readonly string[] } | { after: string });
+    reply: [count: number, last?: string];
+  };
+  resend: { args: OfItem & { mayReopen: boolean }; reply: ItemState };
+  resendWaiting: { args: OfPart & { most: number }; reply: [count: number, left: number] };
+  forget: { args: OfItem & { wasErased: boolean }; reply: 1 };
+  secret: { args: { meta: string; secret: string }; reply: string };
+  /** Gives back what batches handed out, from this one on. */
+  undo: { args: { since: number }; reply: 1 };
+
+  names: { args: { partition: number }; reply: string[] };
+  space: { args: OfPart; reply: [space?: string] };
+  /** 0 if the subscription needs a sweep before its items can be found. */
+  indexed: { args: OfPart; reply: 0 | 1 };
+  /** The JSON of a `PartState`, or of null. */
+  state: { args: OfPart; reply: string };
+  parked: {
+    args: OfPart & { after: string; limit: number };
+    reply: [id: string, atMs: number, attempts: number, reason: string][];
+  };
+  history: { args: OfItem; reply: History | [] };
+  repeats: {
+    args: { partition: number; id: string; after: string };
+    reply: [found: [atMs: number, count: number, differing: number][], last?: string];
+  };
+};
+
+export type CallKind = keyof DeliveryCalls;
+
+/** What a script tells the pulls of a subscription: a lease has ended, or an item has become due. */
+export const NEWS = { none: 0, freed: 1, due: 2 } as const;
+export type News = (typeof NEWS)[keyof typeof NEWS];
+
+export type Taken = Attempt & {
+  readonly attemptNumber: number;
+  readonly failingSinceMs: number | null;
+  readonly isRetry: boolean;
+  readonly mayBeParked: boolean;
+  /** Version 0.3.0 has opened it, so `where` was not applied yet. */
+  readonly isUndecided: boolean;
+};
+
+const wordsIn = (text: string): string[][] => (text === '' ? [] : text.split('\n').map((line) => line.split(' ')));
+
+/** The items of one pull. */
+export const takenIn = (text: string): Taken[] =>
+  wordsIn(text).map(([partition, id = '', serial, replay, key = '', attemptNumber, since, flags = '']) => ({
+    partition: Number(partition),
+    id,
+    key,
+    serial: Number(serial),
+    replay: Number(replay),
+    attemptNumber: Number(attemptNumber),
+    failingSinceMs: Number(since) || null,
+    isRetry: flags.includes('r'),
+    mayBeParked: flags.includes('p'),
+    isUndecided: flags.includes('u'),
+  }));
+
+/** A partition after a take. `id` is the position of the subscription. */
+export type LogState = {
+  readonly partition: number;
+  readonly id: string;
+  readonly saved: number;
+  readonly deleted: number;
+  /** The id of the newest item whose content has expired. */
+  readonly expired: string;
+  readonly replay: number;
+  readonly isBlocked: boolean;
+};
+
+export const logsIn = (text: string): LogState[] =>
+  wordsIn(text).map(([partition, saved, deleted, expired = '', id = '', replay, blocked]) => ({
+    partition: Number(partition),
+    id,
+    saved: Number(saved),
+    deleted: Number(deleted),
+    expired,
+    replay: Number(replay),
+    isBlocked: blocked === '1',
+  }));

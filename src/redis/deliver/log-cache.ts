@@ -1,0 +1,199 @@
+// The entries that were read last from one master. All subscriptions of an instance share them, so each content is read once.
+//
+// An entry may not be confirmed yet, and after a failover its id can belong to another item. So entries are read on the
+// connection of the script, and count only while that connection lasts: a confirmed script there confirms them, too.
+import type { Item, ItemPosition } from '../../items/item.ts';
+import type { LogPage, LogPosition, LogReader } from '../data/log-reader.ts';
+import type { Shard } from '../data/shards.ts';
+import { isBefore, itemOf, positionOf, type StreamEntry } from '../data/stream-entry.ts';
+import type { LogState } from './delivery-calls.ts';
+
+/** Sizes are lengths of texts. */
+const MAX_CACHED_SIZE = 16_777_216;
+const MAX_PAGES_OF_A_LOG = 16;
+const UNUSED_FOR_MS = 10_000;
+/** Redis can limit only the number of entries in a read, so their size is guessed from the last ones. */
+const READ_SIZE = 4_194_304;
+const MAX_READ_ENTRIES = 192;
+const FIRST_GUESS = 65_536;
+
+export type Entry = {
+  readonly id: string;
+  readonly position: ItemPosition;
+  readonly item: Item;
+  readonly size: number;
+};
+
+/** When a read began and ended, by the clock of the cache. */
+export type Read = { readonly startedAt: number; readonly endedAt: number };
+
+export type Page = {
+  readonly partition: number;
+  /** The entries follow this position without a gap. */
+  readonly from: ItemPosition;
+  readonly entries: readonly Entry[];
+  readonly isEnd: boolean;
+  readonly read: Read;
+  /** What was known of the log before the read. */
+  readonly before: Pick<LogState, 'saved' | 'deleted'>;
+};
+
+const NOTHING_KNOWN = { saved: 0, deleted: -1 };
+
+export function entryOf(entry: StreamEntry, partition: number): Entry {
+  const [id, fields] = entry;
+  const size = fields.reduce((sum, field) => sum + field.length, 0);
+  return { id, position: positionOf(id, partition), item: itemOf(entry, partition), size };
+}
+
+const sizeOf = ({ entries }: Page): number => entries.reduce((sum, { size }) => sum + size, 0);
+
+export class LogCache {
+  readonly #shard: Shard;
+  readonly #log: LogReader;
+  /** By partition, newest first. */
+  readonly #pages = new Map<number, Page[]>();
+  /** Oldest first. */
+  readonly #allPages = new Set<Page>();
+  readonly #reads = new Map<string, Promise<Page[]>>();
+  #logs: ReadonlyMap<number, LogState> = new Map();
+  #size = 0;
+  #largest = FIRST_GUESS;
+  #clock = 0;
+  #socket: unknown;
+  #epoch = 0;
+  #expiry: NodeJS.Timeout | undefined;
+
+  constructor(shard: Shard, log: LogReader) {
+    this.#shard = shard;
+    this.#log = log;
+  }
+
+  /** Changes with the connection of the script. What was read in another epoch must not be used. */
+  epoch(): number {
+    const { stream } = this.#shard.deliveries.redis;
+    if (stream !== this.#socket) {
+      this.#socket = stream;
+      this.#epoch++;
+      this.clear();
+    }
+    return this.#epoch;
+  }
+
+  now(): number {
+    return ++this.#clock;
+  }
+
+  /** Learns from a take. Forgets expired entries, and after an erasure all entries of that log. */
+  observe(logs: readonly LogState[]): void {
+    this.#logs = new Map(logs.map((log) => [log.partition, log]));
+    for (const page of this.#allPages) if (!this.#isCurrent(page)) this.#remove(page);
+  }
+
+  /** A page with entries after this position, or else one that ends there. */
+  pageAfter(position: ItemPosition): Page | undefined {
+    let ending: Page | undefined;
+    for (const page of this.#pages.get(position.partition) ?? []) {
+      const last = page.entries.at(-1)?.position ?? null;
+      if (isBefore(position, page.from) || isBefore(last, position)) continue;
+      if (isBefore(position, last)) return page;
+      ending ??= page;
+    }
+    return ending;
+  }
+
+  /** The entry with this id, from the cache or else from the log. See `LogReader.at`. */
+  async at({ partition, id }: LogPosition): Promise<Entry | null> {
+    this.epoch();
+    for (const { entries } of this.#pages.get(partition) ?? []) {
+      const cached = entries.find((entry) => entry.id === id);
+      if (cached !== undefined) return cached;
+    }
+    const entry = await this.#log.at(this.#shard.deliveries.redis, { partition, id });
+    return entry && entryOf(entry, partition);
+  }
+
+  /** Reads a page after each position, of about `count` entries if they are small enough. */
+  read(positions: readonly LogPosition[], count: number): Promise<Page[]> {
+    this.epoch();
+    const name = JSON.stringify(positions);
+    const running = this.#reads.get(name);
+    if (running !== undefined) return running;
+    const { redis } = this.#shard.deliveries;
+    const reading = this.#load(positions, count, (most) => this.#log.after(redis, positions, most));
+    const forget = (): unknown => this.#reads.get(name) === reading && this.#reads.delete(name);
+    this.#reads.set(name, reading);
+    reading.then(forget, forget);
+    return reading;
+  }
+
+  /** Waits on another connection for the next entries. They are kept if both connections lead to the same server. */
+  readWaiting(positions: readonly LogPosition[], count: number, blockMs: number): Promise<Page[]> {
+    const { waits, deliveries } = this.#shard;
+    const [own, other] = [deliveries.redis.stream, waits.stream];
+    const isSameServer =
+      own?.remotePort !== undefined &&
+      own.remotePort === other?.remotePort &&
+      own.remoteAddress === other.remoteAddress;
+    return this.#load(positions, count, (most) => this.#log.after(waits, positions, most, blockMs), isSameServer);
+  }
+
+  clear(): void {
+    this.#pages.clear();
+    this.#allPages.clear();
+    this.#reads.clear();
+    this.#size = 0;
+  }
+
+  async #load(
+    positions: readonly LogPosition[],
+    count: number,
+    read: (count: number) => Promise<LogPage[]>,
+    mayKeep = true,
+  ): Promise<Page[]> {
+    const [epoch, logs, startedAt] = [this.epoch(), this.#logs, this.now()];
+    const inAll = Math.min(MAX_READ_ENTRIES, READ_SIZE / this.#largest);
+    const found = await read(Math.max(1, Math.min(count, Math.floor(inAll / positions.length))));
+    const times = { startedAt, endedAt: this.now() };
+    const starts = new Map(positions.map(({ partition, id }) => [partition, id]));
+    const pages = found.map(({ partition, entries, isEnd }) => ({
+      partition,
+      from: positionOf(starts.get(partition) ?? '0-0', partition),
+      entries: entries.map((entry) => entryOf(entry, partition)),
+      isEnd,
+      read: times,
+      before: logs.get(partition) ?? NOTHING_KNOWN,
+    }));
+    const sizes = pages.flatMap(({ entries }) => entries.map(({ size }) => size));
+    if (sizes.length > 0) this.#largest = Math.max(this.#largest / 2, ...sizes);
+    if (mayKeep && epoch === this.epoch()) for (const page of pages) this.#keep(page);
+    return pages;
+  }
+
+  #isCurrent({ partition, before, entries }: Page): boolean {
+    const log = this.#logs.get(partition);
+    return (
+      log?.deleted === before.deleted && isBefore(positionOf(log.expired, partition), entries[0]?.position ?? null)
+    );
+  }
+
+  #keep(page: Page): void {
+    if (!this.#isCurrent(page)) return;
+    const ofLog = [page, ...(this.#pages.get(page.partition) ?? [])];
+    this.#pages.set(page.partition, ofLog);
+    this.#allPages.add(page);
+    this.#size += sizeOf(page);
+    for (const old of ofLog.slice(MAX_PAGES_OF_A_LOG)) this.#remove(old);
+    for (const old of this.#allPages) {
+      if (this.#size <= MAX_CACHED_SIZE) break;
+      this.#remove(old);
+    }
+    this.#expiry = this.#expiry?.refresh() ?? setTimeout(() => this.clear(), UNUSED_FOR_MS).unref();
+  }
+
+  #remove(page: Page): void {
+    this.#allPages.delete(page);
+    this.#size -= sizeOf(page);
+    this.#pages.set(page.partition, this.#pages.get(page.partition)?.filter((other) => other !== page) ?? []);
+  }
+}

@@ -1,0 +1,101 @@
+-- The arguments, the budget and the logs. All Lua files of this folder but find-due.lua are one script, in the order of
+-- delivery-script.ts. It gets ids and order keys, and never looks into a content.
+--
+-- ARGV:
+--   1 logs        for each partition of this master a line: its number, its lock (see keys.ts), the keys of its log and counts,
+--                 and the start of the keys of subscriptions
+--   2 given       string with a TTL: what the last script of this instance handed out
+--   3 calls       a line of JSON for each, see delivery-calls.ts
+--   4 batch       the number of this batch of calls. Those of an instance grow
+--   5 maxWaiting  the most items of a subscription that wait, or are parked, in one partition
+--   6 clock       hash with the last id of any log, see save-items.lua; empty in a Redis Cluster
+
+local logs, given, calls, batch, maxWaiting, clock = ARGV[1], ARGV[2], ARGV[3], ARGV[4], tonumber(ARGV[5]), ARGV[6]
+
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+
+-- One budget for the whole script. A command costs 1, and so do an element of a list and a kilobyte of a log entry. When it is
+-- used up, no further call begins, and loops stop where the next script can continue.
+local BUDGET = 3000
+local spent = 0
+
+local function spend(cost) spent = spent + cost end
+local function isSpent() return spent >= BUDGET end
+
+local function command(...)
+  spent = spent + 1
+  return redis.call(...)
+end
+
+-- A command that returns a list.
+local function list(...)
+  local found = command(...)
+  spend(#found)
+  return found
+end
+
+local function digits(number) return string.format('%.0f', number) end
+
+local function numbersOf(id)
+  local ms, seq = id:match('(%d+)-(%d+)')
+  return tonumber(ms), tonumber(seq)
+end
+
+local function isAfter(id, other)
+  if id == other then return false end
+  local ms, seq = numbersOf(id)
+  local otherMs, otherSeq = numbersOf(other)
+  return ms > otherMs or ms == otherMs and seq > otherSeq
+end
+
+-- A place is an id with leading zeros, so that places sort like ids.
+local function placeOf(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
+local function idAt(place) return string.format('%.0f-%.0f', numbersOf(place)) end
+
+local allLogs, logOf = {}, {}
+for number, lock, items, counts, subs in logs:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+)') do
+  local log = { number = tonumber(number), lock = lock, items = items, counts = counts, subs = subs, parts = {} }
+  allLogs[#allLogs + 1], logOf[log.number] = log, log
+end
+
+-- An error means that the partition is on another master.
+local isLocked = {}
+local function isHere(log)
+  if isLocked[log.lock] == nil then isLocked[log.lock] = redis.pcall('EXISTS', log.lock) ~= 0 end
+  return not isLocked[log.lock]
+end
+
+local function logAt(number)
+  local log = logOf[number]
+  if not log or not isHere(log) then error({ err = 'TRYAGAIN the partition is on another master, or being moved' }) end
+  return log
+end
+
+-- How many items were saved and erased, and the newest one whose content has expired.
+local function countsOf(log)
+  if not log.counted then
+    local saved, deleted, expired = unpack(command('HMGET', log.counts, 'saved', 'deleted', 'expired'))
+    log.counted = { saved = tonumber(saved or 0), deleted = tonumber(deleted or 0), expired = expired or '0-0' }
+  end
+  return log.counted
+end
+
+local function hasExpired(log, id) return not isAfter(id, countsOf(log).expired) end
+
+-- How many items can still be read.
+local function storedIn(log) return command('XLEN', log.items) end
+
+-- An id after which only future items follow. Without the clock of save-items.lua, it costs the last entry.
+local function lastIdIn(log)
+  log.lastId = log.lastId or clock ~= '' and command('HGET', clock, 'clock')
+  if not log.lastId then
+    local last = command('XREVRANGE', log.items, '+', '-', 'COUNT', 1)[1]
+    for _, field in ipairs(last and last[2] or {}) do spend(#field / 1024) end
+    log.lastId = last and last[1] or countsOf(log).expired
+  end
+  return log.lastId
+end
+
+-- The calls, by their kind.
+local run = {}

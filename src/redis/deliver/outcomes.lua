@@ -1,0 +1,90 @@
+-- What became of finished items. Nothing is stored for an item that is done or filtered out:
+--   marks    sorted set  "PLACE TEXT": what applied to the items after PLACE, up to the next mark. TEXT is skipped, expired,
+--                        unknown, or the JSON of the filter. The instance applies that filter again when somebody asks.
+--                        The field `filter` is the digest of the last mark, if that is a filter
+--   endings  sorted set  "PLACE OUTCOME" of single items that ended otherwise than their mark says
+-- Both keep only the newest. The field `forgotten` is the last item whose ending was removed: up to it, marks prove nothing.
+
+local MAX_MARKS = 1000
+
+local function setMark(part, after, text)
+  local place = placeOf(after)
+  spend(command('ZREMRANGEBYLEX', part.marks, '[' .. place, '+') + #text / 1024)
+  command('ZADD', part.marks, 0, place .. ' ' .. text)
+  if command('ZCARD', part.marks) > MAX_MARKS then command('ZREM', part.marks, command('ZRANGE', part.marks, 0, 0)[1]) end
+  if part.filter then setField(part, 'filter', false) end
+end
+
+-- The first member of a sorted set that begins with this word.
+local function memberWith(key, word)
+  return command('ZRANGEBYLEX', key, '[' .. word .. ' ', '(' .. word .. '!', 'LIMIT', 0, 1)[1]
+end
+
+local function afterPlace(member) return member and member:match('^%S+ (.*)$') end
+
+local function isForgotten(part, id) return not isAfter(id, command('HGET', part.state, 'forgotten') or '0-0') end
+
+local function setEnding(part, id, outcome)
+  local place = placeOf(id)
+  command('ZREMRANGEBYLEX', part.endings, '[' .. place .. ' ', '(' .. place .. '!')
+  command('ZADD', part.endings, 0, place .. ' ' .. outcome)
+  if command('ZCARD', part.endings) <= maxWaiting then return end
+  local oldest = command('ZRANGE', part.endings, 0, 0)[1]
+  command('ZREM', part.endings, oldest)
+  if not isForgotten(part, idAt(oldest)) then setField(part, 'forgotten', idAt(oldest)) end
+end
+
+-- Version 0.3.0 can drop a parked item without a note, and it must not look done then.
+local function setDoubt(part, id)
+  if not memberWith(part.endings, placeOf(id)) then setEnding(part, id, 'unknown') end
+end
+
+local function clearDoubt(part, id) command('ZREM', part.endings, placeOf(id) .. ' unknown') end
+
+-- The outcome of a finished item, or the filter that decided about it, or nil.
+local function outcomeOf(part, id)
+  local place = placeOf(id)
+  local ending = memberWith(part.endings, place)
+  if ending or isForgotten(part, id) then return afterPlace(ending) end
+  local mark = afterPlace(command('ZRANGE', part.marks, '(' .. place, '-', 'BYLEX', 'REV', 'LIMIT', 0, 1)[1])
+  spend(#(mark or '') / 1024)
+  return mark
+end
+
+-- The items after `pos` are new again. Removes some of their endings, and returns whether none are left.
+local function removeEndingsAfter(part, pos, most)
+  local endings = list('ZRANGEBYLEX', part.endings, '(' .. placeOf(pos) .. '!', '+', 'LIMIT', 0, most)
+  if #endings > 0 then command('ZREM', part.endings, unpack(endings)) end
+  if isAfter(command('HGET', part.state, 'forgotten') or '0-0', pos) then setField(part, 'forgotten', pos) end
+  return #endings < most
+end
+
+local function isOwn(part) return part.own == part.replay .. ' ' .. part.pos end
+
+-- Version 0.3.0 has moved the position, before an update or beside this version. It opens items before it applies `where`,
+-- counts those that it leaves out as done, and writes neither `keys` nor outcomes. So up to `former`, the filter is applied
+-- when an item is handed out.
+local function adopt(part)
+  if not part.pos or isOwn(part) then return part end
+  local replay, known = (part.own or '0 0-0'):match('^(%d+) (%S+)$')
+  if not part.own or tonumber(replay) ~= part.replay then
+    -- It has created the subscription, or used `seek`.
+    known = '0-0'
+    command('DEL', part.endings)
+  end
+  setMark(part, known, 'unknown')
+  setField(part, 'former', part.pos)
+  setField(part, 'unindexed', 1)
+  if command('HGET', part.state, 'done') then setField(part, 'formerDone', 1) end
+  moveTo(part, part.pos, part.passed)
+  return part
+end
+
+local function isFormer(part, id) return part.former and not isAfter(id, part.former) end
+
+-- For calls that write.
+local function ownPartsOf(name)
+  local parts = partsOf(name)
+  for _, part in ipairs(parts) do adopt(part) end
+  return parts
+end

@@ -1,0 +1,107 @@
+// One item in its subscriptions: what became of it, sending it again, and forgetting it.
+import type { ExpiredItem, Item, ItemPosition } from '../../items/item.ts';
+import type { ItemStore } from '../../items/ports.ts';
+import {
+  type ItemDelivery,
+  type ItemRepeat,
+  type Outcome,
+  OUTCOMES,
+  type ResendOutcome,
+  type Subscription,
+} from '../../subscriptions/deliveries.ts';
+import { outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
+import type { DeliveryCalls } from './delivery-calls.ts';
+import type { DeliveryMasters } from './delivery-masters.ts';
+import { idBefore } from './delivery-start.ts';
+
+type Deps = { readonly masters: DeliveryMasters; readonly items: Pick<ItemStore, 'find'> };
+type Found = Item | ExpiredItem | null;
+
+const idOf = ({ ms, seq }: ItemPosition): string => `${ms}-${seq}`;
+
+/** Finishes the sweep of a subscription, see sweep.lua. With `isNew`, it begins one first. */
+export async function sweep(masters: DeliveryMasters, name: string, isNew: boolean): Promise<void> {
+  let isFirst = isNew;
+  while ((await masters.ofAll('sweep', { name, isFirst })).includes(0)) isFirst = false;
+}
+
+export class SingleItems {
+  readonly #deps: Deps;
+  /** By subscription, because each would begin the sweep again. */
+  readonly #sweeps = new Map<string, Promise<void>>();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  async historyOf(position: ItemPosition): Promise<ItemDelivery[]> {
+    let item: Promise<Found> | undefined;
+    const find = (): Promise<Found> => (item ??= this.#deps.items.find(position));
+    const names = await this.#namesAt(position);
+    const histories = await Promise.all(names.map((name) => this.#historyIn(name, position, find)));
+    return histories.filter((history) => history !== null);
+  }
+
+  async repeatsOf(position: ItemPosition): Promise<ItemRepeat[]> {
+    const { partition } = position;
+    const repeats: ItemRepeat[] = [];
+    for (let after: string | undefined = idBefore({ ms: position.ms, seq: 0 }); after !== undefined;) {
+      const args: DeliveryCalls['repeats']['args'] = { partition, id: idOf(position), after };
+      const [found, last] = await this.#deps.masters.at(partition, 'repeats', args);
+      repeats.push(...found.map(([atMs, count, differing]) => ({ atMs, count, differing })));
+      after = last;
+    }
+    return repeats;
+  }
+
+  async resend(subscription: Subscription, position: ItemPosition): Promise<ResendOutcome> {
+    const { name } = subscription;
+    const { partition } = position;
+    const item = await this.#deps.items.find(position);
+    const history = await this.#historyIn(name, position, async () => item);
+    const refusal = refusalToResend(subscription, item, history?.outcome ?? null);
+    if (refusal === 'not-found') return refusal;
+    const args = { name, partition, id: idOf(position), mayReopen: refusal === null };
+    const state = await this.#deps.masters.at(partition, 'resend', args);
+    if (state === 'finished') return refusal ?? 'resent';
+    return state === 'waiting' || state === 'parked' ? 'resent' : state;
+  }
+
+  async forget(position: ItemPosition, wasErased: boolean): Promise<void> {
+    const { partition } = position;
+    const forgetIn = async (name: string): Promise<void> => {
+      await this.#makeFindable(name, partition);
+      await this.#deps.masters.at(partition, 'forget', { name, partition, id: idOf(position), wasErased });
+    };
+    await Promise.all((await this.#namesAt(position)).map(forgetIn));
+  }
+
+  #namesAt({ partition }: ItemPosition): Promise<string[]> {
+    return this.#deps.masters.at(partition, 'names', { partition });
+  }
+
+  async #makeFindable(name: string, partition: number): Promise<void> {
+    const { masters } = this.#deps;
+    if ((await masters.at(partition, 'indexed', { name, partition })) === 1) return;
+    const sweeping = this.#sweeps.get(name) ?? sweep(masters, name, true).finally(() => this.#sweeps.delete(name));
+    this.#sweeps.set(name, sweeping);
+    await sweeping;
+  }
+
+  async #historyIn(name: string, position: ItemPosition, find: () => Promise<Found>): Promise<ItemDelivery | null> {
+    const { partition } = position;
+    await this.#makeFindable(name, partition);
+    const history = await this.#deps.masters.at(partition, 'history', { name, partition, id: idOf(position) });
+    if (history.length === 0) return null;
+    const [state, dueMs, ending, attempts] = history;
+    return {
+      subscription: name,
+      state: state === 'queued' ? 'waiting' : state,
+      outcome: ending.startsWith('{') ? outcomeUnder(ending, await find()) : outcomeNamed(ending),
+      dueMs: dueMs === 0 ? null : dueMs,
+      attempts: attempts.map(([atMs, attemptNumber, outcome]) => ({ atMs, attemptNumber, outcome })),
+    };
+  }
+}
+
+const outcomeNamed = (name: string): Outcome | null => OUTCOMES.find((outcome) => outcome === name) ?? null;

@@ -1,0 +1,259 @@
+-- The states of an item in a subscription. README.md draws them. Each transition is one function here, and no other file
+-- changes `open`, `parked` or the order queues.
+--
+--   unread    after `pos`
+--   queued    only in its order queue: an earlier item with its key is not finished
+--   ready     in `open` with the score 0: no worker has tried it
+--   leased    in `open`; the score is the end of the lease, less half a millisecond if the item was alone in its pull
+--   waiting   in `open`; the score is minus the time of the next attempt
+--   parked    in `parked`
+--   finished  none of these
+--
+-- An item is a table with part, id and key. An open one has its score, a parked one its record.
+
+local STATE = {}
+for name in ('unread queued leased waiting parked finished'):gmatch('%a+') do STATE[name] = name end
+
+local READY, AT_ONCE = 0, 1
+
+local function leaseScore(untilMs, isAlone) return isAlone and untilMs - 0.5 or untilMs end
+local function hasLease(item) return item.score > 0 end
+local function isAlone(item) return item.score % 1 ~= 0 end
+local function isLeased(item) return item.score ~= nil and item.score > now end
+local function dueMsOf(item) return math.ceil(math.abs(item.score)) end
+
+local function itemOf(part, id, key) return { part = part, id = id, key = key } end
+local function memberOf(item) return item.key == '' and item.id or item.id .. ' ' .. item.key end
+
+local function itemIn(part, member, score)
+  local item = itemOf(part, member:match('^(%S+) ?(.*)$'))
+  item.score = tonumber(score)
+  return item
+end
+
+local function withScore(item)
+  item.score = tonumber(command('ZSCORE', item.part.open, memberOf(item)) or nil)
+  return item
+end
+
+local function setScore(item, score)
+  item.score = score
+  command('ZADD', item.part.open, score, memberOf(item))
+end
+
+local function parkedIn(part, record)
+  local item = itemOf(part, idAt(record), record:match('^%S+ %d+ (%S*) '))
+  item.record = record
+  return item
+end
+
+local function parkedAt(part, id)
+  local record = memberWith(part.parked, placeOf(id))
+  return record and parkedIn(part, record)
+end
+
+-- An item that was parked without its key comes back without it.
+local function openAt(part, id, key)
+  local item = withScore(itemOf(part, id, key))
+  if not item.score and key ~= '' then item = withScore(itemOf(part, id, '')) end
+  return item.score and item
+end
+
+local function hasQueues() return logOf[0] ~= nil and isHere(logOf[0]) end
+local function queuesOf(name) return logOf[0].subs .. name .. ':lanes' end
+local function queueMemberOf(item) return item.key .. ' ' .. placeOf(item.id) .. ' ' .. item.part.log.number end
+
+local function queuedIn(name, member)
+  local key, place, number = member:match('^(%S+) (%S+) (%S+)$')
+  return itemOf(partOf(logOf[tonumber(number)], name), idAt(place), key)
+end
+
+local function firstInQueue(name, key)
+  local member = memberWith(queuesOf(name), key)
+  return member and queuedIn(name, member)
+end
+
+-- Returns the state of an item, and the item unless it is unread or finished. A ready item counts as waiting.
+local function find(part, id)
+  if isAfter(id, part.pos) then return hasExpired(part.log, id) and STATE.finished or STATE.unread end
+  local key = command('HGET', part.keys, id) or ''
+  local open = openAt(part, id, key)
+  if open then return isLeased(open) and STATE.leased or STATE.waiting, open end
+  local parked = parkedAt(part, id)
+  if parked then return STATE.parked, parked end
+  local item = itemOf(part, id, key)
+  local isQueued = key ~= '' and hasQueues() and command('ZSCORE', queuesOf(part.name), queueMemberOf(item))
+  if isQueued then return STATE.queued, item end
+  return STATE.finished
+end
+
+local function countLeased(part) return command('ZCOUNT', part.open, '(' .. now, '+inf') end
+local function countDue(part) return command('ZCOUNT', part.open, -now, now) end
+local function countNotDue(part) return command('ZCOUNT', part.open, '-inf', '(' .. digits(-now)) end
+
+-- The limit that stops new items in this partition, if any.
+local function limitIn(part)
+  if command('ZCOUNT', part.open, '-inf', READY) >= maxWaiting then return 'waiting-items' end
+  return command('ZCARD', part.parked) >= maxWaiting and 'parked-items' or nil
+end
+
+local function itemsIn(part, ...)
+  local found, items = list(...), {}
+  for i = 1, #found, 2 do items[#items + 1] = itemIn(part, found[i], found[i + 1]) end
+  return items
+end
+
+local function readyIn(part, most)
+  return itemsIn(part, 'ZRANGEBYSCORE', part.open, READY, READY, 'WITHSCORES', 'LIMIT', 0, most)
+end
+
+-- Those whose lease has ended, and those whose pause has. The longest due come first.
+local function dueAgainIn(part, most)
+  local items = itemsIn(part, 'ZRANGEBYSCORE', part.open, '(0', now, 'WITHSCORES', 'LIMIT', 0, most)
+  for _, item in ipairs(itemsIn(part, 'ZREVRANGEBYSCORE', part.open, '(0', -now, 'WITHSCORES', 'LIMIT', 0, most)) do
+    items[#items + 1] = item
+  end
+  table.sort(items, function(a, b) return dueMsOf(a) < dueMsOf(b) end)
+  return items
+end
+
+local function notDueIn(part, most)
+  return itemsIn(part, 'ZRANGEBYSCORE', part.open, '-inf', '(' .. digits(-now), 'WITHSCORES', 'LIMIT', 0, most)
+end
+
+-- The transitions ---------------------------------------------------------------------------------------------------------
+
+-- unread -> finished: the filter does not want the items up to `id`.
+local function passOver(part, id, number)
+  moveTo(part, id, part.passed + number)
+  count(part, 'filtered', number)
+end
+
+-- unread -> finished: the contents expired before anybody read them.
+local function passExpired(part)
+  local expired = countsOf(part.log).expired
+  if not isAfter(expired, part.pos) then return end
+  local missed = missedIn(part)
+  count(part, 'missed', missed)
+  setMark(part, part.pos, 'expired')
+  moveTo(part, expired, part.passed + missed)
+end
+
+-- unread -> queued, or leased. Returns the item unless it is queued; then the caller must lease it.
+local function admit(part, id, key)
+  local item = itemOf(part, id, key)
+  moveTo(part, id, part.passed + 1)
+  if key == '' then return item end
+  local first, member = memberWith(queuesOf(part.name), key), queueMemberOf(item)
+  command('ZADD', queuesOf(part.name), 0, member)
+  command('HSET', part.keys, id, key)
+  return (not first or first == member) and item or nil
+end
+
+-- queued -> ready. Does nothing if the item is open or parked: ids of version 0.2.0 are not in the order of the saves.
+local function dequeue(item)
+  if parkedAt(item.part, item.id) then return end
+  if command('ZADD', item.part.open, 'NX', READY, memberOf(item)) == 1 then tell(item.part.name, DUE) end
+end
+
+local function dequeueFirst(name, key)
+  local first = firstInQueue(name, key)
+  if first then dequeue(first) end
+end
+
+-- queued -> ready, because the subscription no longer has an order key.
+local function dissolve(item)
+  dequeue(item)
+  command('HSET', item.part.keys, item.id, item.key)
+  command('ZREM', queuesOf(item.part.name), queueMemberOf(item))
+end
+
+-- An item that was itself queued lets no other one begin.
+local function leaveQueue(item)
+  if item.key == '' then return end
+  command('HDEL', item.part.keys, item.id)
+  if not hasQueues() then return end
+  command('ZREM', queuesOf(item.part.name), queueMemberOf(item))
+  if item.score or item.record then dequeueFirst(item.part.name, item.key) end
+end
+
+-- leased -> waiting: the lease has ended without a response. The caller must lease or postpone the item.
+local function loseLease(item, tries)
+  noteAttempt(item.part, item.id, tries, 'no response')
+  tries.silent = tries.silent + 1
+  if tries.since == 0 then tries.since = dueMsOf(item) end
+end
+
+-- ready, waiting -> leased. A new item has neither score nor `tries`.
+local function lease(item, tries, untilMs, alone)
+  if tries and (item.score ~= READY or tries.uncounted > 0) then
+    tries.serial = tries.serial + 1
+    storeTries(item.part, item.id, tries)
+  end
+  setScore(item, leaseScore(untilMs, alone))
+end
+
+-- leased -> leased
+local function extend(item, untilMs) setScore(item, leaseScore(untilMs, isAlone(item))) end
+
+-- waiting -> waiting, until another time.
+local function postpone(item, tries, untilMs)
+  tries.isSeen = true
+  storeTries(item.part, item.id, tries)
+  setScore(item, -untilMs)
+  if untilMs <= now then tell(item.part.name, DUE) end
+end
+
+-- leased -> waiting: the attempt has failed.
+local function fail(item, tries, untilMs, reason)
+  noteAttempt(item.part, item.id, tries, reason)
+  tries.silent, tries.isWanted = 0, true
+  if tries.since == 0 then tries.since = now end
+  postpone(item, tries, untilMs)
+end
+
+-- leased -> ready or waiting: the attempt does not count. Without `untilMs`, the worker has not touched the item.
+local function release(item, tries, untilMs)
+  tries.uncounted = tries.uncounted + 1
+  if untilMs or tries.isSeen then return postpone(item, tries, untilMs or now) end
+  storeTries(item.part, item.id, tries)
+  setScore(item, READY)
+  tell(item.part.name, DUE)
+end
+
+-- leased, waiting -> parked. Unless it holds its key, the next item of that key begins.
+local function park(item, tries, reason, holdsKey)
+  local part, key = item.part, holdsKey and item.key or ''
+  noteAttempt(part, item.id, tries, reason)
+  storeTries(part, item.id, tries)
+  command('ZREM', part.open, memberOf(item))
+  command('ZADD', part.parked, 0, string.format('%s %.0f %s ', placeOf(item.id), now, key) .. reason)
+  if key == '' then leaveQueue(item) end
+  setDoubt(part, item.id)
+end
+
+-- parked, finished -> waiting, and due before all other retries. Its attempts count from 1 again.
+local function reopen(item)
+  local part = item.part
+  local serial = triesOf(part, item.id).serial
+  if item.record then command('ZREM', part.parked, item.record) end
+  if item.key ~= '' then command('HSET', part.keys, item.id, item.key) end
+  postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true }, AT_ONCE)
+end
+
+-- queued, ready, leased, waiting, parked -> unread: the position has moved back. Also the first half of `finish`.
+local function discard(item)
+  if item.score then command('ZREM', item.part.open, memberOf(item)) end
+  if item.record then command('ZREM', item.part.parked, item.record) end
+  if command('HDEL', item.part.tried, item.id) == 1 then clearDoubt(item.part, item.id) end
+  leaveQueue(item)
+end
+
+local COUNT_OF = { done = 'done', filtered = 'filtered', expired = 'missed' }
+
+-- queued, ready, leased, waiting, parked -> finished. An erased item has no outcome.
+local function finish(item, outcome)
+  discard(item)
+  if COUNT_OF[outcome] then count(item.part, COUNT_OF[outcome], 1) end
+  if outcome and (outcome ~= 'done' or isFormer(item.part, item.id)) then setEnding(item.part, item.id, outcome) end
+end

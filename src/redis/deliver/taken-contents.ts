@@ -1,0 +1,95 @@
+// Adds the contents to the ids that the script has handed out.
+import type { ServiceFailure } from '../../items/errors.ts';
+import { comparePositions } from '../../items/item.ts';
+import type { Delivery, Subscription } from '../../subscriptions/deliveries.ts';
+import { wants } from '../../subscriptions/selection.ts';
+import { positionOf } from '../data/stream-entry.ts';
+import { formatAttempt } from './attempt.ts';
+import type { ScriptSettlement, Taken } from './delivery-calls.ts';
+import type { Entry, LogCache } from './log-cache.ts';
+import { nameOf } from './offer.ts';
+import { retryRead } from './retry-read.ts';
+
+/** Of the items that are read by their id, whose size is not known before. Those beyond it are given back. */
+const MAX_SIZE = 8_388_608;
+const READ_AT_ONCE = 16;
+const UNREADABLE_PAUSE_MS = 5_000;
+
+type Pull = { readonly items: readonly Taken[]; readonly leasedUntilMs: number };
+type Sources = {
+  readonly subscription: Subscription;
+  readonly offered: ReadonlyMap<string, Entry>;
+  readonly cache: LogCache;
+  readonly deadlineMs: number;
+};
+
+type WithContents = {
+  /** For each pull, in the order of ids. */
+  readonly deliveries: readonly Delivery[][];
+  /** For the items that no worker gets now. */
+  readonly returned: readonly ScriptSettlement[];
+  /** Why an item could not be read. */
+  readonly failure: ServiceFailure | null;
+};
+
+export async function withContents(pulls: readonly Pull[], sources: Sources): Promise<WithContents> {
+  const all = pulls.flatMap(({ items }) => items);
+  const read = await readEntries(
+    all.filter((taken) => !sources.offered.has(nameOf(taken))),
+    sources,
+  );
+  const returned: ScriptSettlement[] = [];
+  let failure: ServiceFailure | null = null;
+  const deliveries = pulls.map(({ items, leasedUntilMs }) => {
+    const delivered: Delivery[] = [];
+    for (const taken of items.toSorted(byId)) {
+      const entry = sources.offered.get(nameOf(taken)) ?? read.get(taken);
+      if (entry === undefined) {
+        returned.push({ ...taken, verdict: 'release' });
+      } else if (entry === null) {
+        returned.push({ ...taken, verdict: 'gone' });
+      } else if (entry instanceof Error) {
+        returned.push({ ...taken, verdict: 'release', ms: UNREADABLE_PAUSE_MS });
+        failure = entry;
+      } else if (taken.isUndecided && !wants({ ...sources.subscription, sources: undefined }, entry.item)) {
+        returned.push({ ...taken, verdict: 'filtered' });
+      } else {
+        const { attemptNumber, failingSinceMs, isRetry, mayBeParked } = taken;
+        const attempt = formatAttempt(taken);
+        delivered.push({
+          item: entry.item,
+          attempt,
+          attemptNumber,
+          failingSinceMs,
+          leasedUntilMs,
+          isRetry,
+          mayBeParked,
+        });
+      }
+    }
+    return delivered;
+  });
+  return { deliveries, returned, failure };
+}
+
+const byId = (a: Taken, b: Taken): number =>
+  comparePositions(positionOf(a.id, a.partition), positionOf(b.id, b.partition));
+
+async function readEntries(items: readonly Taken[], { cache, deadlineMs }: Sources) {
+  const entries = new Map<Taken, Entry | ServiceFailure | null>();
+  let size = 0;
+  const readOne = async (taken: Taken): Promise<void> => {
+    try {
+      const entry = await retryRead(deadlineMs, () => cache.at(taken));
+      entries.set(taken, entry);
+      size += entry?.size ?? 0;
+    } catch (error) {
+      entries.set(taken, error as ServiceFailure);
+    }
+  };
+  for (let from = 0; from < items.length; from += READ_AT_ONCE) {
+    await Promise.all(items.slice(from, from + READ_AT_ONCE).map(readOne));
+    if (size >= MAX_SIZE) break;
+  }
+  return entries;
+}

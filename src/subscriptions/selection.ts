@@ -1,0 +1,61 @@
+// Decides whether a subscription wants an item, and what became of one that it has decided about.
+import type { ExpiredItem, Item } from '../items/item.ts';
+import { spaceOf } from '../items/space.ts';
+import type { Outcome, ResendOutcome, Subscription } from './deliveries.ts';
+import { formerOrderKeyOf, meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
+
+type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
+
+/** The digest of the order key of a wanted item, or empty. `formerKey` is that of version 0.3.0, if it is another one. */
+export type Wanted = { readonly key: string; readonly formerKey?: string };
+
+export const wants = ({ space = '', sources, where = [] }: Filter, item: Item): boolean =>
+  spaceOf(item.source) === space && sources?.includes(item.source) !== false && meets(where, item);
+
+/** Whether it leaves out items of its own space. */
+export const isSelective = ({ sources, where = [] }: Filter): boolean => sources !== undefined || where.length > 0;
+
+/** Null if the subscription does not want the item. */
+export function decide(subscription: Subscription, item: Item): Wanted | null {
+  if (!wants(subscription, item)) return null;
+  const { orderKey } = subscription;
+  if (orderKey === undefined) return { key: '' };
+  const key = orderKeyOf(orderKey, item);
+  const formerKey = formerOrderKeyOf(orderKey, item);
+  return key === '' || formerKey === '' || formerKey === key ? { key } : { key, formerKey };
+}
+
+/** The filter as it is stored, once for each change. That costs less than a note about each item. */
+export const filterText = ({ space, sources, where = [] }: Filter): string =>
+  JSON.stringify({
+    space,
+    sources,
+    where: Object.fromEntries(where.map(({ place, choices }) => [place.text, choices])),
+  });
+
+/** `where` has the form of the subscriptions file, which every later version can read. Null if it is of a later one. */
+function filterIn(text: string): Filter | null {
+  const { where, ...rest } = JSON.parse(text) as Omit<Filter, 'where'> & { readonly where: unknown };
+  const { data } = whereSchema.safeParse(where);
+  return data === undefined ? null : { ...rest, where: data };
+}
+
+/** The outcome of an item that was finished in the usual way under this stored filter. Null if it cannot be known any more. */
+export function outcomeUnder(text: string, item: Item | ExpiredItem | null): Outcome | null {
+  const filter = filterIn(text);
+  if (item === null || filter === null) return null;
+  if ('contentExpired' in item) return isSelective(filter) ? null : 'done';
+  return wants(filter, item) ? 'done' : 'filtered';
+}
+
+/** Why a finished item cannot be sent again, or null. Workers get no item that their subscription has never wanted. */
+export function refusalToResend(
+  subscription: Subscription,
+  item: Item | ExpiredItem | null,
+  outcome: Outcome | null,
+): ResendOutcome | null {
+  if (item === null || 'contentExpired' in item || spaceOf(item.source) !== (subscription.space ?? '')) {
+    return 'not-found';
+  }
+  return outcome === 'done' || outcome === 'dropped' || wants(subscription, item) ? null : 'not-wanted';
+}

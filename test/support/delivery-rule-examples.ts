@@ -1,0 +1,166 @@
+// Examples of resending, fairness and limits, for Redis and the store in memory. See delivery-examples.ts.
+import { describe, expect, test } from 'vitest';
+import {
+  AT_ONCE,
+  DONE,
+  ENDED,
+  idsOf,
+  LATER,
+  numbered,
+  ofType,
+  type OpenExampleStore,
+  ORDERED,
+  PARK,
+  positionAt,
+  starterOf,
+} from './delivery-examples.ts';
+
+export function ruleExamples(open: OpenExampleStore): void {
+  const start = starterOf(open);
+
+  async function failingAndFresh() {
+    const started = await start(numbered(12));
+    await started.settle(await started.take({ max: 6 }), AT_ONCE);
+    return started;
+  }
+
+  describe('resend', () => {
+    test('makes an item due that waits, is parked, done or dropped', async () => {
+      const { ids, name, deliveries, take, settle, resend, outcomes } = await start(
+        numbered(4).map(({ n }) => ({ order: n })),
+        ORDERED,
+      );
+      const [waiting, parked, done, dropped] = await take();
+      await settle([waiting], LATER);
+      await settle([parked, dropped], PARK);
+      await settle([done], DONE);
+      await deliveries.dropParked(name, [positionAt(ids[3])]);
+      for (const id of [...ids, ...ids]) expect(await resend(id)).toBe('resent');
+      expect(await outcomes(ids)).toEqual([null, null, null, null]);
+      const again = await take();
+      expect(again.map(({ item, attemptNumber }) => [item.id, attemptNumber])).toEqual(
+        ids.map((id, n) => [id, n === 0 ? 2 : 1]),
+      );
+      await settle(again, DONE);
+      expect(await outcomes(ids)).toEqual(['done', 'done', 'done', 'done']);
+      expect(await take()).toEqual([]);
+    });
+
+    test('says why it does not', async () => {
+      const contents = [{ type: 'draft' }, ...numbered(3, { type: 'paid', order: 1 })];
+      const { ids, save, erase, take, resend } = await start(contents, { ...ORDERED, ...ofType('paid') });
+      ids.push(...(await save([{ type: 'paid' }], 'acme/shop')));
+      await take();
+      await erase(ids[3]!);
+      ids.push(...(await save([{ type: 'paid' }])));
+      const outcomes = ['not-wanted', 'leased', 'queued', 'not-found', 'not-found', 'unread'];
+      expect(await Promise.all(ids.map(resend))).toEqual(outcomes);
+      expect(idsOf(await take())).toEqual(ids.slice(-1));
+    });
+
+    test('delivers an item that a former filter left out', async () => {
+      const { ids, take, settle, change, resend, outcomes } = await start([{ type: 'refunded' }], ofType('paid'));
+      await take();
+      change(ofType('refunded'));
+      expect(await outcomes(ids)).toEqual(['filtered']);
+      expect(await resend(ids[0])).toBe('resent');
+      await settle(await take(), DONE);
+      expect(await outcomes(ids)).toEqual(['done']);
+    });
+
+    test('makes all due that wait, and ends a pause', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(4));
+      const [parked, , ...failed] = await take();
+      await settle([parked], PARK);
+      await settle(failed, LATER);
+      await deliveries.pause(name, LATER.afterMs);
+      expect(await deliveries.resendWaiting(name)).toBe(2);
+      expect(idsOf(await take())).toEqual(ids.slice(2));
+    });
+  });
+
+  describe('items that fail', () => {
+    test('take turns with fresh ones, in one pull and from pull to pull', async () => {
+      const { take } = await failingAndFresh();
+      expect((await take({ max: 4 })).map(({ isRetry }) => isRetry)).toEqual([true, true, false, false]);
+      for (const isRetry of [true, false, true, false]) expect(await take({ max: 1 })).toMatchObject([{ isRetry }]);
+    });
+
+    test('are left out on request', async () => {
+      const { ids, take } = await failingAndFresh();
+      expect(idsOf(await take({ maxRetries: 0 }))).toEqual(ids.slice(6));
+      expect(await take({ maxRetries: 2 })).toHaveLength(2);
+    });
+
+    test('are not to blame for a silence that they shared, and then come alone and one at a time', async () => {
+      const { save, take, settle } = await start(numbered(2));
+      await take(ENDED);
+      expect(await take(ENDED)).toMatchObject([{ mayBeParked: false }, { mayBeParked: false }]);
+      const fresh = await save([{ n: 'fresh' }]);
+      expect(idsOf(await take({ maxRetries: 0 }))).toEqual(fresh);
+      const first = await take();
+      expect(first).toMatchObject([{ attemptNumber: 3, mayBeParked: false }]);
+      expect(await take()).toEqual([]);
+      await settle(first, DONE);
+    });
+
+    test('may be parked after a silence of their own', async () => {
+      const { take } = await start(numbered(2));
+      for (let n = 0; n < 2; n++) await take(ENDED);
+      const [alone] = await take(ENDED);
+      const next = [...(await take(ENDED)), ...(await take(ENDED)), ...(await take(ENDED))];
+      expect(next).toContainEqual(expect.objectContaining({ attemptNumber: 4, mayBeParked: true }));
+      expect(alone).toMatchObject({ attemptNumber: 3 });
+    });
+  });
+
+  describe('a limit', () => {
+    test('of leases holds for all workers, and a waiting one gets a free place', async () => {
+      const { take, settle } = await start(numbered(10));
+      const limits = { leased: 3 };
+      const taken = await take({ limits });
+      expect(taken).toHaveLength(3);
+      expect(await take({ limits })).toEqual([]);
+      const waiting = take({ limits, waitMs: LATER.afterMs });
+      await settle(taken.slice(0, 1), DONE);
+      expect(await waiting).toHaveLength(1);
+    });
+
+    test('of time pauses all workers, and a shorter one does not end it', async () => {
+      const { name, deliveries, take, state } = await start(numbered(1));
+      await deliveries.pause(name, LATER.afterMs);
+      await deliveries.pause(name, 0);
+      expect(await take()).toEqual([]);
+      expect(await state()).toMatchObject({ pausedUntilMs: expect.any(Number), unread: 1 });
+    });
+
+    test('of waiting items holds new ones back until fewer wait', async () => {
+      const { ids, take, settle, state } = await start(numbered(3), {}, 2);
+      const failed = await take({ max: 2 });
+      await settle(failed, LATER);
+      expect(await take()).toEqual([]);
+      expect(await state()).toMatchObject({ blockedBy: { limit: 'waiting-items' }, unread: 1 });
+      await settle(failed.slice(0, 1), DONE);
+      expect(idsOf(await take())).toEqual([ids[2]]);
+    });
+
+    test('of parked items keeps a further one for a retry', async () => {
+      const { ids, name, deliveries, take, settle, state } = await start(numbered(4), {}, 2);
+      expect(await settle(await take({ max: 3 }), PARK)).toEqual(['settled', 'settled', 'too-many-parked']);
+      expect(await take()).toEqual([]);
+      expect(await state()).toMatchObject({ blockedBy: { limit: 'parked-items' }, parked: 2, waiting: 1, unread: 1 });
+      await deliveries.dropParked(name, 'all');
+      await deliveries.resendWaiting(name);
+      expect(idsOf([...(await take()), ...(await take())])).toEqual(ids.slice(2));
+    });
+
+    test('of the order queues names the item that holds them up', async () => {
+      const { ids, take, settle, state } = await start([...numbered(3, { order: 1 }), { order: 2 }], ORDERED, 3);
+      const first = await take();
+      expect(idsOf(first)).toEqual([ids[0]]);
+      expect(await state()).toMatchObject({ blockedBy: { limit: 'order-queue', heldBy: ids[0] }, unread: 1 });
+      await settle(first, DONE);
+      expect(idsOf(await take())).toEqual([ids[1], ids[3]]);
+    });
+  });
+}

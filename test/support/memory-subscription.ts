@@ -1,0 +1,365 @@
+// One subscription of `MemoryDeliveries`. src/redis/deliver/README.md draws the states.
+import { formatItemId, type Item, type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import type {
+  Blockage,
+  Delivery,
+  ItemDelivery,
+  Outcome,
+  ParkedItem,
+  ResendOutcome,
+  Settlement,
+  SettleOutcome,
+  Subscription,
+  SubscriptionState,
+  TakeOptions,
+} from '../../src/subscriptions/deliveries.ts';
+import { decide } from '../../src/subscriptions/selection.ts';
+
+type Store = {
+  readonly items: readonly Item[];
+  readonly gone: ReadonlyMap<string, 'erased' | 'expired'>;
+  readonly nowMs: number;
+  readonly maxWaiting: number;
+};
+
+/** An item that is neither unread nor finished. */
+type Entry = {
+  readonly item: Item;
+  state: 'queued' | 'ready' | 'leased' | 'waiting' | 'parked';
+  key: string;
+  dueMs: number;
+  /** The number of all attempts, and of those that count. */
+  serial: number;
+  attempt: number;
+  failingSinceMs: number | null;
+  /** Leases in a row that ended without a response. */
+  silent: number;
+  wasAlone: boolean;
+  wasRetry: boolean;
+  reason: string;
+};
+type Attempt = ItemDelivery['attempts'][number] & { readonly id: string };
+
+const SILENT_BEFORE_TRIAL = 2;
+const PARK_LATER_MS = 600_000;
+const UNTRIED = {
+  dueMs: 0,
+  serial: 0,
+  attempt: 0,
+  failingSinceMs: null,
+  silent: 0,
+  wasAlone: false,
+  wasRetry: false,
+  reason: '',
+};
+
+export class MemorySubscription {
+  readonly space: string;
+  readonly entries = new Map<string, Entry>();
+  pausedUntilMs = 0;
+  receiver: { readonly atMs: number; readonly problem: string } | null = null;
+  readonly #store: Store;
+  /** Finished items without one were skipped. */
+  readonly #outcomes = new Map<string, Outcome>();
+  readonly #counts = { done: 0, filtered: 0, expired: 0, dropped: 0, skipped: 0, keyless: 0 };
+  #attempts: Attempt[] = [];
+  /** The place of the first unread item, and of that after the last `seek`. */
+  #next: number;
+  #sought = 0;
+  #replay = 0;
+  #isRetryTurn = true;
+  #trial: Entry | null = null;
+
+  constructor(store: Store, space: string, next: number) {
+    this.#store = store;
+    this.space = space;
+    this.#next = next;
+  }
+
+  take(subscription: Subscription, { max, maxRetries = max, leaseMs, limits }: TakeOptions): Delivery[] {
+    const { nowMs } = this.#store;
+    if ((subscription.space ?? '') !== this.space || this.pausedUntilMs > nowMs) return [];
+    if (subscription.orderKey === undefined) for (const entry of this.#in('queued')) entry.state = 'ready';
+    const room = Math.min(max, (limits?.leased ?? Infinity) - this.#leased().length);
+    const due = this.#in('leased', 'waiting').filter(({ dueMs }) => dueMs <= nowMs);
+    due.sort((a, b) => a.dueMs - b.dueMs);
+    const taken: [Entry, Omit<Delivery, 'leasedUntilMs'>][] = [];
+    while (taken.length < room) {
+      const mayRetry = taken.filter(([, { isRetry }]) => isRetry).length < maxRetries;
+      const nextRetry = () => (mayRetry ? this.#nextRetry(due, taken.length === 0) : undefined);
+      const entry = (this.#isRetryTurn ? nextRetry() : undefined) ?? this.#nextFresh(subscription) ?? nextRetry();
+      if (entry === undefined) break;
+      const gone = this.#store.gone.get(entry.item.id);
+      if (gone === undefined) taken.push([entry, this.#lease(entry, nowMs + leaseMs)]);
+      else this.#finish(entry, gone === 'expired' ? gone : null);
+      if (entry.silent >= SILENT_BEFORE_TRIAL) break;
+    }
+    for (const [entry] of taken) entry.wasAlone = taken.length === 1;
+    taken.sort(([a], [b]) => this.#placeOf(a.item.id) - this.#placeOf(b.item.id));
+    return taken.map(([, delivery]) => ({ ...delivery, leasedUntilMs: nowMs + leaseMs }));
+  }
+
+  settle(one: Settlement, whenParked: Subscription['whenParked']): SettleOutcome {
+    const [id = '', replay, serial] = one.attempt.split('.');
+    const replays = this.#replay - Number(replay);
+    if (replays > 1 || (replays === 1 && this.#placeOf(id) >= this.#sought)) return 'taken-over';
+    const entry = this.entries.get(id);
+    if (entry === undefined || entry.state === 'parked' || entry.state === 'queued') {
+      if (entry?.state === 'parked' && one.verdict === 'done') this.#finish(entry, 'done');
+      return one.verdict === 'extend' ? 'taken-over' : 'settled';
+    }
+    if (Number(serial) !== entry.serial && !(one.verdict === 'done' && entry.key === '')) return 'taken-over';
+    const { nowMs, gone } = this.#store;
+    if (gone.get(id) === 'erased' && one.verdict !== 'extend') this.#finish(entry, null);
+    else if (one.verdict === 'done') {
+      if (entry.serial > 1 || entry.state !== 'leased') this.#note(entry, 'done');
+      this.#finish(entry, 'done');
+    } else if (one.verdict === 'park') {
+      if (one.isUntried === true) entry.attempt--;
+      return this.#park(entry, one.reason, whenParked);
+    } else if (entry.state !== 'leased') return one.verdict === 'extend' ? 'taken-over' : 'settled';
+    else if (one.verdict === 'extend') entry.dueMs = nowMs + one.leaseMs;
+    else if (one.verdict === 'retry') this.#fail(entry, one.afterMs, one.reason);
+    else {
+      const state = one.afterMs === undefined && !entry.wasRetry ? 'ready' : 'waiting';
+      Object.assign(entry, { state, dueMs: nowMs + (one.afterMs ?? 0), attempt: entry.attempt - 1 });
+    }
+    return 'settled';
+  }
+
+  unpark(which: readonly ItemPosition[] | 'all', isRetry: boolean): number {
+    const meant = this.#in('parked').filter(({ item }) => which === 'all' || which.map(formatItemId).includes(item.id));
+    for (const entry of meant) {
+      if (isRetry) this.#reopen(entry);
+      else this.#finish(entry, 'dropped');
+    }
+    return meant.length;
+  }
+
+  resend(item: Item, refusal: ResendOutcome | null): ResendOutcome {
+    const entry = this.entries.get(item.id);
+    if (this.#placeOf(item.id) >= this.#next) return 'unread';
+    if (entry === undefined) {
+      if (refusal === null) this.#reopen({ ...UNTRIED, item, state: 'waiting', key: '', serial: 1 });
+      return refusal ?? 'resent';
+    }
+    if (entry.state === 'queued') return 'queued';
+    if (this.#leased().includes(entry)) return 'leased';
+    if (entry.state === 'leased') this.#loseLease(entry);
+    if (entry.state === 'parked') this.#reopen(entry);
+    if (entry.state === 'waiting') entry.dueMs = 0;
+    return 'resent';
+  }
+
+  resendWaiting(): number {
+    const { nowMs } = this.#store;
+    const waiting = this.#in('waiting').filter(({ dueMs }) => dueMs > nowMs);
+    for (const entry of waiting) entry.dueMs = nowMs;
+    this.pausedUntilMs = 0;
+    return waiting.length;
+  }
+
+  seek(place: number): void {
+    const isForward = place >= this.#next;
+    for (const { id } of this.#store.items.slice(Math.min(place, this.#next))) this.#outcomes.delete(id);
+    for (const entry of this.#in('queued', 'ready', 'leased', 'waiting', 'parked')) {
+      if (this.#placeOf(entry.item.id) >= place) this.#finish(entry, null);
+      else if (isForward && entry.serial === 0) this.#finish(entry, 'skipped');
+    }
+    this.#next = this.#sought = place;
+    this.#replay++;
+  }
+
+  forget(id: string): void {
+    const entry = this.entries.get(id);
+    if (entry !== undefined && !this.#leased().includes(entry)) this.#finish(entry, null);
+    this.#attempts = this.#attempts.filter((attempt) => attempt.id !== id);
+  }
+
+  parked(): ParkedItem[] {
+    return this.#in('parked').map(({ item, dueMs, attempt, reason }) => ({
+      item: this.#store.gone.has(item.id) ? null : item,
+      position: parseItemId(item.id) as ItemPosition,
+      parkedAtMs: dueMs,
+      attempts: attempt,
+      reason,
+    }));
+  }
+
+  historyOf(id: string): Omit<ItemDelivery, 'subscription'> {
+    const entry = this.entries.get(id);
+    const attempts = this.#attempts.filter((attempt) => attempt.id === id).map(({ id: _id, ...attempt }) => attempt);
+    if (entry !== undefined) {
+      const state = entry.state === 'parked' ? 'parked' : this.#leased().includes(entry) ? 'leased' : 'waiting';
+      const dueMs = entry.state === 'leased' || entry.state === 'waiting' ? entry.dueMs || null : null;
+      return { state, outcome: null, dueMs, attempts };
+    }
+    const place = this.#placeOf(id);
+    const gone = this.#store.gone.get(id);
+    if (place !== -1 && place < this.#next) {
+      const outcome = gone === 'erased' ? null : (this.#outcomes.get(id) ?? 'skipped');
+      return { state: 'finished', outcome, dueMs: null, attempts };
+    }
+    const isExpired = gone === 'expired';
+    return { state: isExpired ? 'finished' : 'unread', outcome: isExpired ? 'expired' : null, dueMs: null, attempts };
+  }
+
+  state(name: string): SubscriptionState {
+    const { items, gone, nowMs } = this.#store;
+    const later = items.slice(this.#next);
+    const unread = later.filter(({ id }) => !gone.has(id));
+    const open = this.#in('queued', 'ready', 'leased', 'waiting');
+    const oldest = open[0]?.item ?? unread[0];
+    const failed = this.#attempts.findLast(({ outcome }) => outcome !== 'done');
+    const { done, filtered, keyless, expired } = this.#counts;
+    return {
+      name,
+      unread: unread.length,
+      isUnreadGuessed: false,
+      leased: this.#leased().length,
+      waiting: open.length - this.#leased().length,
+      parked: this.#in('parked').length,
+      oldestUnfinishedMs: oldest === undefined ? null : Date.parse(oldest.createdAt),
+      missed: expired + later.filter(({ id }) => gone.get(id) === 'expired').length,
+      done,
+      hasFormerDone: false,
+      filtered,
+      keyless,
+      blockedBy: this.#blockage(),
+      pausedUntilMs: this.pausedUntilMs > nowMs ? this.pausedUntilMs : null,
+      isAtRate: false,
+      receiver: this.receiver && { ageMs: nowMs - this.receiver.atMs, problem: this.receiver.problem },
+      lastFailure: failed === undefined ? null : { itemId: failed.id, atMs: failed.atMs, reason: failed.outcome },
+    };
+  }
+
+  #placeOf(id: string): number {
+    return this.#store.items.findIndex((item) => item.id === id);
+  }
+
+  /** In the order of the items. */
+  #in(...states: readonly Entry['state'][]): Entry[] {
+    return this.#store.items
+      .flatMap(({ id }) => this.entries.get(id) ?? [])
+      .filter(({ state }) => states.includes(state));
+  }
+
+  #leased(): Entry[] {
+    return this.#in('leased').filter(({ dueMs }) => dueMs > this.#store.nowMs);
+  }
+
+  #blockage(): Blockage | null {
+    const { maxWaiting } = this.#store;
+    const keyed = [...this.entries.values()].filter(({ key }) => key !== '');
+    if (keyed.length >= maxWaiting) return { limit: 'order-queue', heldBy: keyed[0]!.item.id };
+    if (this.#in('ready', 'waiting').length >= maxWaiting) return { limit: 'waiting-items' };
+    return this.#in('parked').length >= maxWaiting ? { limit: 'parked-items' } : null;
+  }
+
+  #nextFresh(subscription: Subscription): Entry | undefined {
+    const [ready] = this.#in('ready');
+    if (ready !== undefined) return ready;
+    for (let item = this.#store.items[this.#next]; item !== undefined; item = this.#store.items[this.#next]) {
+      const gone = this.#store.gone.get(item.id);
+      const wanted = gone === undefined ? decide(subscription, item) : null;
+      if (wanted !== null && this.#blockage() !== null) return undefined;
+      this.#next++;
+      if (wanted === null) {
+        if (gone !== 'erased') this.#end(item.id, gone ?? 'filtered');
+        continue;
+      }
+      const { key } = wanted;
+      if (key === '' && subscription.orderKey !== undefined) this.#counts.keyless++;
+      const isFirst = key === '' || !this.entries.values().some((other) => other.key === key);
+      const entry: Entry = { ...UNTRIED, item, key, state: isFirst ? 'ready' : 'queued' };
+      this.entries.set(item.id, entry);
+      if (isFirst) return entry;
+    }
+    return undefined;
+  }
+
+  #nextRetry(due: Entry[], isPullEmpty: boolean): Entry | undefined {
+    for (let entry = due.shift(); entry !== undefined; entry = due.shift()) {
+      if (entry.state === 'leased') this.#loseLease(entry);
+      if (entry.silent < SILENT_BEFORE_TRIAL) return entry;
+      const isTrialRunning = this.#trial !== null && this.#leased().includes(this.#trial);
+      if (isPullEmpty && !isTrialRunning) return (this.#trial = entry);
+      if (isTrialRunning) entry.dueMs = this.#store.nowMs + 1_000;
+      entry.wasAlone = false;
+    }
+    return undefined;
+  }
+
+  #lease(entry: Entry, untilMs: number): Omit<Delivery, 'leasedUntilMs'> {
+    const isRetry = entry.state !== 'ready';
+    const mayBeParked = isRetry && (entry.silent === 0 || entry.silent > SILENT_BEFORE_TRIAL || entry.wasAlone);
+    Object.assign(entry, { state: 'leased', dueMs: untilMs, serial: entry.serial + 1, attempt: entry.attempt + 1 });
+    entry.wasRetry = isRetry;
+    this.#isRetryTurn = !isRetry;
+    const { item, serial, attempt: attemptNumber, failingSinceMs } = entry;
+    return {
+      item,
+      attempt: `${item.id}.${this.#replay}.${serial}`,
+      attemptNumber,
+      failingSinceMs,
+      isRetry,
+      mayBeParked,
+    };
+  }
+
+  #note({ item, attempt }: Entry, outcome: string): void {
+    this.#attempts.push({ id: item.id, atMs: this.#store.nowMs, attemptNumber: attempt, outcome });
+  }
+
+  #loseLease(entry: Entry): void {
+    this.#note(entry, 'no response');
+    Object.assign(entry, {
+      state: 'waiting',
+      silent: entry.silent + 1,
+      failingSinceMs: entry.failingSinceMs ?? entry.dueMs,
+    });
+  }
+
+  #fail(entry: Entry, afterMs: number, reason: string): void {
+    const { nowMs } = this.#store;
+    this.#note(entry, reason);
+    Object.assign(entry, {
+      state: 'waiting',
+      dueMs: nowMs + afterMs,
+      silent: 0,
+      failingSinceMs: entry.failingSinceMs ?? nowMs,
+    });
+  }
+
+  #park(entry: Entry, reason: string, whenParked: Subscription['whenParked']): SettleOutcome {
+    if (this.#in('parked').length >= this.#store.maxWaiting) {
+      this.#fail(entry, PARK_LATER_MS, reason);
+      return 'too-many-parked';
+    }
+    this.#note(entry, reason);
+    if (whenParked === 'continue') this.#leaveQueue(entry);
+    Object.assign(entry, { state: 'parked', dueMs: this.#store.nowMs, reason });
+    return 'settled';
+  }
+
+  #reopen(entry: Entry): void {
+    this.entries.set(entry.item.id, Object.assign(entry, UNTRIED, { state: 'waiting', serial: entry.serial }));
+  }
+
+  #leaveQueue(entry: Entry): void {
+    const next = this.#in('queued').find((other) => other !== entry && other.key === entry.key);
+    if (next !== undefined && entry.state !== 'queued') next.state = 'ready';
+    entry.key = '';
+  }
+
+  #finish(entry: Entry, outcome: Outcome | null): void {
+    this.#leaveQueue(entry);
+    this.entries.delete(entry.item.id);
+    if (outcome !== null) this.#end(entry.item.id, outcome);
+  }
+
+  #end(id: string, outcome: Outcome): void {
+    this.#outcomes.set(id, outcome);
+    this.#counts[outcome]++;
+  }
+}

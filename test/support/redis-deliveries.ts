@@ -1,0 +1,35 @@
+// Subscriptions in the shared Redis set, with a key prefix of their own.
+import { randomUUID } from 'node:crypto';
+import type { Redis } from 'ioredis';
+import { formatItemId } from '../../src/items/item.ts';
+import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
+import { positionAt } from './delivery-examples.ts';
+import { atEnd } from './ending.ts';
+import { command, expire, onlyShard, openTestStore, redisAtMaster, saved, singleShard } from './open-store.ts';
+
+type Options = Partial<ConstructorParameters<typeof RedisDeliveries>[0]>;
+
+/** An `ExampleStore`. `instance` opens the deliveries of a further instance, whose script runs on `connection`. */
+export async function openRedisStore(partitions = 4) {
+  const store = await openTestStore({ space: { prefix: `test-${randomUUID()}:`, partitions, buckets: 8 } });
+  const { space, items, deliveries } = store;
+  const redis = await redisAtMaster();
+  return {
+    space,
+    redis,
+    deliveries,
+    save: async (contents: readonly object[], source = 'anonymous'): Promise<string[]> => {
+      const commands = contents.map((one) => command({ kind: 'json', text: JSON.stringify(one) }, { source }));
+      return commands.length === 0 ? [] : (await saved(store, ...commands)).map(formatItemId);
+    },
+    erase: (id: string) => store.erasure.erase(positionAt(id)),
+    expireAll: () => expire(redis, space, -60_000),
+    instance: async (options: Options = {}, connection: Redis = redis): Promise<RedisDeliveries> => {
+      const shards = singleShard({ ...onlyShard(connection, space).shardOf(0), waits: await redisAtMaster() }, space);
+      const observer = { acknowledged() {}, unconfirmed() {} };
+      const other = new RedisDeliveries({ shards, observer, items, deadlineMs: 60_000, ...options });
+      atEnd(() => other.close());
+      return other;
+    },
+  };
+}
