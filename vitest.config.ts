@@ -8,9 +8,14 @@ import { configDefaults, defineConfig } from 'vitest/config';
 const WAITS = { testTimeout: 300_000, hookTimeout: 900_000, expect: { poll: { timeout: 120_000 } } };
 
 /** These measure CPU time, expect no alert about latency, or start three Docker engines. */
-const ALONE = ['compose-operations', 'compose-shards', 'compose-update', 'save-cost', 'three-machines*'].map(
-  (name) => `test/slow/${name}.test.ts`,
-);
+const ALONE = [
+  'compose-operations',
+  'compose-runbook',
+  'compose-shards',
+  'compose-update',
+  'save-cost',
+  'three-machines*',
+].map((name) => `test/slow/${name}.test.ts`);
 
 export default defineConfig({
   test: {
