@@ -148,7 +148,7 @@ export type SubscriptionState = {
   readonly problem: string | null;
   /** When the oldest item was saved that is neither done nor parked. */
   readonly oldestUnfinishedAt: string | null;
-  /** Items that nobody has taken yet, those of other sources included. */
+  /** Items that nobody has taken yet. See `estimates`. */
   readonly unread: number | null;
   readonly leased: number;
   readonly waiting: number;
@@ -157,6 +157,17 @@ export type SubscriptionState = {
   readonly missed: number | null;
   readonly done: number;
   readonly lastFailure: { readonly id: string; readonly at: string; readonly error: string } | null;
+  // Services before 0.4.0 send none of the following.
+  /** Items that its filter has left out. */
+  readonly filtered?: number | null;
+  /** Which of `unread` and `done` can include items that it does not want. */
+  readonly estimates?: readonly string[];
+  /** The limit that holds items back now, such as `concurrency`, `rate` or `pause`. */
+  readonly limit?: string | null;
+  /** Until when a worker has paused it, for example after a 429 of its receiver. */
+  readonly pausedUntil?: string | null;
+  /** Filters, keys and sources that seem never to match. */
+  readonly warnings?: readonly string[];
 };
 
 export type ParkedItem = {
@@ -168,6 +179,20 @@ export type ParkedItem = {
   readonly item: Item | null;
 };
 export type ParkedPage = { readonly parked: readonly ParkedItem[]; readonly next: string | null };
+
+/** What became of a request to deliver an item again. */
+export type ResendResult = {
+  readonly id: string;
+  /**
+   * - `resent`: it is due now.
+   * - `leased`: a worker has it now.
+   * - `unread`: nobody has taken it yet, and it comes in its turn.
+   * - `queued`: it waits for an earlier item with the same order key.
+   * - `not-wanted`: the filter leaves it out.
+   * - `not-found`: there is no such item, or its content has expired.
+   */
+  readonly outcome: string;
+};
 
 /** How often an item was sent again, and what became of it in each subscription. */
 export type ItemHistory = {
@@ -183,6 +208,11 @@ export type ItemDelivery = {
   readonly subscription: string;
   /** `unread`, `leased`, `waiting`, `parked` or `finished`. */
   readonly state: string;
+  /**
+   * How it finished: `done`, `filtered`, `dropped`, `skipped` or `expired`. Only `done` means that a consumer confirmed it.
+   * Null if it is not finished, or if that is no longer known. Services before 0.4.0 do not send it.
+   */
+  readonly outcome?: string | null;
   /** When the lease ends, or the next attempt begins. */
   readonly dueAt: string | null;
   readonly attempts: readonly { readonly attempt: number; readonly at: string; readonly outcome: string }[];

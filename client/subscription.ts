@@ -1,10 +1,13 @@
 // A subscription: works through saved items, and shows what failed.
-import type { Item, ItemHistory, ParkedPage, SubscriptionState } from './contract.ts';
+import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } from './contract.ts';
 import type { Delivery } from './delivery.ts';
 import { type Connection, type Exchange, exchange } from './exchange.ts';
 import { type Channel, Leases } from './leases.ts';
 import { DEFAULT_RETRY } from './retry.ts';
 import { Worker } from './worker.ts';
+
+/** The service takes no more ids in one request. */
+const MAX_RESENT = 100;
 
 export type WorkOptions = {
   /** Ends the work: the current item is finished and confirmed, others are given back. */
@@ -90,6 +93,24 @@ export class Subscription implements AsyncIterable<Delivery> {
     const body = which === 'all' ? { all: true } : { ids: which };
     const answer = await this.#ask({ ...postOf('/parked/retry', body), expected: [200] }, signal);
     return (answer as { readonly retried: number }).retried;
+  }
+
+  /** Delivers items again now, whether they wait, are parked or are finished. They keep their ids. */
+  async resend(ids: string | readonly string[], { signal }: Call = {}): Promise<ResendResult[]> {
+    const all = [ids].flat();
+    const results: ResendResult[] = [];
+    for (let from = 0; from < all.length; from += MAX_RESENT) {
+      const asked = postOf('/resend', { ids: all.slice(from, from + MAX_RESENT) });
+      const answer = await this.#ask({ ...asked, expected: [200] }, signal);
+      results.push(...(answer as { readonly results: ResendResult[] }).results);
+    }
+    return results;
+  }
+
+  /** Delivers all items now that wait for a retry, and ends a pause. Returns how many. Parked items stay parked. */
+  async resendWaiting({ signal }: Call = {}): Promise<number> {
+    const answer = await this.#ask({ ...postOf('/resend', { all: true }), expected: [200] }, signal);
+    return (answer as { readonly resent: number }).resent;
   }
 
   /** Drops a parked item: it is never delivered. Rejects with `item-not-found` if it is not parked. */

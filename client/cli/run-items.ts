@@ -7,8 +7,9 @@ import { parseExactly } from './exact-json.ts';
 import { exportItems, tail } from './flow-commands.ts';
 import { importItems } from './import-command.ts';
 import { erase, find, get, post, stats } from './item-commands.ts';
+import { listen } from './listen-command.ts';
 import { Output } from './output.ts';
-import { deliveries, parked, seek, subscriptions } from './subscription-commands.ts';
+import { deliveries, parked, resend, seek, subscriptions } from './subscription-commands.ts';
 import { undoImport } from './undo-command.ts';
 
 const COMMANDS: Readonly<Record<string, Command>> = {
@@ -23,8 +24,10 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   stats,
   subscriptions,
   parked,
+  resend,
   deliveries,
   seek,
+  listen,
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 

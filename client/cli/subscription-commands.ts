@@ -1,5 +1,5 @@
-// items subscriptions, parked, deliveries and seek: what consumers have left to do, and what failed.
-import type { ItemHistory, SubscriptionState } from '../contract.ts';
+// items subscriptions, parked, resend, deliveries and seek: what consumers have left to do, and what failed.
+import type { ItemDelivery, ItemHistory, SubscriptionState } from '../contract.ts';
 import type { Subscription } from '../subscription.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { stringifyExactly } from './exact-json.ts';
@@ -7,7 +7,10 @@ import { stringifyExactly } from './exact-json.ts';
 export const subscriptions: Command = {
   summary: 'Shows how far each subscription is, and its last failure.',
   usage: '[NAME] [options]',
-  help: '  --delete            delete its position; remove it from the subscriptions file first',
+  help: `  --delete            delete its position; remove it from the subscriptions file first
+
+A number after ~ can include items that the subscription does not want.
+`,
   options: { delete: { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context) {
@@ -62,6 +65,44 @@ export const parked: Command = {
   },
 };
 
+/** What each outcome of a resend means for the person who asked. */
+const RESENT: Readonly<Record<string, readonly [text: string, exitCode: number]>> = {
+  resent: ['is delivered again now', EXIT.ok],
+  leased: ['was not sent again, because a worker has it now', EXIT.ok],
+  unread: ['has not been taken yet, and comes in its turn', EXIT.ok],
+  queued: ['comes after an earlier item with the same order key', EXIT.ok],
+  'not-wanted': ['is not delivered, because the subscription does not want it', EXIT.refused],
+  'not-found': ['does not exist, or its content has expired', EXIT.notFound],
+};
+
+export const resend: Command = {
+  summary: 'Delivers items again now, whether they wait, are parked or are finished.',
+  usage: 'NAME ID... [options]',
+  help: '  ID                  the id of an item; "all" for every one that waits for a retry',
+  options: {},
+  deadlineSeconds: 60,
+  async run({ client, output, signal, positionals }) {
+    const [name, ...ids] = positionals;
+    if (name === undefined || ids.length === 0) throw new UsageError('Give NAME, and ids or "all".');
+    const subscription = client.subscription(name);
+    if (ids.includes('all')) {
+      if (ids.length > 1) throw new UsageError('Give ids or "all", not both.');
+      const resent = await subscription.resendWaiting({ signal });
+      if (output.isJson) await output.json({ resent });
+      else await output.line(`Items that waited for a retry, and are delivered now: ${resent}`);
+      return EXIT.ok;
+    }
+    let worst: number = EXIT.ok;
+    for (const result of await subscription.resend(ids, { signal })) {
+      const [text, exitCode] = RESENT[result.outcome] ?? [`is ${result.outcome}`, EXIT.failed];
+      if (output.isJson) await output.json(result);
+      else await output.line(`${result.id} ${text}.`);
+      worst = Math.max(worst, exitCode);
+    }
+    return worst;
+  },
+};
+
 export const deliveries: Command = {
   summary: 'Finds an item, and shows how often it was sent and who got it.',
   usage: 'TEXT [options]',
@@ -80,6 +121,20 @@ export const deliveries: Command = {
   },
 };
 
+const OUTCOMES: Readonly<Record<string, string>> = {
+  done: 'its consumer confirmed it',
+  filtered: 'the subscription does not want it',
+  dropped: 'it was parked, and somebody dropped it',
+  skipped: 'the subscription began later, or a seek passed it',
+  expired: 'its content expired before it was done',
+};
+
+function stateText({ state, outcome, dueAt }: ItemDelivery): string {
+  if (state !== 'finished') return dueAt === null ? state : `${state} until ${dueAt}`;
+  if (typeof outcome !== 'string') return 'finished (it is not known whether it was delivered)';
+  return `finished, ${outcome}${outcome in OUTCOMES ? ` (${OUTCOMES[outcome]})` : ''}`;
+}
+
 function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory): string {
   const lines = [`${id}  saved ${createdAt}`];
   for (const { at, count, differing } of repeats) {
@@ -87,9 +142,9 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory): 
       `  sent again ${at}${count === 1 ? '' : `, ${count} times`}${differing === 0 ? '' : `, ${differing} with another content`}`,
     );
   }
-  for (const { subscription, state, dueAt, attempts } of all) {
-    lines.push(`${subscription}: ${state}${dueAt === null ? '' : ` until ${dueAt}`}`);
-    for (const { attempt, at, outcome } of attempts) lines.push(`  ${attempt}  ${at}  ${outcome}`);
+  for (const delivery of all) {
+    lines.push(`${delivery.subscription}: ${stateText(delivery)}`);
+    for (const { attempt, at, outcome } of delivery.attempts) lines.push(`  ${attempt}  ${at}  ${outcome}`);
   }
   return lines.join('\n');
 }
@@ -132,7 +187,7 @@ async function idsIn(subscription: Subscription, signal: AbortSignal): Promise<s
   return ids;
 }
 
-const COLUMNS = ['unread', 'leased', 'waiting', 'parked', 'missed', 'done'] as const;
+const COLUMNS = ['unread', 'leased', 'waiting', 'parked', 'missed', 'done', 'filtered'] as const;
 
 function tableOf(states: readonly SubscriptionState[]): string {
   if (states.length === 0) return 'There are no subscriptions.';
@@ -142,7 +197,7 @@ function tableOf(states: readonly SubscriptionState[]): string {
       state.name,
       state.state,
       state.oldestUnfinishedAt === null ? '-' : ageOf(state.oldestUnfinishedAt),
-      ...COLUMNS.map((column) => `${state[column]}`),
+      ...COLUMNS.map((column) => `${state.estimates?.includes(column) === true ? '~' : ''}${state[column] ?? '-'}`),
       state.lastFailure === null
         ? '-'
         : `${ageOf(state.lastFailure.at)} ago, ${state.lastFailure.id}: ${state.lastFailure.error}`,
@@ -155,8 +210,14 @@ function tableOf(states: readonly SubscriptionState[]): string {
       .join('  ')
       .trimEnd(),
   );
-  const problems = states.flatMap(({ name, problem }) => (problem === null ? [] : [`${name}: ${problem}`]));
-  return [...table, ...problems].join('\n');
+  const remarks = states.flatMap((state) => remarksOn(state).map((remark) => `${state.name}: ${remark}`));
+  return [...table, ...remarks].join('\n');
+}
+
+function remarksOn({ problem, limit, pausedUntil, warnings = [] }: SubscriptionState): string[] {
+  if (problem !== null) return [problem, ...warnings];
+  if (typeof pausedUntil === 'string') return [`Its consumer asked for a pause until ${pausedUntil}.`, ...warnings];
+  return typeof limit === 'string' ? [`The limit "${limit}" holds items back.`, ...warnings] : [...warnings];
 }
 
 function ageOf(time: string): string {

@@ -55,6 +55,18 @@ const delivery = z
       .optional()
       .meta({ description: 'A worker has tried it before, even if that attempt did not count.' }),
     item,
+    original: z
+      .looseObject({
+        method: z.string(),
+        query: z.string().meta({ description: 'Without the question mark.' }),
+        headers: z.record(z.string(), z.string()).meta({ description: 'In lower case, and without credentials.' }),
+        bodyBase64: z.string(),
+      })
+      .optional()
+      .meta({
+        description:
+          'The request that the item came with, if the pull asks for it. For an item of a client, its content in a POST. Further members tell `items listen` how to sign it; they contain no secret, and may change.',
+      }),
   })
   .meta({ id: 'Delivery' });
 

@@ -8,7 +8,7 @@ import { reasonOf } from './failure-reasons.ts';
 export type OutgoingRequest = {
   readonly method: string;
   readonly url: URL;
-  readonly headers: Readonly<Record<string, string | readonly string[]>>;
+  readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
 };
 
@@ -96,7 +96,7 @@ export class Connection {
   #start({ method, url, headers, body }: OutgoingRequest): ClientRequest | null {
     const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
     const hasLength = body.length > 0 || method !== 'GET';
-    const all = { ...(headers as Record<string, string>), ...(hasLength && { 'content-length': body.length }) };
+    const all = { ...headers, ...(hasLength && { 'content-length': body.length }) };
     try {
       return send(url, { method, headers: all, agent: this.#agent });
     } catch {

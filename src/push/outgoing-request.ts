@@ -1,5 +1,6 @@
 // Makes the request for an item, and signs it. `items listen` uses it too, so it imports no package.
 import { createHmac } from 'node:crypto';
+import { signAnew, type Signer } from '../sources/signing/sign-anew.ts';
 import type { OutgoingRequest } from './connection.ts';
 import type { PulledItem } from './pulled-items.ts';
 
@@ -10,23 +11,52 @@ export type Destination = {
   readonly keys: readonly Buffer[];
   /** By names in lower case. They replace those of the request. */
   readonly headers: Readonly<Record<string, string>>;
+  /** Signs an original request in the scheme of its sender; null if there is no secret for it. */
+  readonly signerOf: (item: PulledItem) => Signer | null;
 };
+
+export type Prepared = OutgoingRequest & {
+  /** Why it lacks the signature that a handler for its sender expects; null if it has it, or needs none. */
+  readonly unsigned: string | null;
+};
+
+const USER_AGENT = { 'user-agent': 'item-integration' };
+/** A sender can have its own `webhook-id`. */
+const ID_HEADER = 'item-integration-id';
 
 /** The key in a secret of Standard Webhooks. */
 export const keyIn = (secret: string): Buffer => Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
 
-/** `nowMs` is the time of day. */
-export function itemRequest({ id, json }: PulledItem, destination: Destination, nowMs: number): OutgoingRequest {
-  const headers = { 'content-type': 'application/json', 'user-agent': 'item-integration' };
-  return signed({ method: 'POST', url: destination.url, headers, body: json }, id, destination, nowMs);
+/** The original request if the pull has asked for it, otherwise the item as JSON. `nowMs` is the time of day. */
+export function requestFor(item: PulledItem, destination: Destination, nowMs: number): Prepared {
+  const timestamp = String(Math.floor(nowMs / 1_000));
+  const ours = { 'webhook-id': item.id, 'webhook-timestamp': timestamp, 'webhook-signature': '' };
+  if (item.original === undefined) {
+    const headers = { 'content-type': 'application/json', ...USER_AGENT, ...ours };
+    return withSignature(
+      { method: 'POST', url: destination.url, headers, body: item.json, unsigned: null },
+      destination,
+    );
+  }
+
+  const { bodyBase64, ways, ...head } = item.original;
+  const request = { ...head, body: Buffer.from(bodyBase64, 'base64') };
+  const signed = signAnew(request, destination.signerOf(item), { url: destination.url.href, nowMs });
+  // If the sender uses Standard Webhooks too, both signatures share its id and the new time.
+  const isShared = signed.unsigned === null && signed.headers['webhook-timestamp'] === timestamp;
+  const all = { ...USER_AGENT, ...ours, ...signed.headers, ...(!isShared && ours), [ID_HEADER]: item.id };
+  const unsigned = ways.length === 0 && head.proof === undefined ? null : signed.unsigned;
+  return withSignature({ ...signed, url: new URL(signed.url), headers: all, unsigned }, destination);
 }
 
 /** https://www.standardwebhooks.com. Its package computes SHA-256 in JavaScript, which takes longer than a whole push. */
-function signed(request: OutgoingRequest, id: string, destination: Destination, nowMs: number): OutgoingRequest {
-  const timestamp = String(Math.floor(nowMs / 1_000));
-  const signatures = destination.keys.map(
-    (key) => `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.`).update(request.body).digest('base64')}`,
+function withSignature(request: Prepared, destination: Destination): Prepared {
+  const { 'webhook-signature': ofSender, ...headers } = request.headers;
+  const start = `${headers['webhook-id']}.${headers['webhook-timestamp']}.`;
+  const ours = destination.keys.map(
+    (key) => `v1,${createHmac('sha256', key).update(start).update(request.body).digest('base64')}`,
   );
-  const ours = { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': signatures.join(' ') };
-  return { ...request, headers: { ...request.headers, ...ours, ...destination.headers } };
+  const signature = [ofSender, ...ours].filter(Boolean).join(' ');
+  const signed = signature === '' ? headers : { ...headers, 'webhook-signature': signature };
+  return { ...request, headers: { ...signed, ...destination.headers } };
 }

@@ -1,11 +1,15 @@
 // Reads the response to a pull without parsing the contents, so that they go out as the bytes that came in.
 // `items listen` uses it too, so it imports no package.
+import type { PulledOriginal } from '../http/subscriptions/pulled-original.ts';
 
 /** An item as bytes. */
 export type PulledItem = {
   readonly id: string;
+  readonly source: string;
   /** The JSON of the whole item. */
   readonly json: Buffer;
+  /** If the pull has asked for it. */
+  readonly original?: PulledOriginal;
 };
 
 const codeOf = (char: string): number => char.charCodeAt(0);
@@ -70,7 +74,13 @@ const item: Reader = (bytes, start) => {
   const { value, end } = itemMembers(bytes, start);
   return { value: { ...(value as Members), json: bytes.subarray(start, end) }, end };
 };
-const delivery = objectOf(new Map([['item', item]]));
+const deliveryMembers = objectOf(new Map([['item', item]]));
+const delivery: Reader = (bytes, start) => {
+  const read = deliveryMembers(bytes, start);
+  const { item: pulled, original } = read.value as { readonly item: Members; readonly original?: unknown };
+  if (original !== undefined) pulled['original'] = original;
+  return read;
+};
 const response = objectOf(new Map([['deliveries', listOf(delivery)]]));
 
 const incomplete = (): SyntaxError => new SyntaxError('the JSON is incomplete');

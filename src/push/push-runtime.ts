@@ -1,5 +1,6 @@
 // Composition root of the push workers: one for each subscription with a receiver.
 import { lookup } from 'node:dns';
+import type { ReadFile } from '../access/json-file.ts';
 import { pushMarkOf } from '../access/keyring.ts';
 import { buildOpsApp, urlOf } from '../http/app.ts';
 import type { Logger } from '../observability/logger.ts';
@@ -13,6 +14,7 @@ import { PushWorker } from './push-worker.ts';
 import { type Mistake, readReceivers, type Receiver } from './read-receivers.ts';
 import { ReceiverReports } from './receiver-reports.ts';
 import { ServiceChannels } from './service-channel.ts';
+import { readSigners, type Signers } from './signers.ts';
 
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(config: PushConfig, version: string, logger: Logger): Promise<Running> {
@@ -45,13 +47,12 @@ export async function startPush(config: PushConfig, version: string, logger: Log
   };
   // On a loopback address only this machine can reach it, as with `npm run up`.
   const allowsLoopback = isLoopback(config.HOST);
-  const receivers = openEntries(
-    'SUBSCRIPTIONS_FILE',
-    path,
-    (subscriptions, readFile) => readReceivers({ subscriptions, sources, allowsLoopback }, readFile),
-    replaced,
-    { metrics, logger },
-  );
+  let signers: Signers | null = null;
+  const read = (subscriptions: string, readFile: ReadFile): ReturnType<typeof readReceivers> => {
+    signers = readSigners(sources, readFile, signers);
+    return readReceivers({ subscriptions, sources, signers, allowsLoopback }, readFile);
+  };
+  const receivers = openEntries('SUBSCRIPTIONS_FILE', path, read, replaced, { metrics, logger });
   const readiness = new Readiness(Infinity);
   readiness.storeResponded(true);
   readiness.started();

@@ -5,7 +5,7 @@ import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Connection } from './connection.ts';
-import { type Destination, itemRequest, keyIn } from './outgoing-request.ts';
+import { type Destination, keyIn, requestFor } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
 import type { Receiver } from './read-receivers.ts';
@@ -58,7 +58,9 @@ export class PushWorker {
     this.#receiver = receiver;
     this.#deps = deps;
     const mark = deps.mark === null ? {} : { [PUSH_HEADER]: deps.mark };
-    this.#destination = { url, keys: secrets.map(keyIn), headers: { ...headers, ...mark } };
+    const signers = new Map(receiver.signers);
+    const signerOf = ({ source }: PulledItem) => signers.get(source) ?? null;
+    this.#destination = { url, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
     this.#health = new ReceiverHealth(concurrency, () => performance.now());
     deps.reports.set(name, '');
@@ -82,7 +84,7 @@ export class PushWorker {
     const { channels, logger } = this.#deps;
     const { concurrency, timeoutSeconds } = this.#receiver;
     const { signal } = this.#stop;
-    const channel = channels.of(this.#name, {});
+    const channel = channels.of(this.#name, this.#receiver.as === 'original' ? { original: true } : {});
     const pace = (load: Load) => this.#health.pace(load);
     const options = { concurrency, signal, pace, leaseSeconds: timeoutSeconds + LEASE_MARGIN_SECONDS };
     while (!signal.aborted) {
@@ -99,7 +101,8 @@ export class PushWorker {
   async #push(delivery: Pushed): Promise<void> {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
-    const answer = await this.#connection.send(itemRequest(delivery.item, this.#destination, Date.now()));
+    const request = requestFor(delivery.item, this.#destination, Date.now());
+    const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null) return delivery.release();
     const result = resultOf(answer, this.#receiver.accept);
     this.#health.record(result, delivery.redelivered);
@@ -108,9 +111,10 @@ export class PushWorker {
     this.#limited.delete(delivery.item.id);
     if (result.kind === 'delivered') return;
     const after = result.retryAfterMs === null ? {} : { afterSeconds: result.retryAfterMs / 1_000 };
+    const remark = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
     // While the receiver is down, no item is to blame.
     if (this.#health.isDown) delivery.release({ afterSeconds: 0, ...after });
-    else delivery.retry({ error: result.reason, ...after });
+    else delivery.retry({ error: result.reason + remark, ...after });
   }
 
   /** Pauses the subscription in all processes. The attempt does not count. */

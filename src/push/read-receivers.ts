@@ -2,9 +2,12 @@
 import { dirname, resolve } from 'node:path';
 import { unescape } from 'node:querystring';
 import { FileError, jsonIn, type ReadFile, secretsIn } from '../access/json-file.ts';
+import { nameIn, spaceOf } from '../items/space.ts';
+import type { Signer } from '../sources/signing/sign-anew.ts';
 import { addressIn, type PushTarget } from '../subscriptions/push-target.ts';
 import { readSubscriptions } from '../subscriptions/subscription-file.ts';
 import { type Certificates, readCertificates } from './certificates.ts';
+import type { Signers } from './signers.ts';
 
 const MIN_SECRET_BYTES = 24;
 
@@ -16,6 +19,8 @@ export type Receiver = PushTarget & {
   /** By names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly certificates: Certificates;
+  /** For original requests: those of the sources in its space, by name. */
+  readonly signers: readonly (readonly [source: string, signer: Signer])[];
   readonly allowsLoopback: boolean;
 };
 
@@ -23,6 +28,8 @@ type ReceiverFiles = {
   readonly subscriptions: string;
   /** To recognise a secret that a sender knows. */
   readonly sources: string | undefined;
+  /** Null if the file of sources is invalid. */
+  readonly signers: Signers | null;
   readonly allowsLoopback: boolean;
 };
 
@@ -33,10 +40,11 @@ export type Mistake = { readonly mistake: string };
 export function readReceivers(files: ReceiverFiles, readFile: ReadFile): ReadonlyMap<string, Receiver | Mistake> {
   const receivers = new Map<string, Receiver | Mistake>();
   const owners = secretsOfSources(files.sources, readFile);
-  for (const [name, { push }] of readSubscriptions(readFile(files.subscriptions))) {
+  for (const [name, { push, space = '' }] of readSubscriptions(readFile(files.subscriptions))) {
     if (push === undefined) continue;
     try {
-      const receiver = receiverFrom(push, files, readFile);
+      const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
+      const receiver = { ...receiverFrom(push, files, readFile), signers };
       for (const secret of receiver.secrets) {
         const owner = owners.get(secret);
         if (owner !== undefined)
@@ -56,7 +64,7 @@ function receiverFrom(
   push: PushTarget,
   { subscriptions, allowsLoopback }: ReceiverFiles,
   readFile: ReadFile,
-): Receiver {
+): Omit<Receiver, 'signers'> {
   /** A mistake names the file, and never its text. */
   const read = <T>(file: string, parse: (text: string) => T): T => {
     try {
@@ -79,6 +87,13 @@ function receiverFrom(
     certificates: readCertificates(push, read),
     allowsLoopback,
   };
+}
+
+function signersIn(space: string, signers: Signers | null): Receiver['signers'] {
+  if (signers === null) throw new FileError('Nothing can be signed, because the sources file has a mistake.');
+  return [...signers]
+    .filter(([source]) => spaceOf(source) === space)
+    .map(([source, signer]) => [nameIn(source), signer]);
 }
 
 /** User and password become a header. */

@@ -6,7 +6,7 @@ import { readBy } from '../access/json-file.ts';
 const SECRET_PARAMETER = /(token|key|secret|pass(word|wd|phrase)?|auth(orization)?|sig(nature)?)$/i;
 /** The push workers set these. */
 const OWN_HEADER =
-  /^(host|connection|content-length|transfer-encoding|upgrade|expect|te|trailer|keep-alive|webhook-(id|timestamp|signature)|item-integration-push)$/i;
+  /^(host|connection|content-length|transfer-encoding|upgrade|expect|te|trailer|keep-alive|webhook-(id|timestamp|signature)|item-integration-(push|id))$/i;
 const HEADER_NAME = /^[\w.-]{1,100}$/;
 const MAX_HEADERS = 16;
 
@@ -45,6 +45,8 @@ export const pushTarget = z
     ).optional(),
     /** Contains the address, if that has a secret in it. */
     urlFile: file.optional(),
+    /** The item as JSON, or the request that it came with. */
+    as: z.enum(['item', 'original']).default('item'),
     /** Signs the requests (Standard Webhooks). */
     secretFile: file,
     /** The text of the header Authorization. */

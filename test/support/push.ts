@@ -12,6 +12,7 @@ import { PushWorker } from '../../src/push/push-worker.ts';
 import { readReceivers, type Receiver } from '../../src/push/read-receivers.ts';
 import { ReceiverReports } from '../../src/push/receiver-reports.ts';
 import { ServiceChannels } from '../../src/push/service-channel.ts';
+import { readSigners } from '../../src/push/signers.ts';
 
 export const secretOf = (byte: number): string => `whsec_${Buffer.alloc(32, byte).toString('base64')}`;
 export const SECRET = secretOf(1);
@@ -30,7 +31,8 @@ export const readerOf =
 export function receiversIn(subscriptions: object, files: Files = {}): ReturnType<typeof readReceivers> {
   const all = { 'subscriptions.json': JSON.stringify({ subscriptions }), 'a.secret': SECRET, ...files };
   const paths = { subscriptions: '/etc/subscriptions.json', sources: '/etc/sources.json', allowsLoopback: true };
-  return readReceivers(paths, readerOf(all));
+  const signers = readSigners(paths.sources, readerOf(all), null);
+  return readReceivers({ ...paths, signers }, readerOf(all));
 }
 
 /** The receiver for this `push`, on loopback. Throws its mistake. */

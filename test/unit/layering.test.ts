@@ -27,7 +27,23 @@ test('tests from outside do not import its code', () => {
   expect(knowing).toEqual(['instance.ts']);
 });
 
-test('the client imports nothing of the service, and only its command line uses Node', () => {
+/** What `items listen` shares with the push workers. */
+const OF_PUSH = ['connection', 'outgoing-request', 'pulled-items', 'result'].map((name) => `../../src/push/${name}.ts`);
+
+test('what the command line shares with the push brings no package with it', () => {
+  const reached = new Set(OF_PUSH.map((name) => join(import.meta.dirname, name)));
+  const packages: string[] = [];
+  for (const path of reached) {
+    for (const [, name = ''] of readFileSync(path, 'utf8').matchAll(/^import (?!type )[^']*'([^']+)'/gm)) {
+      if (name.startsWith('.')) reached.add(join(path, '..', name));
+      else if (!name.startsWith('node:')) packages.push(name);
+    }
+  }
+  expect(reached.size).toBeGreaterThan(OF_PUSH.length);
+  expect(packages).toEqual([]);
+});
+
+test('the client imports nothing else of the service, and only its command line uses Node', () => {
   const client = join(import.meta.dirname, '../../client');
   const imports = globSync('**/*.ts', { cwd: client }).flatMap((path) =>
     [...readFileSync(join(client, path), 'utf8').matchAll(/from '([^']+)'/g)].map(([, name = '']) => ({ path, name })),
@@ -36,7 +52,7 @@ test('the client imports nothing of the service, and only its command line uses 
   const ours = /^\.\/[a-z-]+\.ts$/;
   const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|fflate|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));
-  expect(foreign).toEqual([]);
+  expect(foreign.filter(({ path, name }) => !(path.startsWith('cli') && OF_PUSH.includes(name)))).toEqual([]);
 });
 
 describe('the checker finds', () => {

@@ -1,11 +1,12 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
-import { itemJson } from '../../items/item.ts';
+import { itemBytes } from '../../items/item.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../subscriptions/dispatcher.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { unauthorized } from '../server/authentication.ts';
 import { JSON_TYPE } from '../server/responses.ts';
+import { type PulledOriginal, pulledOriginalOf } from './pulled-original.ts';
 import { pullBody, readBody, settleBody } from './subscription-bodies.ts';
 import { consumerOf } from './subscription-access.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
@@ -25,7 +26,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     { config: { scope: 'items:deliver', statusCodes: STATUS_CODES, isEndless: true } },
     async (request, reply) => {
       const consumer = consumerOf(request, deps);
-      const { max, maxRetries, waitSeconds, leaseSeconds, done } = readBody(pullBody, request.body);
+      const { max, maxRetries, waitSeconds, leaseSeconds, original, done } = readBody(pullBody, request.body);
       app.responseShare.rejectWhenFull();
       const options = {
         max,
@@ -62,7 +63,11 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
         if (isRevoked) throw unauthorized();
         const results = done.length === 0 ? '' : `,"results":${JSON.stringify(resultsOf(reports, reported.value))}`;
         const lease = `"leaseSeconds":${options.leaseMs / 1_000}`;
-        return reply.headers(NO_STORE).send(`{"deliveries":[${items.map(deliveryJson).join()}],${lease}${results}}`);
+        const entries = items.flatMap((one, index) =>
+          deliveryJson(one, original ? pulledOriginalOf(one.item, deps.sources) : null, index === 0),
+        );
+        const body = [Buffer.from('{"deliveries":['), ...entries, Buffer.from(`],${lease}${results}}`)];
+        return reply.headers(NO_STORE).send(Buffer.concat(body));
       });
     },
   );
@@ -113,8 +118,12 @@ function reportsIn({ done, release, retry, park, extend }: z.output<typeof settl
   ];
 }
 
-function deliveryJson({ receipt, attemptNumber, leasedUntilMs, isRetry, item }: Receipted): string {
+/** In pieces of bytes, so that the content is not decoded and encoded again. */
+function deliveryJson(delivery: Receipted, original: PulledOriginal | null, isFirst: boolean): Buffer[] {
+  const { receipt, attemptNumber, leasedUntilMs, isRetry, item } = delivery;
   const leasedUntil = new Date(leasedUntilMs).toISOString();
   const redelivered = isRetry ? '"redelivered":true,' : '';
-  return `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}"item":${itemJson(item)}}`;
+  const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}"item":`;
+  const end = original === null ? '}' : `,"original":${JSON.stringify(original)}}`;
+  return [Buffer.from(isFirst ? start : `,${start}`), itemBytes(item), Buffer.from(end)];
 }

@@ -50,6 +50,7 @@ export const pullBody = z
         description:
           'At most so many of the items may have been tried before. By default, retries and new items take turns.',
       }),
+      original: z.boolean().default(false).meta({ description: 'Adds the request that each item came with.' }),
       done: receipts.meta({ description: 'Receipts of earlier deliveries that are done.' }),
     },
     OBJECT,

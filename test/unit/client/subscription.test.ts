@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { runItems } from '../../../client/cli/run-items.ts';
+import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
 import { RECORDS_TABLE } from '../../../client/record-once.ts';
 import { urlOf } from '../../../src/http/app.ts';
@@ -145,6 +146,35 @@ test('the items command shows what failed, and delivers it again', async () => {
   expect(await runTo(4, ['subscriptions', 'other'])).toBe('');
   expect(await shop.state()).toMatchObject({ waiting: 1, parked: 0, done: 0 });
   expect(await run('seek', 'shop', 'beginning', '--yes', '--json')).toContain('"unread":2');
+});
+
+const take = async (count: number, handler: (delivery: Delivery) => void = () => {}): Promise<unknown[]> => {
+  const end = new AbortController();
+  const contents: unknown[] = [];
+  const each = (delivery: Delivery): void => {
+    handler(delivery);
+    if (contents.push(delivery.item.content) === count) end.abort();
+  };
+  await shop.work(each, { signal: end.signal });
+  return contents;
+};
+
+test('an item is sent again whether it is finished, parked or waits, and each says what became of it', async () => {
+  const ids: string[] = [];
+  for (const content of ['done', 'parked', 'waiting']) ids.push((await client.save(content)).item.id);
+  deliveries.add(...(await service.items.store.list('asc', 10)).items.filter(({ id }) => ids.includes(id)));
+  await take(3, (delivery) => {
+    if (delivery.item.content === 'parked') delivery.park('no money');
+    if (delivery.item.content === 'waiting') delivery.retry({ afterSeconds: 3_600 });
+  });
+  expect(await run('deliveries', ids[0]!)).toContain('shop: finished, done');
+  expect(await run('resend', 'shop', ...ids)).toBe(ids.map((id) => `${id} is delivered again now.\n`).join(''));
+  const again = await take(3, (delivery) => delivery.retry({ afterSeconds: 3_600 }));
+  expect(new Set(again)).toEqual(new Set(['done', 'parked', 'waiting']));
+  expect(await run('resend', 'shop', 'all', '--json')).toBe('{"resent":3}\n');
+  expect(await take(3)).toHaveLength(3);
+  expect(await runTo(4, ['resend', 'shop', '1-0-3'])).toMatch(/^1-0-3 does not exist/);
+  expect(await runTo(2, ['resend', 'shop'], 'stderr')).toMatch(/Give NAME, and ids or "all"/);
 });
 
 test('without --yes, items seek says what would be skipped, and does nothing', async () => {

@@ -37,7 +37,7 @@ beforeEach(() => {
 
 const state = () => deliveries.state(name);
 const done = async () => (await state())?.done;
-const problem = async () => (await state())?.receiver?.problem;
+const problem = async () => (await state())?.receiver?.problem ?? '';
 const start = (given: object, files = {}) =>
   startWorker(urlOf(service.app), name, receiverOf({ timeoutSeconds: 300, ...given }, files));
 const idOf = ({ headers }: Received): string => String(headers['webhook-id']);
@@ -128,6 +128,86 @@ describe('a receiver', () => {
     await expect.poll(async () => (await state())?.lastFailure?.reason).toMatch(/^the address of the receiver/);
     expect(to.received).toEqual([]);
   });
+});
+
+const saveAll = (count: number, kind: string): string[] =>
+  Array.from({ length: count }, (_, n) => deliveries.save(JSON.stringify({ kind, n })).id);
+const isBad = ({ body }: Received): boolean => body.includes('"bad"');
+
+describe('items that fail', () => {
+  test.each([422, 404, 500, 503])('with %i delay no other, and are parked in the end', async (status) => {
+    saveAll(60, 'bad');
+    saveAll(5, 'good');
+    using to = await startReceiver((response, request) => response.writeHead(isBad(request) ? status : 204).end());
+    await using _ = start({ url: to.url });
+    await expect.poll(done).toBe(5);
+    // Failures that were on their way can make it count as down once more, until another item succeeds.
+    const parked = async (): Promise<number | undefined> => {
+      if ((await problem()) !== '') saveAll(1, 'good');
+      return (await state())?.parked;
+    };
+    await expect.poll(parked).toBe(60);
+    expect(await problem()).toBe('');
+  });
+
+  test('and then hang leave half of the requests to new items', async () => {
+    saveAll(12, 'bad');
+    const seen = new Set<string>();
+    let hanging = 0;
+    using to = await startReceiver((response, request) => {
+      if (seen.has(idOf(request))) hanging++;
+      else response.writeHead(isBad(request) ? 500 : 204).end();
+      seen.add(idOf(request));
+    });
+    await using _ = start({ url: to.url, concurrency: 4 });
+    await expect.poll(() => hanging).toBe(2);
+    saveAll(5, 'good');
+    await expect.poll(done).toBe(5);
+    expect(hanging).toBe(2);
+  });
+});
+
+describe('a receiver that is down', () => {
+  test('gets each new item once and few retries, has none parked, and gets all when it is back', async () => {
+    const ids = saveAll(100, 'good');
+    let status = 503;
+    using to = await startReceiver((response) => response.writeHead(status).end());
+    await using _ = start({ url: to.url });
+    await expect.poll(() => new Set(to.received.map(idOf)).size).toBe(ids.length);
+    await expect.poll(problem).toMatch(/^The receiver is down \(status 503\)/);
+    // The clock of the store passes the pauses of all five attempts in less than a second.
+    const [before, sinceMs] = [to.received.length, performance.now()];
+    await expect.poll(() => to.received.length).toBeGreaterThan(before + 2);
+    expect(to.received.length - before).toBeLessThan(12 + (performance.now() - sinceMs) / 1_000);
+    expect((await state())?.parked).toBe(0);
+    status = 204;
+    await expect.poll(done).toBe(ids.length);
+    await expect.poll(problem).toBe('');
+  });
+
+  test('and cannot be reached leaves the items unread', async () => {
+    saveAll(100, 'good');
+    using to = await startReceiver();
+    await using worker = start({ url: to.url, allow: [] });
+    await expect.poll(problem).toMatch(/^The receiver is down \(the address .*One item is tried/);
+    const { failed = 0 } = await worker.attempts();
+    await expect.poll(async () => (await worker.attempts())['failed']).toBeGreaterThan(failed);
+    expect((await state())?.unread).toBeGreaterThan(50);
+  });
+});
+
+test('429 pauses the subscription, and is no failure however often it comes', async () => {
+  saveAll(1, 'good');
+  const timesMs: number[] = [];
+  using to = await startReceiver((response, _, count) => {
+    timesMs.push(performance.now());
+    response.writeHead(count <= 5 ? 429 : 204, { 'retry-after': '0' }).end();
+  });
+  await using worker = start({ url: to.url });
+  await expect.poll(done).toBe(1);
+  expect(await worker.attempts()).toEqual({ limited: 5, delivered: 1 });
+  expect(await state()).toMatchObject({ lastFailure: null, parked: 0 });
+  expect((timesMs[5] ?? 0) - (timesMs[0] ?? 0)).toBeGreaterThanOrEqual(5_000);
 });
 
 test('the service does not accept items that it pushes to itself', async () => {

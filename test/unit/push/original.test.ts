@@ -1,0 +1,197 @@
+// Handlers that are written with the packages of their senders get old events, by push and by `items listen`.
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { verify as verifyGitHub } from '@octokit/webhooks-methods';
+import { ApiVersion, LogSeverity, shopifyApi } from '@shopify/shopify-api';
+// oxlint-disable-next-line import/no-unassigned-import
+import '@shopify/shopify-api/adapters/node';
+import { isValidSlackRequest } from '@slack/bolt';
+import { Webhook } from 'standardwebhooks';
+import { Stripe } from 'stripe';
+import twilio from 'twilio';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { urlOf } from '../../../src/http/app.ts';
+import type { Item } from '../../../src/items/item.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { spawnForTest } from '../../support/ending.ts';
+import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../../support/push.ts';
+import { requestTo, SECRET, SECRETS, sentBy } from '../../support/senders.ts';
+import { sourcesIn } from '../../support/sources.ts';
+import { sharedTestApp } from '../../support/test-app.ts';
+
+/** Whether a handler with this secret accepts the request. It may also throw. */
+type Handler = (request: Received, secret: string) => unknown;
+const header = ({ headers }: Received, name: string): string => String(headers[name]);
+const HANDLERS: Readonly<Record<string, Handler>> = {
+  stripe: (request, secret) =>
+    Stripe.webhooks.constructEvent(request.body, header(request, 'stripe-signature'), secret),
+  github: (request, secret) => verifyGitHub(secret, String(request.body), header(request, 'x-hub-signature-256')),
+  async shopify({ method, url, headers, body }, apiSecretKey) {
+    const config = { apiKey: 'key', apiSecretKey, hostName: 'shop.example', isEmbeddedApp: false };
+    const { webhooks } = shopifyApi({
+      ...config,
+      apiVersion: ApiVersion.Unstable,
+      logger: { level: LogSeverity.Error },
+    });
+    return (await webhooks.validate({ rawBody: String(body), rawRequest: { method, url, headers } })).valid;
+  },
+  slack: (request, signingSecret) =>
+    isValidSlackRequest({
+      signingSecret,
+      body: String(request.body),
+      headers: {
+        'x-slack-signature': header(request, 'x-slack-signature'),
+        'x-slack-request-timestamp': Number(header(request, 'x-slack-request-timestamp')),
+      },
+    }),
+  twilio: (request, secret) =>
+    twilio.validateRequest(
+      secret,
+      header(request, 'x-twilio-signature'),
+      `http://${header(request, 'host')}${request.url}`,
+      Object.fromEntries(new URLSearchParams(String(request.body))),
+    ),
+  'standard-webhooks': ({ body, headers }, secret) =>
+    new Webhook(secret).verify(body, headers as Record<string, string>),
+};
+const SENDERS = Object.keys(HANDLERS);
+const secretOf = (sender: string): string => SECRETS[sender] ?? SECRET;
+
+async function accepts(sender: string, request: Received, secret: string): Promise<boolean> {
+  try {
+    return Boolean(await HANDLERS[sender]?.(request, secret));
+  } catch {
+    return false;
+  }
+}
+
+const entries = Object.fromEntries(SENDERS.map((name) => [name, { verify: { scheme: name, secretFile: name } }]));
+const sourcesText = JSON.stringify({ sources: { ...entries, open: { verify: 'none' } } });
+const sources = sourcesIn(sourcesText, Object.fromEntries(SENDERS.map((name) => [`/etc/${name}`, secretOf(name)])));
+const files = { 'sources.json': sourcesText, ...Object.fromEntries(SENDERS.map((name) => [name, secretOf(name)])) };
+
+// One for each test: an ended pull of the last one could still take items.
+const names = Array.from({ length: 30 }, (_, n) => `dev-${n}`);
+const file = { subscriptions: Object.fromEntries(names.map((one) => [one, { from: 'beginning' }])) };
+const consumers = readSubscriptions(JSON.stringify(file));
+const deliveries = new MemoryDeliveries();
+const subscriptions = { consumers: () => consumers, deliveries, pushMark: null };
+const service = await sharedTestApp({ sources, subscriptions });
+await service.app.listen({ host: '127.0.0.1', port: 0 });
+let name = '';
+beforeEach(() => {
+  deliveries.reset();
+  name = names.pop() ?? '';
+});
+const state = () => deliveries.state(name);
+const done = async () => (await state())?.done;
+const reason = async () => (await state())?.lastFailure?.reason;
+const push = (url: string) =>
+  startWorker(urlOf(service.app), name, receiverOf({ url, as: 'original', timeoutSeconds: 300 }, files));
+
+async function handOverNewest(): Promise<Item> {
+  const [item] = (await service.items.store.list('desc', 1)).items;
+  deliveries.add(item!);
+  return item!;
+}
+
+const OF_SHOPIFY = { 'x-shopify-topic': 'orders/paid', 'x-shopify-shop-domain': 'a', 'x-shopify-api-version': '1' };
+
+/** Saves a webhook that came three days ago. */
+async function receive(sender: string): Promise<{ readonly body: string; readonly item: Item }> {
+  vi.setSystemTime(Date.now() - 3 * 86_400_000);
+  const sent = sentBy(sender, sender === 'twilio' ? undefined : '{ "id": "evt_1",\n "name": "Jürgen 😀", "n": 1.0 }');
+  const headers = { ...sent.headers, ...(sender === 'shopify' && OF_SHOPIFY) };
+  const { statusCode } = await service.app.inject(requestTo(sender, { ...sent, headers }));
+  vi.useRealTimers();
+  expect(statusCode).toBeLessThan(300);
+  return { body: sent.body, item: await handOverNewest() };
+}
+
+describe('a push of the original request', () => {
+  test.each(SENDERS)('is accepted by a handler for %s, and has our signature too', async (sender) => {
+    const { body, item } = await receive(sender);
+    using to = await startReceiver();
+    await using _ = push(`${to.url}?shop=1`);
+    await expect.poll(done).toBe(1);
+    const request = to.received[0] as Received;
+    expect([String(request.body), header(request, 'item-integration-id')]).toEqual([body, item.id]);
+    expect(await accepts(sender, request, secretOf(sender))).toBe(true);
+    expect(await accepts(sender, request, btoa('another secret'))).toBe(false);
+    const ours = () => new Webhook(OURS).verify(body, request.headers as Record<string, string>, { jsonParse: false });
+    expect(ours).not.toThrow();
+  });
+
+  test('has the bytes, type, method, query and headers that came, without credentials', async () => {
+    const payload = Buffer.from([0x4a, 0xfc, 0x00, 0xff]);
+    const headers = { 'content-type': 'text/plain; charset=iso-8859-1', 'x-topic': 'paid' };
+    const all = { ...headers, cookie: 'a=b', 'webhook-timestamp': '1' };
+    await service.app.inject({ method: 'PUT', url: '/v1/sources/open?a=%2F1', headers: all, payload });
+    const { id } = await handOverNewest();
+    using to = await startReceiver();
+    await using _ = push(to.url);
+    await expect.poll(done).toBe(1);
+    expect(to.received).toMatchObject([{ method: 'PUT', url: '/hooks?a=%2F1', body: payload, headers }]);
+    expect(to.received[0]?.headers).toMatchObject({ 'webhook-id': id, 'webhook-timestamp': /^\d{10}$/ });
+    expect(to.received[0]?.headers.cookie).toBeUndefined();
+  });
+
+  test('is the content of an item of a client, and is never signed in the name of a source', async () => {
+    deliveries.save('{"id": "evt_forged"}', 'stripe');
+    using to = await startReceiver((response) => response.writeHead(400).end());
+    await using _ = push(to.url);
+    await expect.poll(reason).toMatch(/^status 400; not signed for its sender: it did not come with a valid/);
+    expect(String(to.received[0]?.body)).toBe('{"id": "evt_forged"}');
+    expect(to.received[0]?.headers['stripe-signature']).toBeUndefined();
+  });
+});
+
+test('a pull of the original request gives away no secret', async () => {
+  await receive('stripe');
+  const { body } = await service.post('{"original":true}', {}, `/v1/subscriptions/${name}/pull`);
+  expect(body).toContain('stripe-signature');
+  expect(body).not.toContain(SECRET);
+});
+
+describe('items listen', () => {
+  const MAIN = fileURLToPath(new URL('../../../client/cli/main.ts', import.meta.url));
+  const MINE = `whsec_${btoa('the secret of a developer')}`;
+  function listen(...options: string[]) {
+    const args = [MAIN, 'listen', name, '--url', urlOf(service.app), ...options];
+    const child = spawnForTest(process.execPath, args, { env: {}, stdio: 'pipe' });
+    const lines: string[] = [];
+    createInterface(child.stdout!).on('line', (line) => lines.push(line));
+    return { lines, press: (key: string) => child.stdin?.write(key), exited: once(child, 'close') };
+  }
+
+  test('signs with the given secret, and prints a line for each', async () => {
+    for (const sender of SENDERS) await receive(sender);
+    using to = await startReceiver();
+    const { lines, press, exited } = listen('--forward-to', to.url, '--secret', MINE);
+    await expect.poll(done).toBe(SENDERS.length);
+    press('q');
+    expect(await exited).toEqual([0, null]);
+    for (const [n, sender] of SENDERS.entries()) {
+      expect(await accepts(sender, to.received[n] as Received, MINE), sender).toBe(true);
+      expect(lines[n]).toMatch(new RegExp(`^\\d\\d:\\d\\d:\\d\\d  200 +\\d+ ms  POST  ${sender}  [\\d-]+$`));
+    }
+  });
+
+  test('waits for a handler that is not ready, and sends the last one again for r', async () => {
+    const { item } = await receive('stripe');
+    let status = 429;
+    using to = await startReceiver((response) => response.writeHead(status).end());
+    const { lines, press } = listen('--forward-to', to.url, '--as', 'item', '--json');
+    await expect.poll(() => lines.length).toBeGreaterThan(1);
+    expect(await state()).toMatchObject({ leased: 1, lastFailure: null });
+    status = 500;
+    await expect.poll(reason).toBe('status 500');
+    status = 204;
+    press('r');
+    await expect.poll(done).toBe(1);
+    await expect.poll(() => JSON.parse(lines.at(-1) ?? '') as unknown).toMatchObject({ id: item.id, status: 204 });
+    expect(JSON.parse(String(to.received.at(-1)?.body))).toMatchObject({ id: item.id, content: { id: 'evt_1' } });
+  });
+});
