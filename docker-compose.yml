@@ -231,6 +231,9 @@ services:
       SUBSCRIPTIONS_FILE: /keys/subscriptions.json
       SOURCES_FILE: /keys/sources.json
       LOG_LEVEL: ${LOG_LEVEL:-}
+      # From .env, see docs/push.md. An empty default would replace the proxy that Docker itself is configured with.
+      HTTPS_PROXY:
+      NO_PROXY:
     networks: [push, outside]
     volumes:
       - secret-push:/run/secrets:ro
