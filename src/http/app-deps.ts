@@ -22,6 +22,8 @@ export type OpsDeps = {
   readonly logger: Logger;
   readonly metrics: CommonMetrics;
   readonly readiness: Readiness;
+  /** Whether /metrics also has the label values of 0.1.0. */
+  readonly hasFormerLabels?: boolean;
   readonly isTrustedProxy: (address: string | undefined) => boolean;
 };
 
@@ -58,6 +60,8 @@ export type AppDeps = OpsDeps &
     readonly saveDeadlineMs: number;
     /** The limit of a content in UTF-8. */
     readonly maxContentBytes: number;
+    /** The limit of nested objects and arrays in a posted content. Webhooks have none. */
+    readonly maxContentLevels: number;
     /** Shared by all applications with the same save queue. */
     readonly admission: BatchAdmission;
     /** The current webhook sources by name. */

@@ -17,10 +17,10 @@ const LABELS = [
 ] as const;
 
 /**
- * Adds the former series to the text of a registry. A copy with a former label value also has `former="true"`, so that a sum
- * can exclude it.
+ * Adds copies with the former label values to the text of a registry. Only on request, because a sum counts them twice unless
+ * it excludes their label `former="true"`.
  */
-export function withFormerSeries(text: string): string {
+export function withFormerLabels(text: string): string {
   let all = text;
   for (const [metric, now, former] of LABELS) {
     all = all.replaceAll(new RegExp(`(?:^${metric}.*\n)+`, 'gm'), (family) => {
@@ -28,6 +28,12 @@ export function withFormerSeries(text: string): string {
       return family + copied.map((line) => `${line.replace(now, former).replace('} ', ',former="true"} ')}\n`).join('');
     });
   }
+  return all;
+}
+
+/** Adds the counters with former names to the text of a registry. */
+export function withFormerNames(text: string): string {
+  let all = text;
   for (const [name, now] of NAMES) {
     const line = text.split('\n').find((one) => one.startsWith(`${now} `));
     if (line !== undefined) all += counter(name, line.slice(now.length + 1));

@@ -143,6 +143,8 @@ export async function start(
     cursorSecret: () => store.deliveries.receiptSecret(),
     saveDeadlineMs: config.SAVE_DEADLINE_MS,
     maxContentBytes: config.MAX_CONTENT_BYTES,
+    maxContentLevels: config.MAX_CONTENT_LEVELS,
+    hasFormerLabels: config.FORMER_METRICS === 'on',
     admission: new BatchAdmission(config.MAX_PENDING_SAVES),
     servesMetrics: config.METRICS_PORT === undefined,
     corsOrigins: config.CORS_ORIGINS ?? null,

@@ -135,6 +135,9 @@ export const settingsSchema = z.object({
   MAX_CONTENT_BYTES: integerOr(1_048_576, 1_024, 4_194_304).describe(
     'Largest content in UTF-8. A request has up to 8 MiB.',
   ),
+  MAX_CONTENT_LEVELS: integerOr(96, 1, 1_000_000).describe(
+    'Most levels of objects and arrays in a content for `/v1/items`. With more, the JSON parsers of some consumers fail on whole pages.',
+  ),
   CONTENT_RETENTION: retention
     .optional()
     .describe(
@@ -147,8 +150,12 @@ export const settingsSchema = z.object({
   ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
   ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
-    'Limit of feed consumers of an instance. One client gets three quarters.',
+    'Limit of feed consumers of an instance. One client can have all, and gives up a quarter when others connect.',
   ),
+  FORMER_METRICS: z
+    .enum(['on'])
+    .optional()
+    .describe('`on` adds series with the label values of 0.1.0. Sums must then exclude them with `former=""`.'),
   AUDIT_LOG: nonEmpty.optional().describe('File of the audit log: a line for each save, erasure and rejected API key.'),
   RATE_LIMIT_PER_SECOND: integer(1, 1_000_000)
     .optional()

@@ -29,6 +29,8 @@ const around = (opening: readonly string[], closing: readonly string[]): [string
 const repeated = (before: string, units: readonly string[], after: string): [string, Shape][] =>
   units.map((unit) => [`${before}${unit}…${after}`, (n) => before + unit.repeat(n) + after]);
 
+const NO_LIMITS = { maxContentBytes: Infinity, maxContentLevels: Infinity };
+
 const JSON_SHAPES: readonly [string, Shape][] = [
   ...around(['[', '[1,', '["\\u0061",'], [']', ',[]]']),
   ...around(['{"a":', '{"b":"","a":', '{"\\u0061":1,"b":', '{"a":1,"a":'], ['}', ',"c":{}}']),
@@ -88,12 +90,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ['the canonical form', JSON_SHAPES, canonicalJson],
   ['the parts of a JSON text', JSON_SHAPES, partsOf],
   ['the number of values', mixed(['[', '"', '\\', ',']), (text) => hasMoreValues(text, Infinity)],
-  ['a posted item', JSON_SHAPES, (text) => readItem(Buffer.from(`{"content":${text}}`), Infinity)],
+  ['a posted item', JSON_SHAPES, (text) => readItem(Buffer.from(`{"content":${text}}`), NO_LIMITS)],
   [
     'a posted batch',
     JSON_SHAPES,
     (text) =>
-      readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), Infinity).map((read) => read()),
+      readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), NO_LIMITS).map((read) => read()),
   ],
   ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
   ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],

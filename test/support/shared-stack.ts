@@ -35,7 +35,14 @@ export default async function setup(project: TestProject): Promise<() => Promise
     dir,
     instances: 2,
     downAfterMs: 60_000,
-    env: { CORS_ORIGINS: ORIGIN, SOURCES_FILE: sources, SUBSCRIPTIONS_FILE: subscriptions, SAVE_DEADLINE_MS: '19000' },
+    // FORMER_METRICS, because a test looks for the series of all releases.
+    env: {
+      FORMER_METRICS: 'on',
+      CORS_ORIGINS: ORIGIN,
+      SOURCES_FILE: sources,
+      SUBSCRIPTIONS_FILE: subscriptions,
+      SAVE_DEADLINE_MS: '19000',
+    },
   };
   const stack = await (isCluster ? startClusterStack({ ...options, shards: 3 }) : startStack(options));
   project.provide('stackUrl', stack.url);

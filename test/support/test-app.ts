@@ -211,6 +211,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     cursorSecret: async () => Buffer.alloc(32, 1),
     saveDeadlineMs: SAVE_DEADLINE_MS,
     maxContentBytes: MAX_CONTENT_BYTES,
+    maxContentLevels: 96,
     admission: new BatchAdmission(MAX_PENDING_SAVES),
     sourceWatch: watchSources(metrics, logger),
     servesMetrics: true,

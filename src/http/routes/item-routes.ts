@@ -92,12 +92,13 @@ function startOf(
  * Finds an item by its content or key. All responses contain the canonical form and its SHA-256, so that clients can see
  * why items are equal or not.
  */
-function lookupRoute(app: FastifyInstance, { store, maxContentBytes }: AppDeps): void {
+function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
+  const { store } = deps;
   app.post<{ Body: Buffer | undefined }>(
     '/v1/items/lookup',
     { config: { scope: 'items:read', statusCodes: [200, 400, 401, 403, 404, 410, 413, 415, 422, 429, 500, 503] } },
     async (request, reply) => {
-      const wanted = readItem(request.body, maxContentBytes);
+      const wanted = readItem(request.body, deps);
       const { kind, value } = comparedForm(wanted.content);
       const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
       const item = await store.lookup(identityOf(wanted, sourceOf(request.caller)));

@@ -1,7 +1,7 @@
 // Health checks and metrics.
 import type { FastifyInstance } from 'fastify';
 import type { Scope } from '../../access/key-file.ts';
-import { withFormerSeries } from '../../observability/former-metrics.ts';
+import { withFormerLabels, withFormerNames } from '../../observability/former-metrics.ts';
 import type { ReadinessReport } from '../../observability/readiness.ts';
 import type { AppDeps, OpsDeps } from '../app-deps.ts';
 import { rejectInSpace } from '../server/authentication.ts';
@@ -42,12 +42,18 @@ export function healthRoutes(
 /** Registers /metrics in the Prometheus text format. On the port for clients, it needs an API key once there are spaces. */
 export function metricsRoute(
   app: FastifyInstance,
-  { metrics: { registry }, allowedHosts = [], keys }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys'>>,
+  {
+    metrics: { registry },
+    allowedHosts = [],
+    keys,
+    hasFormerLabels,
+  }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys'>>,
 ): void {
   installChecks(app, [checkHost(allowedHosts)]);
   const scope = (): Scope | null => (keys?.hasSpaces?.() === true ? 'items:read' : null);
   app.get('/metrics', { config: { isProbe: true, scope } }, async (request, reply) => {
     rejectInSpace(request);
-    return reply.type(registry.contentType).send(withFormerSeries(await registry.metrics()));
+    const text = withFormerNames(await registry.metrics());
+    return reply.type(registry.contentType).send(hasFormerLabels === true ? withFormerLabels(text) : text);
   });
 }

@@ -36,7 +36,7 @@ const NDJSON_TYPES =
 type Body = Buffer | undefined | Readable;
 
 export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
-  const { admission, maxContentBytes } = deps;
+  const { admission } = deps;
   const bodies = new MemoryShare(MAX_BATCH_BODIES_BYTES);
   const streams = new Set<NdjsonStream>();
   app.addContentTypeParser(NDJSON_TYPES, (request, body: Readable, done) => {
@@ -78,7 +78,7 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
       if (applied !== '') void reply.header('preference-applied', applied);
       if (!(body instanceof Readable)) {
         const results: BatchResult[] = [];
-        const reads = readBatch(body, maxContentBytes);
+        const reads = readBatch(body, deps);
         while (results.length < reads.length) {
           const part = reads.slice(results.length, results.length + admission.batchWindow);
           results.push(...(await items.save(part, (read) => read())));
@@ -131,7 +131,7 @@ function beginStream(
   input: Readable,
   items: BatchSave,
   { first, form }: BatchSaveOptions,
-  { admission, maxContentBytes }: AppDeps,
+  deps: AppDeps,
 ): NdjsonStream {
   const isMinimal = form.minimal && !form.each && !isFirstClient(request);
   reply.hijack();
@@ -142,7 +142,7 @@ function beginStream(
   // Most clients that send Content-Length send the whole body before they read.
   const respondsAtEnd = isMinimal || request.headers['content-length'] !== undefined;
   const results = new NdjsonResults(first, isMinimal ? 0 : respondsAtEnd ? MAX_HELD_RESULTS_BYTES : Infinity);
-  return new NdjsonStream(input, reply.raw, { items, results, respondsAtEnd, admission, maxContentBytes });
+  return new NdjsonStream(input, reply.raw, { items, results, respondsAtEnd, admission: deps.admission, limits: deps });
 }
 
 /**

@@ -1,7 +1,7 @@
 // Reads posted items: single ones, and those of a batch in one JSON body.
 import { z } from 'zod';
 import { JsonValue } from '../../items/body/json-value.ts';
-import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem, NO_DETAILS } from '../../items/content.ts';
+import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { hasMoreValues } from '../../items/json/json-scan.ts';
 import { MAX_BATCH_ITEMS } from '../server/limits.ts';
 import { type ProblemDetail, ProblemError } from '../server/problems.ts';
@@ -19,7 +19,7 @@ const sentContent = z
   .meta({
     id: 'Content',
     description:
-      'Any JSON value, up to 1 MiB in UTF-8 by default and 96 levels of objects and arrays. Members keep their order, and numbers their digits. ' +
+      'Any JSON value, by default up to 1 MiB in UTF-8 and 96 levels of objects and arrays. Members keep their order, and numbers their digits. ' +
       'Two strings are the same content if their characters are equal; two other values, if their canonical forms (RFC 8785) are.',
   });
 
@@ -44,19 +44,21 @@ export const newItem = z
 /** `problem`: why it is rejected if it is new. Earlier versions saved such items, whose duplicates still get a 409. */
 export type SentItem = NewItem & { readonly problem?: ProblemError };
 
+export type ContentLimits = { readonly maxContentBytes: number; readonly maxContentLevels: number };
+
 /** Room for the other parts of a body, in bytes and in JSON values. */
 const AROUND_CONTENT = { bytes: 4_096, values: 16 };
 
 /**
- * Reads the item in a body of valid UTF-8. Its content has at most `maxContentBytes`. Throws a `malformed-json` or
- * `validation-failed` problem.
+ * Reads the item in a body of valid UTF-8. Throws a `malformed-json` or `validation-failed` problem.
  */
-export function readItem(body: Buffer | undefined, maxContentBytes: number): SentItem {
+export function readItem(body: Buffer | undefined, limits: ContentLimits): SentItem {
+  const { maxContentBytes } = limits;
   // A body this long is valid only if its content is a string with escapes, and then it has few values. Others are rejected
   // first, because validating 8 MB of member names would block the process for a second.
   const isLong = body !== undefined && body.length > maxContentBytes + AROUND_CONTENT.bytes;
   if (isLong && hasMoreValues(body.toString('latin1'), AROUND_CONTENT.values)) throw tooLarge('', maxContentBytes);
-  return itemFrom(readJson(body), maxContentBytes);
+  return itemFrom(readJson(body), limits);
 }
 
 /** The body of a batch. Items are validated one by one, see `itemFrom`. */
@@ -74,7 +76,7 @@ const batchBody = z.strictObject(
  * Returns a function for each item, which returns the item or throws a `validation-failed` problem with pointers into
  * the body. Throws at once if the body is not a batch.
  */
-export function readBatch(body: Buffer | undefined, maxContentBytes: number): (() => SentItem)[] {
+export function readBatch(body: Buffer | undefined, limits: ContentLimits): (() => SentItem)[] {
   const json = readJson(body);
   if (json.outline.values > MAX_BATCH_VALUES) {
     throw new ProblemError(
@@ -88,7 +90,7 @@ export function readBatch(body: Buffer | undefined, maxContentBytes: number): ((
     shallow(json, members, (_name, value) => (value.isList ? value.firstElements(MAX_BATCH_ITEMS + 1) : null)),
   );
   rejectRepeated(members);
-  return items.map((item, index) => () => itemFrom(item as JsonValue, maxContentBytes, `/items/${index}`));
+  return items.map((item, index) => () => itemFrom(item as JsonValue, limits, `/items/${index}`));
 }
 
 /** Checks a body without building its values. Throws a `malformed-json` problem. */
@@ -115,7 +117,7 @@ const shallow = (
     : null;
 
 /** The content is taken as it is written. `at` is the pointer to the item in the body. Throws a `validation-failed` problem. */
-function itemFrom(json: JsonValue, maxContentBytes: number, at = ''): SentItem {
+function itemFrom(json: JsonValue, { maxContentBytes, maxContentLevels }: ContentLimits, at = ''): SentItem {
   const { members } = json;
   const sent = shallow(json, members, (name, value) => (name === 'dedupKey' && value.isString ? value.scalar : value));
   const { content: value, dedupKey: key } = parseBody(newItem, sent, at);
@@ -125,8 +127,8 @@ function itemFrom(json: JsonValue, maxContentBytes: number, at = ''): SentItem {
   const details = key === undefined ? NO_DETAILS : { dedupKey: key };
   // The item itself is the first level.
   const levels = json.outline.levels - 1;
-  if (levels <= MAX_CONTENT_LEVELS) return { content, details };
-  const detail = `must have at most ${MAX_CONTENT_LEVELS} levels of objects and arrays, and has ${levels}`;
+  if (levels <= maxContentLevels) return { content, details };
+  const detail = `must have at most ${maxContentLevels} levels of objects and arrays, and has ${levels}`;
   return { content, details, problem: invalid({ pointer: `${at}/content`, detail }) };
 }
 

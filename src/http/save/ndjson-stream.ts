@@ -6,7 +6,7 @@ import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../server/limi
 import { ProblemError } from '../server/problems.ts';
 import { type BatchAdmission, MIN_LINE_BYTES } from './batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
-import { readItem, type SentItem } from './item-body.ts';
+import { type ContentLimits, readItem, type SentItem } from './item-body.ts';
 import { type Line, NdjsonLines, TOO_LONG } from './ndjson-lines.ts';
 import type { NdjsonResults } from './ndjson-results.ts';
 
@@ -16,7 +16,7 @@ type NdjsonStreamOptions = {
   /** Whether results are sent only after the input has ended. */
   readonly respondsAtEnd: boolean;
   readonly admission: Pick<BatchAdmission, 'windowBytes'>;
-  readonly maxContentBytes: number;
+  readonly limits: ContentLimits;
 };
 
 /**
@@ -108,9 +108,9 @@ export class NdjsonStream {
 
   /** Saves this line and those that have arrived after it, and sends their results after those of the previous part. */
   async #savePart(first: Line, previous: Promise<void>): Promise<void> {
-    const { items, results, respondsAtEnd, maxContentBytes } = this.#options;
+    const { items, results, respondsAtEnd, limits } = this.#options;
     const part = { bytes: 0 };
-    const saved = items.save(this.#linesOf(part, first), (line) => readLine(line, maxContentBytes));
+    const saved = items.save(this.#linesOf(part, first), (line) => readLine(line, limits));
     this.#openBytes += part.bytes;
     await previous;
     this.#unsent += results.add(await saved);
@@ -185,14 +185,14 @@ export class NdjsonStream {
   }
 }
 
-function readLine(line: Line, maxContentBytes: number): SentItem {
+function readLine(line: Line, limits: ContentLimits): SentItem {
   if (line instanceof ProblemError) throw line;
   if (line.length > MAX_BODY_BYTES) throw TOO_LONG;
   // Files that were joined can each begin with a byte order mark.
   let json = line;
   while (withoutByteOrderMark(json) !== json) json = withoutByteOrderMark(json);
   try {
-    return readItem(json, maxContentBytes);
+    return readItem(json, limits);
   } catch (error) {
     if (!(error instanceof ProblemError) || error.code !== 'malformed-json') throw error;
     if (json.toString().trim() === '') throw new ProblemError('malformed-json', 'the line is empty');

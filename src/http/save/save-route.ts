@@ -29,7 +29,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
     async (request, reply) => {
       const ids = readRequestIds(request, deps);
       const { source } = ids;
-      const item = readItem(request.body, deps.maxContentBytes);
+      const item = readItem(request.body, deps);
       await rejectIfNew(item, source, deps);
       const identity = identityOf(item, source);
       const outcome = await saveItem(

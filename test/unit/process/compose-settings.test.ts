@@ -43,11 +43,15 @@ test('every setting of the service is set by the compose file or taken from .env
     // tls/compose.env sets it.
     'REDIS_TLS_CA',
     'TLS',
+    // Rarely needed; a compose file of your own can set it.
+    'MAX_CONTENT_LEVELS',
     // Compose has no archiver.
     'ARCHIVE_URL',
     'ARCHIVE_REGION',
     'ARCHIVE_ACCESS_KEY_ID',
     'ARCHIVE_SECRET_ACCESS_KEY',
+    // The same as for MAX_CONTENT_LEVELS.
+    'FORMER_METRICS',
     // Needs a volume of its own, see docs/runbook.md.
     'AUDIT_LOG',
     // Belongs to stop_grace_period.

@@ -6,6 +6,8 @@ import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
 import { partsOf } from '../../../../src/items/json/json-scan.ts';
 import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 
+const NO_LIMITS = { maxContentBytes: Infinity, maxContentLevels: Infinity };
+
 test('the parts of an object or array are its members with their original text', () => {
   const containers = fc.oneof(fc.array(jsonValues), fc.dictionary(fc.string({ unit: 'binary' }), jsonValues));
   fc.assert(
@@ -23,7 +25,7 @@ test('the parts of an object or array are its members with their original text',
 test.each(['[]', '0', '{}'])('a batch full of %s is rejected before it is parsed', (unit) => {
   const times = Math.floor((MAX_BODY_BYTES - 100) / (unit.length + 1));
   const body = `{"items":[{"content":[${Array.from({ length: times }, () => unit).join(',')}]}]}`;
-  expect(() => readBatch(Buffer.from(body), Infinity)).toThrow(
+  expect(() => readBatch(Buffer.from(body), NO_LIMITS)).toThrow(
     `the items must have at most ${MAX_BATCH_VALUES} values in all`,
   );
 });
@@ -32,5 +34,5 @@ test('a batch of 1,000 items of 8 KB with a value for every 17 bytes is accepted
   const item = `{"content":[${Array.from({ length: 480 }, () => '"0123456789ab"').join(',')}]}`;
   const body = `{"items":[${Array.from({ length: 1_000 }, () => item).join(',')}]}`;
   expect(body.length).toBeGreaterThan(7_000_000);
-  expect(readBatch(Buffer.from(body), Infinity)).toHaveLength(1_000);
+  expect(readBatch(Buffer.from(body), NO_LIMITS)).toHaveLength(1_000);
 });

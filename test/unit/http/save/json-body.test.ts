@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { identityOf } from '../../../../src/items/content.ts';
 import { problemOf } from '../../../support/problem-of.ts';
-import { sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 
 const service = await sharedTestApp();
 
@@ -50,6 +50,16 @@ describe('a content with 97 levels', () => {
     const results = stream.body.trim().split('\n');
     expect(results.map((line) => JSON.parse(line) as object)).toMatchObject([{ status: 422, errors }, { status: 201 }]);
     expect(service.items.saves).toHaveLength(2);
+  });
+
+  test('and a far deeper one are saved with a higher limit, alone, in a batch and in a stream', async () => {
+    await using open = await createTestApp({ maxContentLevels: 20_000 });
+    const item = (levels: number): string => `{"content":${nested(levels)}}`;
+    expect((await open.post(item(20_000))).body).toContain(`"content":${nested(20_000)},`);
+    expect((await open.post(item(20_001))).body).toContain('must have at most 20000 levels');
+    expect((await open.post(`{"items":[${item(97)}]}`, {}, '/v1/items/batch')).json()).toMatchObject({ saved: 1 });
+    const stream = await open.post(item(98), { 'content-type': 'application/x-ndjson' }, '/v1/items/batch');
+    expect(stream.body).toContain('"status":201');
   });
 
   test('is a duplicate if an earlier version saved it', async () => {

@@ -38,7 +38,7 @@ function streamOf(input: PassThrough, output: PassThrough, maxResultBytes: numbe
     results: new NdjsonResults(1, maxResultBytes),
     respondsAtEnd: maxResultBytes === 0,
     admission: { windowBytes: 40_000 },
-    maxContentBytes: 1_000,
+    limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
   });
   return { stream, counts };
 }
