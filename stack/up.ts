@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import zlib from 'node:zlib';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
 import { handedOn } from './handed-on.ts';
@@ -14,6 +15,8 @@ import { startClusterStack, startStack } from './stack.ts';
 import { whatToKill, whatToTry } from './story.ts';
 import { upFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
+
+const HAS_ZSTD = 'zstdCompressSync' in zlib;
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
@@ -68,6 +71,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       ...keys,
       ...archiveFolder(settings),
     };
+    if (!HAS_ZSTD) say('The archive needs Node 22.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
     const options = {
       dir,
@@ -79,6 +83,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       say,
       restart: true,
       push: true,
+      archivers: HAS_ZSTD ? 1 : 0,
       metricsPorts: hasKeys,
       signal: stop.signal,
     };

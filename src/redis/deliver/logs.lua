@@ -72,11 +72,14 @@ local function logAt(number)
   return log
 end
 
--- How many items were saved and erased, and the newest one whose content has expired.
+-- How many items were saved and erased, and the newest one whose content has expired. The entries up to `trimmed` are
+-- only in the archive, and `archived` is their number.
 local function countsOf(log)
   if not log.counted then
-    local saved, deleted, expired = unpack(command('HMGET', log.counts, 'saved', 'deleted', 'expired'))
+    local saved, deleted, expired, trimmed, archived =
+      unpack(command('HMGET', log.counts, 'saved', 'deleted', 'expired', 'trimmed', 'archived'))
     log.counted = { saved = tonumber(saved or 0), deleted = tonumber(deleted or 0), expired = expired or '0-0' }
+    log.counted.trimmed, log.counted.archived = trimmed or '0-0', tonumber(archived or 0)
   end
   return log.counted
 end
@@ -84,7 +87,7 @@ end
 local function hasExpired(log, id) return not isAfter(id, countsOf(log).expired) end
 
 -- How many items can still be read.
-local function storedIn(log) return command('XLEN', log.items) end
+local function storedIn(log) return command('XLEN', log.items) + countsOf(log).archived end
 
 -- An id after which only future items follow. Without the clock of save-items.lua, it costs the last entry.
 local function lastIdIn(log)
@@ -92,7 +95,8 @@ local function lastIdIn(log)
   if not log.lastId then
     local last = command('XREVRANGE', log.items, '+', '-', 'COUNT', 1)[1]
     for _, field in ipairs(last and last[2] or {}) do spend(#field / 1024) end
-    log.lastId = last and last[1] or countsOf(log).expired
+    local trimmed = countsOf(log).trimmed
+    log.lastId = last and last[1] or hasExpired(log, trimmed) and countsOf(log).expired or trimmed
   end
   return log.lastId
 end

@@ -14,7 +14,9 @@ import { type Configured, FILES, type Ledger } from './ledger.ts';
 const FOLDER = fileURLToPath(new URL('../../released/', import.meta.url));
 const DAY_MS = 86_400_000;
 
-export const RELEASES: readonly string[] = readdirSync(FOLDER);
+export const RELEASES: readonly string[] = readdirSync(FOLDER).filter((name) =>
+  existsSync(join(FOLDER, name, 'ledger.json.gz')),
+);
 /** The releases with API keys, spaces, webhooks and subscriptions. */
 export const CONFIGURED_RELEASES = RELEASES.filter((release) => existsSync(join(FOLDER, release, 'keys')));
 
