@@ -10,6 +10,7 @@ import { Caller } from './caller.ts';
 import { settingsFor, SPACES, writeKeysFolder } from './keys-folder.ts';
 import { FILES, itemsOfWebhooks, type Ledger, type SavedSpace } from './ledger.ts';
 import { readFlags, readLists, seriesIn } from './lists.ts';
+import { recordResponses, responsesText } from './responses/record.ts';
 import { workSubscriptions } from './sample-subscriptions.ts';
 import { sendWebhooks } from './sample-webhooks.ts';
 import { saveInSpace, saveSamples } from './samples.ts';
@@ -26,6 +27,8 @@ try {
   const stack = join(work, 'data');
   const { metrics, ledger } = await run(stack, join(work, 'keys'));
   const lists = { ...(await readLists(root)), flags: readFlags(root), metrics };
+  const { version: number } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+  const responses = await recordResponses(root, number);
   execFileSync('npm', ['pack', '--workspace', 'client', '--pack-destination', work], { cwd: root, stdio: 'ignore' });
   const [client = ''] = globSync(join(work, '*.tgz'));
   mkdirSync(target, { recursive: true });
@@ -34,6 +37,7 @@ try {
   cpSync(join(work, 'keys'), join(target, 'keys'), { recursive: true });
   writeFileSync(join(target, 'ledger.json.gz'), gzipSync(JSON.stringify(ledger)));
   writeFileSync(join(target, 'lists.json'), `${JSON.stringify(lists, null, 2)}\n`);
+  writeFileSync(join(target, 'responses.json'), responsesText(responses));
   // On one line, which takes half the space.
   writeFileSync(
     join(target, 'openapi.json'),
