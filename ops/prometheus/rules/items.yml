@@ -255,7 +255,7 @@ groups:
           summary: A certificate in `tls/` expires within a week.
           description: Renew it (docs/runbook.md#tls).
           runbook_url: docs/runbook.md#certificateexpires
-      # Silent until there has been a backup.
+      # Also fires if there has never been a backup.
       - alert: BackupOld
         expr: |
           time() - max(backup_timestamp_seconds{job="items"}) > 2 * 86400
