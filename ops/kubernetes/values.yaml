@@ -18,6 +18,7 @@ subscriptions: {}
 # The files that they name, such as { stripe.secret: whsec_… }.
 secretFiles: {}
 # Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
+# With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
 settings:
   LOG_LEVEL: info
 

@@ -16,6 +16,7 @@ const OPTIONS = {
     nginx: { trustedProxies: ['10.0.0.0/8'] },
     ...Object.fromEntries(['route', 'metrics', 'backups', 'autoscaling'].map((name) => [name, { enabled: true }])),
   },
+  'with an archive': { settings: { ARCHIVE_URL: 's3://events' }, metrics: { enabled: true } },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
   'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
 };

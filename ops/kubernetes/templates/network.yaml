@@ -1,6 +1,6 @@
 {{- if .Values.networkPolicies }}
 # Only the connections listed here are allowed. Some clusters silently ignore network policies; ask your provider.
-{{- $redis := list "api" "keeper" "redis" "sentinel" "backup" }}
+{{- $redis := list "api" "archiver" "keeper" "redis" "sentinel" "backup" }}
 {{- range $server, $clients := dict
   "api" (dict "ports" (list 3000 3001 9464) "from" (list "nginx" "push"))
   "redis" (dict "ports" (list 6379) "from" $redis)

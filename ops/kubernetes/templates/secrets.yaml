@@ -10,7 +10,7 @@
 {{- /* The roles of Redis, as ops/redis/make-secrets.sh creates them. */}}
 {{- if include "has-redis" . }}
 {{- $users := "" }}
-{{- range $role := list "service" "keeper" "replication" "sentinel" "exporter" "operator" }}
+{{- range $role := list "service" "archiver" "keeper" "replication" "sentinel" "exporter" "operator" }}
 {{- $password := printf "%s %s" $role $seed | sha256sum }}
 {{- $users = printf "%s%s #%s\n" $users $role (sha256sum $password) }}
 {{- $_ := set $secrets (printf "redis-%s" $role) (dict "password" $password) }}

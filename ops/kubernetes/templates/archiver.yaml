@@ -1,0 +1,68 @@
+{{- if .Values.settings.ARCHIVE_URL }}
+{{- if not (regexMatch "^(s3|https?)://" .Values.settings.ARCHIVE_URL) }}
+{{- fail "settings.ARCHIVE_URL must name a bucket, because pods share no folder" }}
+{{- end }}
+# Copies all items to the bucket, and removes old contents from Redis when memory is short. See docs/archive.md.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "metadata" (list . "archiver") | nindent 2 }}
+spec:
+  replicas: 1
+  selector: { {{ include "selector" (list . "archiver") }} }
+  template:
+    metadata:
+      {{ include "pod-labels" (list . "archiver") }}
+      {{- with .Values.settings.REDIS_URL }}
+      annotations: { checksum/redis-url: {{ sha256sum . | trunc 8 | quote }} }
+      {{- end }}
+    spec:
+      {{- include "pod" (list . "archiver" 1000) | nindent 6 }}
+      terminationGracePeriodSeconds: 30
+      containers:
+        - name: archiver
+          image: {{ .Values.images.service | default (printf "item-integration:%s" .Chart.AppVersion) }}
+          args: [node, --max-semi-space-size=16, src/archiver/main.ts]
+          env:
+            {{- include "env" (merge (dict "HOST" "0.0.0.0" "PORT" "3000" "SHUTDOWN_GRACE_MS" "15000") (omit .Values.settings "REDIS_URL")
+              (include "redis-settings" (list . "archiver") | fromJson)) | trim | nindent 12 }}
+          ports: [{ name: metrics, containerPort: 3000 }]
+          {{- include "probes" . | nindent 10 }}
+          {{- /* Unless resources.archiver is set, it gets those of an instance. */}}
+          {{- $_ := merge .Values.resources (dict "archiver" .Values.resources.api) }}
+          {{- include "container" (list . "archiver") | nindent 10 }}
+          volumeMounts:
+            - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
+            - { name: files, mountPath: /run/secrets/files, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - {{ include "secret" (list $ "redis" (include "is-managed" . | empty | ternary "redis-archiver" "redis-service")) }}
+        - {{ include "secret" (list $ "files" "files") }}
+        - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
+---
+# Only for Prometheus. It also scrapes an archiver that is not ready, which is when its metrics matter.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "metadata" (list . "archiver") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: {{ include "name" (list . "archiver") }} }
+  ports: [{ name: metrics, port: 3000, targetPort: metrics }]
+{{- if .Values.networkPolicies }}
+---
+# The way to the bucket.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: {{ include "name" (list . "archiver") }} }
+spec:
+  podSelector:
+    matchExpressions:
+      - key: app.kubernetes.io/name
+        operator: In
+        values: [{{ include "name" (list . "api") }}, {{ include "name" (list . "archiver") }}]
+  policyTypes: [Egress]
+  egress: [{}]
+{{- end }}
+{{- end }}
