@@ -19,6 +19,8 @@ COPY src ./src
 # The push workers use it.
 COPY client/*.ts ./client/
 COPY docs/openapi.json ./docs/
+# A new volume gets the owner of this folder.
+RUN install -d -o node -g node /archive
 USER node
 EXPOSE 3000
 STOPSIGNAL SIGTERM

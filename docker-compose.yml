@@ -1,7 +1,7 @@
 # The whole service on one host: nginx, any number of API instances, Redis with Sentinels, monitoring.
 #
 #   docker compose up --wait     start
-#   docker compose down          stop; the data stays on the named volumes (-v deletes it)
+#   docker compose down          stop; the data stays on the named volumes (-v deletes it, and the archive)
 #
 # After a change of .env, run this. "up" alone removes the old instances first, so a mistake would stop the service:
 #
@@ -61,6 +61,13 @@ x-set: &set
   SENTINELS: &sentinels sentinel-1:26379,sentinel-2:26379,sentinel-3:26379
   # Password, users and certificates of the role; see the service "secrets".
   SECRETS: /run/secrets
+
+# A volume of this machine, unless .env names a bucket.
+x-archive: &archive
+  ARCHIVE_URL: ${ARCHIVE_URL:-/archive}
+  ARCHIVE_REGION: ${ARCHIVE_REGION:-}
+  ARCHIVE_ACCESS_KEY_ID: ${ARCHIVE_ACCESS_KEY_ID:-}
+  ARCHIVE_SECRET_ACCESS_KEY: ${ARCHIVE_SECRET_ACCESS_KEY:-}
 
 x-redis: &redis
   <<: [*service, *data-hosts]
@@ -129,11 +136,12 @@ services:
   api:
     <<: [*service, *data-hosts, *image]
     environment:
+      <<: *archive
       HOST: 0.0.0.0
       PORT: 3000
       STREAM_PORT: 3001
       METRICS_PORT: 9464
-      METRICS_TARGETS: items=api:9464,keeper=keeper:3000
+      METRICS_TARGETS: items=api:9464,keeper=keeper:3000,archiver=archiver:3000
       REDIS_SENTINELS: *sentinels
       REDIS_MASTER_NAME: items
       REDIS_USERNAME: service
@@ -175,9 +183,10 @@ services:
       OTEL_TRACES_SAMPLER: ${OTEL_TRACES_SAMPLER:-}
       OTEL_TRACES_SAMPLER_ARG: ${OTEL_TRACES_SAMPLER_ARG:-}
       OTEL_SERVICE_NAME: ${OTEL_SERVICE_NAME:-}
-    networks: [edge, data, metrics, push]
+    networks: [edge, data, metrics, push, &to-archive 'archive${ARCHIVE_URL:+-outside}']
     volumes:
       - secret-service:/run/secrets:ro
+      - archive:/archive:ro
       # Mount the folder, because editors replace the file.
       - { <<: *existing, source: '${KEYS_DIR:-./keys}', target: /keys }
     tmpfs: [/tmp]
@@ -215,6 +224,42 @@ services:
       replicas: 2
       resources:
         limits: { memory: 256m, pids: 50, cpus: '0.5' }
+
+  # Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
+  archiver:
+    <<: [*service, *data-hosts, *image]
+    command: [node, --max-semi-space-size=16, src/archiver/main.ts]
+    # Not /readyz, because a broken archive must not stop a start or an update. Alerts report it.
+    healthcheck:
+      interval: 10s
+      test:
+        - CMD
+        - bash
+        - -c
+        - exec 3<>/dev/tcp/127.0.0.1/3000 && printf 'GET /livez HTTP/1.0\r\n\r\n' >&3 && read -rt 5 _ code _ <&3 && [ "$$code" = 200 ]
+    environment:
+      <<: *archive
+      HOST: 0.0.0.0
+      PORT: 3000
+      REDIS_SENTINELS: *sentinels
+      REDIS_MASTER_NAME: items
+      REDIS_USERNAME: archiver
+      REDIS_PASSWORD_FILE: /run/secrets/password
+      SENTINEL_USERNAME: archiver
+      SENTINEL_PASSWORD_FILE: /run/secrets/password
+      LOG_LEVEL: ${LOG_LEVEL:-}
+      ACKS: ${ACKS:-}
+      ACK_TIMEOUT_MS: ${ACK_TIMEOUT_MS:-}
+      REPLICA_GRACE_MS: ${REPLICA_GRACE_MS:-}
+      DURABILITY: ${DURABILITY:-}
+    networks: [data, metrics, *to-archive]
+    volumes: ['secret-archiver:/run/secrets:ro', 'archive:/archive']
+    tmpfs: [/tmp]
+    depends_on: *has-secrets
+    stop_grace_period: 30s
+    deploy:
+      resources:
+        limits: { memory: 768m, pids: 50, cpus: '1.5' }
 
   # Posts the items of subscriptions to their receivers, with COMPOSE_PROFILES=push in .env. It has a way out, and no
   # access to Redis.
@@ -469,6 +514,9 @@ networks:
   push: { internal: true }
   # From the push workers to receivers.
   outside:
+  # Instances and archiver have a way out only if ARCHIVE_URL names a bucket.
+  archive: { internal: true }
+  archive-outside:
   # Redis and Sentinels, and their clients.
   data:
     # The name contains the range, because a command with another DATA_NETWORK would otherwise disconnect all running
@@ -488,6 +536,7 @@ networks:
   dashboards:
 
 volumes:
+  archive:
   redis-1:
   redis-2:
   redis-3:

@@ -19,6 +19,14 @@ x-sentinel: &sentinel
   <<: *hosts
   ports: ['${HOST_ADDRESS}:26379:26379']
 
+# A volume of one machine would be lost with it. So there is an archive only if .env has ARCHIVE_URL.
+x-archive: &archive
+  ARCHIVE_URL: ${ARCHIVE_URL:-}
+x-targets: &targets
+  METRICS_TARGETS: items=api:9464,keeper=keeper:3000${ARCHIVE_URL:+,archiver=archiver:3000}
+x-archiver: &archiver
+  deploy: { replicas: '0${ARCHIVE_URL:+1}' }
+
 services:
   # COMPOSE_PROFILES is the address of the machine, so each starts its own two.
   redis-1: { <<: *redis, profiles: ['${HOST_1}'] }
@@ -29,7 +37,13 @@ services:
   sentinel-2: { <<: *sentinel, profiles: ['${HOST_2}'] }
   sentinel-3: { <<: *sentinel, profiles: ['${HOST_3}'] }
 
-  api: *hosts
+  api:
+    <<: *hosts
+    environment: { <<: [*archive, *targets] }
+  archiver:
+    <<: [*hosts, *archiver]
+    environment: *archive
+    volumes: !override ['secret-archiver:/run/secrets:ro']
   keeper: *hosts
   operator: *hosts
   redis-exporter: *hosts

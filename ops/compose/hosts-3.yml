@@ -12,10 +12,22 @@ x-joined: &joined
   depends_on:
     cluster: { condition: service_completed_successfully }
 
+# A volume of one machine would be lost with it. So there is an archive only if .env has ARCHIVE_URL.
+x-archive: &archive
+  ARCHIVE_URL: ${ARCHIVE_URL:-}
+x-targets: &targets
+  METRICS_TARGETS: items=api:9464,keeper=keeper:3000${ARCHIVE_URL:+,archiver=archiver:3000}
+x-archiver: &archiver
+  deploy: { replicas: '0${ARCHIVE_URL:+1}' }
+
 services:
   api:
     <<: *joined
-    environment: *client
+    environment: { <<: [*client, *archive, *targets] }
+  archiver:
+    <<: [*joined, *archiver]
+    environment: { <<: [*client, *archive] }
+    volumes: !override ['secret-archiver:/run/secrets:ro']
   keeper:
     <<: *joined
     environment: *client

@@ -7,16 +7,23 @@ x-unused: &unused
 services:
   api:
     environment:
+      &client # Instances on other machines could not read a volume of this one. So there is an archive only with ARCHIVE_URL.
+      ARCHIVE_URL: ${ARCHIVE_URL:-}
       REDIS_URL: ${REDIS_URL:-}
       # The provider's CA, not ours from tls/compose.env. The folder keys/ is at /keys.
       REDIS_TLS_CA_FILE: ${REDIS_TLS_CA_FILE:-}
-      METRICS_TARGETS: items=api:9464
+      METRICS_TARGETS: items=api:9464${ARCHIVE_URL:+,archiver=archiver:3000}
       REDIS_SENTINELS: ''
       REDIS_USERNAME: ''
       REDIS_PASSWORD_FILE: ''
       SENTINEL_USERNAME: ''
       SENTINEL_PASSWORD_FILE: ''
     networks: [outside]
+  archiver:
+    environment: *client
+    networks: [outside]
+    volumes: [{ type: bind, source: '${KEYS_DIR:-./keys}', target: /keys, read_only: true }]
+    deploy: { replicas: '0${ARCHIVE_URL:+1}' }
 
   secrets:
     environment: { SHARDS: managed }

@@ -23,6 +23,9 @@ services:
   api:
     environment: { <<: [*cluster, *former] }
     depends_on: *joined
+  archiver:
+    environment: { <<: [*cluster, *former] }
+    depends_on: *joined
   keeper:
     environment: { <<: *cluster, REDIS_SENTINELS: '' }
     depends_on: *joined

@@ -28,6 +28,13 @@ scrape_configs:
         port: 3000 # PORT in docker-compose.yml
         refresh_interval: 5s
 
+  - job_name: archiver
+    dns_sd_configs:
+      - names: [archiver]
+        type: A
+        port: 3000 # PORT in docker-compose.yml
+        refresh_interval: 5s
+
   - job_name: push
     dns_sd_configs:
       - names: [push]

@@ -17,6 +17,14 @@ test('an item is saved once', async () => {
   expect([await statusOfPost(stack.url, 'once'), await statusOfPost(stack.url, 'once')]).toEqual([201, 409]);
 });
 
+test('the archiver writes items to its volume, which instances can only read', async () => {
+  await statusOfPost(stack.url, 'archived');
+  const [api] = await stack.containers('api');
+  const verify = () => stack.exec(api!, 'node', 'src/archiver/command.ts', 'verify');
+  await expect.poll(verify, { interval: 2_000 }).toMatch(/The archive is whole.* the journal has [1-9]/);
+  await expect(stack.exec(api!, 'touch', '/archive/other')).rejects.toThrow(/Read-only/);
+});
+
 test('the files that COMPOSE_FILE of earlier releases can name still turn on what they did', async () => {
   const files = ['', '.tls', '.replica', '.replica-tls', '.keys', '.grafana'].map(
     (name) => `docker-compose${name}.yml`,
@@ -45,7 +53,7 @@ test('the status page has its own port, open to the host only', async () => {
 });
 
 test('every target is up: instances, keepers, Redis nodes, Sentinels, nginx', async () => {
-  await expect.poll(upByJob).toMatchObject({ items: 2, keeper: 2, redis: 3, sentinel: 3, nginx: 1 });
+  await expect.poll(upByJob).toMatchObject({ items: 2, archiver: 1, keeper: 2, redis: 3, sentinel: 3, nginx: 1 });
   // `up` is about the exporter, not about Redis.
   await expect.poll(() => up('redis_up{job="redis"} == 1')).toEqual(names('redis', 6_379));
   await expect.poll(() => up('redis_up{job="sentinel"} == 1')).toEqual(names('sentinel', 26_379));
@@ -70,13 +78,14 @@ test('each series of the healthy system that tests the alerts exists', async () 
 });
 
 test('a Prometheus elsewhere gets the metrics of all instances and keepers from one address', async () => {
-  const jobs = ['items', 'items', 'keeper', 'keeper'];
+  const jobs = ['archiver', 'items', 'items', 'keeper', 'keeper'];
   await expect.poll(processesAtOneAddress).toEqual(jobs.map((job) => `process_start_time_seconds{job="${job}"`));
 });
 
 test.each([
   ['api', 9_464],
   ['keeper', 3_000],
+  ['archiver', 3_000],
 ])('promtool accepts the metrics of %s', async (service, port) => {
   const [container] = await stack.containers(service);
   const [prometheus] = await stack.containers('prometheus');
@@ -184,7 +193,7 @@ test('only clients of Redis and Sentinel can reach them, and only with a passwor
     ({ NetworkSettings: { Networks } }) => `${stack.project}_data_${stack.dataNetwork}` in Networks,
   );
   const services = new Set(onData.map(({ Name }) => Name.replace(/^\/.*?-[0-9a-f]{8}-([\w-]+?)(-\d+)+$/, '$1')));
-  expect([...services].toSorted()).toEqual(['api', 'keeper', 'redis', 'redis-exporter', 'sentinel']);
+  expect([...services].toSorted()).toEqual(['api', 'archiver', 'keeper', 'redis', 'redis-exporter', 'sentinel']);
   expect(await stack.exec(api!, 'node', '-e', ASK_WITHOUT_PASSWORD, `${stack.dataNetwork}.11`)).toMatch(/^-NOAUTH/);
 });
 

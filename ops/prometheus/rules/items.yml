@@ -237,6 +237,52 @@ groups:
           description: Keep every snapshot and former node that you have. Then bring the items back (docs/runbook.md#datalost).
           runbook_url: docs/runbook.md#datalost
 
+      # --- the archive ---
+
+      - alert: ArchiveDamaged
+        expr: max(archive_damaged_files{job="archiver"}) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: A file of the archive is damaged or missing. Its items get 503, and nothing leaves Redis.
+          description: Bring the file back (docs/archive.md#a-file-is-damaged-or-missing).
+          runbook_url: docs/runbook.md#archivedamaged
+      - alert: ArchiveDiskFills
+        expr: min(archive_disk_free_ratio{job="archiver"}) < 0.15
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: Less than 15 % of the disk of the archive is free. When it is full, Redis fills.
+          description: Enlarge the disk, or move to a bucket (docs/archive.md#copy-or-move-the-archive).
+          runbook_url: docs/runbook.md#archivediskfills
+      - alert: ArchiveLags
+        expr: |
+          min(archive_lag_seconds{job="archiver"}) > 120
+          or max(max_over_time(up{job="archiver"}[6h])) > 0 unless on () archive_lag_seconds{job="archiver"}
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: New items do not reach the archive. A lost Redis would lose them, and Redis fills.
+          description: See `docker compose logs archiver`.
+          runbook_url: docs/runbook.md#archivelags
+      - alert: ArchiveStuck
+        expr: |
+          min(archive_trim_blocked{job="archiver"}) > 0 or min(archive_sweep_age_seconds{job="archiver"}) > 2 * 3600
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The archiver cannot free memory in Redis, or cannot remove erased items from its files.
+          description: Its log or its /readyz says why.
+          runbook_url: docs/runbook.md#archivestuck
+      - alert: ArchiveUnreadable
+        expr: sum(increase(archive_read_failures_total{job="items"}[5m])) > 0
+        for: 6m
+        labels: { severity: page }
+        annotations:
+          summary: Instances cannot read old items in the archive. Requests for them get 503, and subscriptions wait.
+          description: The log of the instances names the file or the error.
+          runbook_url: docs/runbook.md#archiveunreadable
+
       # --- what needs somebody one day ---
 
       - alert: DiskFills

@@ -45,11 +45,6 @@ test('every setting of the service is set by the compose file or taken from .env
     'TLS',
     // Rarely needed; a compose file of your own can set it.
     'MAX_CONTENT_LEVELS',
-    // Compose has no archiver.
-    'ARCHIVE_URL',
-    'ARCHIVE_REGION',
-    'ARCHIVE_ACCESS_KEY_ID',
-    'ARCHIVE_SECRET_ACCESS_KEY',
     // The same as for MAX_CONTENT_LEVELS.
     'FORMER_METRICS',
     // Needs a volume of its own, see docs/runbook.md.
