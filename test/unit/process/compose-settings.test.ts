@@ -43,10 +43,6 @@ test('every setting of the service is set by the compose file or taken from .env
     // tls/compose.env sets it.
     'REDIS_TLS_CA',
     'TLS',
-    // Rarely needed; a compose file of your own can set it.
-    'MAX_CONTENT_LEVELS',
-    // The same as for MAX_CONTENT_LEVELS.
-    'FORMER_METRICS',
     // Needs a volume of its own, see docs/runbook.md.
     'AUDIT_LOG',
     // Belongs to stop_grace_period.
