@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import zlib from 'node:zlib';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
+import { HAS_ZSTD } from '../src/archive/zstd.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
 import { PartError } from './part.ts';
@@ -15,8 +15,6 @@ import { startClusterStack, startStack } from './stack.ts';
 import { whatToKill, whatToTry } from './story.ts';
 import { upFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
-
-const HAS_ZSTD = 'zstdCompressSync' in zlib;
 
 const startedAtMs = performance.now();
 const stop = new AbortController();

@@ -1,6 +1,9 @@
 // Zstandard frames, see RFC 8878.
 import zlib from 'node:zlib';
 
+/** The installed package also runs on versions of Node before 22.15. */
+export const HAS_ZSTD = 'zstdCompressSync' in zlib;
+
 const SKIPPABLE_MAGIC = 0x184d2a50;
 export const SKIPPABLE_HEADER_BYTES = 8;
 /** The smallest buffer that Node accepts. */
