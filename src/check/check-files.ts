@@ -145,8 +145,10 @@ function sourceWarnings(path: string, hasKeys: boolean, readFile: ReadFile): str
 }
 
 function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFile): string[] {
-  const mistakes = [...readReceivers({ subscriptions, sources, allowsLoopback: true }, readFile)].flatMap(
-    ([name, receiver]) => ('mistake' in receiver ? [`subscriptions.${name}.push: ${receiver.mistake}`] : []),
+  // The sources are checked by themselves, and nothing is signed here.
+  const files = { subscriptions, sources, signers: new Map(), allowsLoopback: true };
+  const mistakes = [...readReceivers(files, readFile)].flatMap(([name, receiver]) =>
+    'mistake' in receiver ? [`subscriptions.${name}.push: ${receiver.mistake}`] : [],
   );
   if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
   return [];

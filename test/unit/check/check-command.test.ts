@@ -104,3 +104,13 @@ test('the files can name each other, and their schemas', () => {
 test('a folder without the files is no success', () => {
   expect(project({}).check()).toEqual({ lines: [expect.stringMatching(/^There is none of/)], exitCode: 2 });
 });
+
+test('a push of original requests is checked like any other', () => {
+  const subscriptions = `{ "subscriptions": {
+    "crm": { "push": { "url": "https://crm.example/hooks", "as": "original", "secretFile": "crm.secret" } }
+  } }`;
+  const valid = project({ 'subscriptions.json': subscriptions, 'crm.secret': SECRET }).check();
+  expect(valid.exitCode).toBe(0);
+  const invalid = project({ 'subscriptions.json': subscriptions, 'crm.secret': 'hunter2' }).check();
+  expect(invalid.lines[0]).toMatch(/^subscriptions\.json:2: subscriptions\.crm\.push: crm\.secret: /);
+});
