@@ -61,6 +61,7 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
       const name = randomUUID();
       let subscription: Subscription = { name, from: 'now', ...ordered };
       const positions: ItemPosition[] = [];
+      let hasSought = false;
       /** In Redis and in memory. */
       const attempts: [string, string][] = [];
       await expectSame((deliveries) => deliveries.create(subscription));
@@ -78,10 +79,12 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
         } else if ('leaseMs' in next) {
           // Which item goes on trial first is not specified, so only the first take leaves a lease without a response.
-          const leaseMs = attempts.length === 0 ? next.leaseMs : LONG_MS;
+          const leaseMs = attempts.length === 0 && !hasSought ? next.leaseMs : LONG_MS;
           const taken: Record<string, [string, string]> = {};
           await expectSame(async (deliveries, side) => {
-            const some = await deliveries.take(subscription, { max: 1_000, leaseMs, waitMs: 0 });
+            const take = () => deliveries.take(subscription, { max: 1_000, leaseMs, waitMs: 0 });
+            // After a seek, the first pull can return only the items that are due.
+            const some = [...(await take()), ...(hasSought ? await take() : [])];
             for (const { item, attempt } of some) (taken[item.id] ??= ['', ''])[side] = attempt;
             return new Map(some.map(({ item, attemptNumber }) => [item.id, attemptNumber]));
           });
@@ -97,6 +100,7 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           const which = next.which === null ? 'all' : [positions[next.which % positions.length]!];
           await expectSame((deliveries) => deliveries[next.unpark](name, which));
         } else if ('seek' in next && positions.length > 0) {
+          hasSought = true;
           await expectSame((deliveries) => deliveries.seek(name, positions[next.seek % positions.length]!));
         }
       }
