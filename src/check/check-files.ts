@@ -8,6 +8,8 @@ import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../access/key-fi
 import { nearest } from '../access/schema-messages.ts';
 import { readReceivers } from '../push/read-receivers.ts';
 import { readSources } from '../sources/source-file.ts';
+import { warningsOf } from '../subscriptions/filter-warnings.ts';
+import { readSubscriptions } from '../subscriptions/subscription-file.ts';
 
 /** A file need not exist. */
 export type FilePaths = { readonly keys: string; readonly sources: string; readonly subscriptions: string };
@@ -38,7 +40,7 @@ export function checkFiles(paths: FilePaths, nowMs: number): CheckResult {
     checkFile(
       paths.subscriptions,
       'subscriptions',
-      (readFile) => checkReceivers(paths, readFile),
+      (readFile) => [...checkReceivers(paths, readFile), ...filterWarnings(readFile(paths.subscriptions))],
       unknownSources(subscriptions, senders),
     ),
   ];
@@ -153,6 +155,12 @@ function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFil
   if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
   return [];
 }
+
+/** Those that need no items. Names of sources are checked apart, because that also works in a file with mistakes. */
+const filterWarnings = (text: string): string[] =>
+  [...readSubscriptions(text)].flatMap(([name, { where, orderKey }]) =>
+    warningsOf({ where, orderKey }, []).map((warning) => `subscriptions.${name}: ${warning}`),
+  );
 
 /** `senders`: the names of all sources and clients. */
 function unknownSources(subscriptions: Entries | null, senders: readonly string[] | null): string[] {

@@ -13,7 +13,13 @@ type WatchDeps = {
 };
 
 /** An item that a webhook saved or found. */
-type Found = { readonly id: string; readonly isDuplicate: boolean; readonly differs: boolean };
+type Found = {
+  readonly id: string;
+  readonly isDuplicate: boolean;
+  readonly differs: boolean;
+  /** It has no key and the same body, but came with another query. */
+  readonly hasOtherQuery?: boolean;
+};
 
 const HOUR_MS = 3_600_000;
 /** Senders repeat an event sometimes even after a success. */
@@ -89,10 +95,12 @@ export class SourceWatch {
     return state;
   }
 
-  #isRepeat(key: string, mark: string, { isDuplicate, differs }: Found): boolean {
+  #isRepeat(key: string, mark: string, { isDuplicate, differs, hasOtherQuery = false }: Found): boolean {
     const before = isDuplicate ? (this.#marks.get(key) ?? this.#olderMarks.get(key)) : undefined;
     if (this.#marks.size === MAX_ITEMS) [this.#olderMarks, this.#marks] = [this.#marks, new Map()];
     this.#marks.set(key, mark);
+    // The stored item proves another query, so this instance need not have seen the first webhook.
+    if (hasOtherQuery) return true;
     return before !== undefined && (differs || before !== mark || mark === '');
   }
 }

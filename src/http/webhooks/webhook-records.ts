@@ -18,6 +18,7 @@ export function recordStored(
     id: one.item.id,
     isDuplicate: one.kind === 'duplicate',
     differs: one.kind === 'duplicate' && one.contentDiffers === true,
+    hasOtherQuery: differsInQuery(one),
   }));
   const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
   const saved = stored.length - duplicates;
@@ -25,6 +26,13 @@ export function recordStored(
   sourceWatch.accepted(source, request, found);
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
+
+/** Without a key, equal contents make a duplicate, so only the query can differ. */
+const differsInQuery = (one: StoredOutcome): boolean =>
+  one.kind === 'duplicate' &&
+  one.contentDiffers === true &&
+  'details' in one.item &&
+  one.item.details.dedupKey === undefined;
 
 /** For a webhook whose items were not all confirmed. */
 export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {

@@ -114,3 +114,9 @@ test('a push of original requests is checked like any other', () => {
   const invalid = project({ 'subscriptions.json': subscriptions, 'crm.secret': 'hunter2' }).check();
   expect(invalid.lines[0]).toMatch(/^subscriptions\.json:2: subscriptions\.crm\.push: crm\.secret: /);
 });
+
+test('a filter that cannot match gets the warning of the service', () => {
+  const subscriptions = '{ "subscriptions": {\n "billing": { "where": { "/type": "invoice.*" } } } }';
+  const { lines } = project({ 'subscriptions.json': subscriptions }).check();
+  expect(lines[0]).toMatch(/^subscriptions\.json:2: .*billing: where "\/type": the \* in "invoice\.\*" stands only/);
+});

@@ -53,3 +53,8 @@ test('a source that rejects five deliveries and accepts none is named, until it 
   repeat(byContent, {}, { isDuplicate: false });
   expect(watch.problems).toEqual([]);
 });
+
+test('duplicates with another query are named, also if another instance has saved their items', () => {
+  for (let n = 0; n < 5; n++) repeat(byContent, {}, { id: `${n}-0-0`, differs: true, hasOtherQuery: true });
+  expect(watch.problems).toHaveLength(1);
+});

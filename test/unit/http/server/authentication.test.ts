@@ -45,6 +45,7 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'DELETE /v1/subscriptions/{name}': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/parked/retry': 'subscriptions:manage',
   'DELETE /v1/subscriptions/{name}/parked/{id}': 'subscriptions:manage',
+  'POST /v1/subscriptions/{name}/resend': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/seek': 'subscriptions:manage',
 };
 const OPERATIONS = Object.entries(openApiDocument('1.0.0').paths ?? {})

@@ -231,3 +231,17 @@ test('a parameter of the query can be a part of the key', async () => {
   for (const order of ['A', 'B', 'A']) answers.push(await send(`printer?order=${order}`, '{"status":"shipped"}'));
   expect(answers.map(({ isDuplicate }) => isDuplicate)).toEqual([false, false, true]);
 });
+
+test('a duplicate with another query counts for the alert of its source, and a plain repetition does not', async () => {
+  await using own = await createTestApp({ sources });
+  const headers = { 'x-event-id': '1' };
+  const put = (query: string) =>
+    own.app.inject({ method: 'PUT', url: `/v1/sources/open?${query}`, headers, payload: '{"status":"paid"}' });
+  const repeats = async () =>
+    /^source_repeats_total\{source="open"\} (\d+)/m.exec((await own.get('/metrics')).body)?.[1];
+  await put('order=1');
+  await put('order=1');
+  expect((await repeats()) ?? '0').toBe('0');
+  expect((await put('order=2')).json()).toMatchObject({ isDuplicate: true });
+  expect(await repeats()).toBe('1');
+});
