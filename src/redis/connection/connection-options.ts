@@ -3,9 +3,6 @@ import { createConnection, isIP } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions, type SentinelConnector } from 'ioredis';
-import { restoreFastStrings } from './fast-strings.ts';
-
-restoreFastStrings();
 
 type Address = { readonly host: string; readonly port: number };
 
