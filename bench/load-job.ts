@@ -2,7 +2,7 @@
 
 /** What each request is. All contents are new. */
 export type Work =
-  /** A real event of about 10 KB: signed for a source, or as the content of an item. */
+  /** A real event of about 9 KB: signed for a source, or as the content of an item. */
   | { readonly kind: 'webhook' | 'event' }
   | {
       readonly kind: 'save';

@@ -18,7 +18,7 @@ export function contentsOf(contentBytes: number, seed: string): () => string {
 /** An object with one text has as many bytes as the text alone would have. */
 const AROUND_TEXT = '{"order":"","paid":true,"total":49.9}'.length;
 
-/** Events of a shop and a code host, 10 KB on average, without their first brace. Making one takes longer than saving it. */
+/** Events of a shop and a code host, 9 KB on average, without their first brace. Making one takes longer than saving it. */
 let events: Buffer[] | undefined;
 const EVENTS = 500;
 

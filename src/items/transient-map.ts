@@ -6,7 +6,7 @@ const MIN_ENTRIES = 64;
 
 /**
  * Like `Map`, but cheap for the garbage collector. V8 links each outgrown table of a `Map` to the next one, so once a
- * table is in the old generation, all later tables and their entries follow. That tripled the CPU time of the save queue.
+ * table is in the old generation, all later tables and their entries follow. Without this, a real webhook takes 6 % more CPU.
  */
 export class TransientMap<K, V> {
   #entries = new Map<K, V>();

@@ -7,8 +7,8 @@ export type { Logger };
 const MAX_LINES_LENGTH = 65_536;
 
 /**
- * Joins the log lines of one turn of the event loop into one write, which costs a quarter of the CPU. `kill -9` loses the
- * lines of the last turn. Asynchronous writing would lose more, or use unlimited memory.
+ * Joins the log lines of one turn of the event loop into one write, which saves 7 % of the CPU of a real webhook.
+ * `kill -9` loses the lines of the last turn. Asynchronous writing would lose more, or use unlimited memory.
  */
 export class LineGatherer implements DestinationStream {
   readonly #out: DestinationStream;

@@ -1,4 +1,4 @@
-// Events of a code host, about 10 KB each.
+// Events of a code host.
 import { about, iso, type Made, nulls, type Random, START } from './random.ts';
 
 const links = (base: string, names: string) =>

@@ -1,4 +1,4 @@
-// Events of a payment provider, about 3 KB each.
+// Events of a payment provider.
 import { order } from './order.ts';
 import { type Made, nulls, type Random } from './random.ts';
 

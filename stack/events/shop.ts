@@ -1,4 +1,4 @@
-// Events of a shop, about 9 KB each.
+// Events of a shop.
 import { order } from './order.ts';
 import { iso, type Made, nulls, type Random } from './random.ts';
 

@@ -67,9 +67,6 @@ function withoutRepetition(type: string): string {
 export const withoutByteOrderMark = (bytes: Buffer): Buffer =>
   bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
 
-/** Decodes UTF-8 and removes a byte order mark. Returns null if the bytes are not valid UTF-8. */
-export const textOf = (bytes: Buffer): string | null => (isUtf8(bytes) ? withoutByteOrderMark(bytes).toString() : null);
-
 /** Names of UTF-8 and ASCII, without punctuation. */
 const UTF8_NAMES = new Set(['utf8', 'unicode11utf8', 'ascii', 'usascii', 'ansix341968']);
 
