@@ -1,7 +1,6 @@
 // Contents, and what makes two items equal.
 import { createHash, hash } from 'node:crypto';
 import { canonicalBytes } from './json/canonical-json.ts';
-import { levelsOf } from './json/json-scan.ts';
 import { markedDigest, spaceOf } from './space.ts';
 
 /** A content exactly as sent: the characters of a string, or the JSON text of any other value. */
@@ -30,9 +29,6 @@ export class EncodedContent implements Content {
 
 /** Levels of objects and arrays. Responses add up to four, and many parsers read 100 by default. */
 export const MAX_CONTENT_LEVELS = 96;
-
-export const isTooDeep = (json: string): boolean =>
-  json.length > 2 * MAX_CONTENT_LEVELS && levelsOf(json) > MAX_CONTENT_LEVELS;
 
 /** The optional members of an item. They are stored and returned as sent. */
 export type ItemDetails = {

@@ -1,6 +1,12 @@
 // Digests and tokens are stored, so no release may change them. Cursors are kept by clients.
 import { expect, test } from 'vitest';
-import { contentDiffers, identityOf, identityOfEvent, isTooDeep, type NewItem } from '../../../src/items/content.ts';
+import {
+  contentDiffers,
+  identityOf,
+  identityOfEvent,
+  MAX_CONTENT_LEVELS,
+  type NewItem,
+} from '../../../src/items/content.ts';
 import { decodeCursor, encodeCursor } from '../../../src/items/list-cursor.ts';
 import { itemTokens, requestToken } from '../../../src/items/request-token.ts';
 
@@ -60,8 +66,8 @@ test.each([
   expect(contentDiffers(sent, saved)).toBe(differs);
 });
 
-test('a content can have 96 levels', () => {
-  expect([96, 97].map((levels) => isTooDeep(`${'['.repeat(levels)}1${']'.repeat(levels)}`))).toEqual([false, true]);
+test('the limit of levels stays, because it decides whether a webhook is stored as JSON or as text', () => {
+  expect(MAX_CONTENT_LEVELS).toBe(96);
 });
 
 test('a cursor has the text that earlier releases gave out', () => {
