@@ -118,6 +118,15 @@ test.skipIf(!hasBrowser)('a page without a bundler uses it, over plain http too'
   expect(seen.errors).toEqual([]);
 });
 
+/** Whether a process of this group is left. */
+function isRunning(group: number): boolean {
+  try {
+    return process.kill(-group, 0);
+  } catch {
+    return false;
+  }
+}
+
 test('the service starts everything, keeps its data in the folder, and brings the client and the items command', async () => {
   const project = await projectWith();
   const port = await (await opened(Ports.reserve())).get('nginx');
@@ -134,7 +143,9 @@ test('the service starts everything, keeps its data in the folder, and brings th
     expect(exported).toBe('{"content":{"order":17}}\n');
     process.kill(-up.pid!, 'SIGTERM');
     await once(up, 'exit');
-    await expect.poll(isReady).toBe(false);
+    // npx ends first. The next start needs the ports of all programs.
+    await expect.poll(() => isRunning(up.pid!)).toBe(false);
+    expect(await isReady()).toBe(false);
   }
   expect(readdirSync(join(project.dir, 'items-data'))).toContain('redis');
 });
