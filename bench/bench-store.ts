@@ -9,7 +9,7 @@ import { waitFor } from '../stack/wait.ts';
 const { PARTITIONS, INDEX_BUCKETS } = settingsSchema.shape;
 
 /** What an instance without settings uses. */
-export const DEFAULT_SPACE: Keyspace = {
+export const DEFAULT_KEYSPACE: Keyspace = {
   prefix: '',
   partitions: PARTITIONS.parse(undefined),
   buckets: INDEX_BUCKETS.parse(undefined),
@@ -39,7 +39,7 @@ export async function openBenchStore(
         sentinelUsername: username,
         sentinelPassword: password,
       },
-      space: DEFAULT_SPACE,
+      keyspace: DEFAULT_KEYSPACE,
       acks: 'all',
       ackTimeoutMs: 5_000,
       deadlineMs: 10_000,

@@ -3,12 +3,12 @@ import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
 import { batchAnswer, batchBody } from './batch-schemas.ts';
 import { stats } from './item-schemas.ts';
-import { batchQuery, feedQuery } from '../../src/http/server/queries.ts';
+import { batchQuery, feedQuery } from '../../src/http/request/queries.ts';
 import { bodyOf, CURSOR, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
 import { headersOf, LENIENT, MINIMAL, prefer, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { problemResponses } from './problem-responses.ts';
-import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/server/limits.ts';
+import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/limits/limits.ts';
 
 const { 'X-Request-Id': requestId, 'Idempotency-Key': key, 'Last-Event-ID': lastEventId } = REQUEST_HEADERS;
 

@@ -1,6 +1,6 @@
 // Schemas of batches and streams.
 import { z } from 'zod';
-import { MAX_BATCH_ITEMS } from '../../src/http/server/limits.ts';
+import { MAX_BATCH_ITEMS } from '../../src/http/limits/limits.ts';
 import { newItem } from '../../src/http/save/item-body.ts';
 import { contentDiffers, item, itemId, original } from './item-schemas.ts';
 import { problemCodes, problemDetail } from './problem-schemas.ts';

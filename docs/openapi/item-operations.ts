@@ -1,9 +1,9 @@
 // The operations on single items: save, read, list, look up, erase.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { listQuery } from '../../src/http/server/queries.ts';
+import { listQuery } from '../../src/http/request/queries.ts';
 import { newItem } from '../../src/http/save/item-body.ts';
-import type { ProblemCode } from '../../src/http/server/problems.ts';
+import type { ProblemCode } from '../../src/http/response/problems.ts';
 import { contentDiffers, expiredItem, item, itemId, itemPage, lookupResult } from './item-schemas.ts';
 import { lookupExpired, lookupMiss } from './problem-schemas.ts';
 import { CURSOR, IDENTITY, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';

@@ -1,7 +1,7 @@
 // The problem responses in the OpenAPI document.
 import type { ZodOpenApiResponseObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { z } from 'zod';
-import { hasRetryAfter, type ProblemCode, PROBLEMS } from '../../src/http/server/problems.ts';
+import { hasRetryAfter, type ProblemCode, PROBLEMS } from '../../src/http/response/problems.ts';
 import { pascalCase, type ProblemSchema, problemSchemas } from './problem-schemas.ts';
 import { type HeaderName, headersOf } from './headers.ts';
 

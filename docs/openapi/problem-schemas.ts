@@ -1,6 +1,6 @@
 // A schema for each problem, created from `PROBLEMS`.
 import { z } from 'zod';
-import { PROBLEMS, type ProblemCode } from '../../src/http/server/problems.ts';
+import { PROBLEMS, type ProblemCode } from '../../src/http/response/problems.ts';
 import { comparedContent, contentDiffers, cursor, expiredItem, original } from './item-schemas.ts';
 
 export const problemCodes = Object.keys(PROBLEMS) as ProblemCode[];

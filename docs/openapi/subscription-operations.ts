@@ -1,7 +1,7 @@
 // Operations of workers and operators on subscriptions.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { matchesQuery, parkedQuery } from '../../src/http/server/queries.ts';
+import { matchesQuery, parkedQuery } from '../../src/http/request/queries.ts';
 import {
   pullBody,
   receiverBody,

@@ -177,7 +177,7 @@ async function repair(
   await restoreLabel(context);
   let givenUp = 0;
   for (const state of await pairing.allStates()) {
-    for await (const segment of new PartitionReader(context.ledger.space, state).catalog.allAfter(NO_ID)) {
+    for await (const segment of new PartitionReader(context.ledger.keyspace, state).catalog.allAfter(NO_ID)) {
       await damage.check(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
     }

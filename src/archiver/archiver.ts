@@ -105,7 +105,7 @@ export class Archiver {
     const startedAtMs = Date.now();
     const { states, isComplete } = await this.journal.write();
     this.states = states;
-    const hasAll = states.length === ledger.space.partitions;
+    const hasAll = states.length === ledger.keyspace.partitions;
     if (isComplete && hasAll) this.completeAtMs = startedAtMs;
     if (states.some(hasErasures) && performance.now() - this.#earlySweepMs > limits.sweepMs) {
       this.#earlySweepMs = performance.now();

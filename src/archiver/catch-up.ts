@@ -61,8 +61,8 @@ export async function catchUp(
 }
 
 /** Instances that could not read the archive at their start may have given an empty Redis another layout. */
-function checkLayout({ ledger: { space } }: Context, { newest: { meta } }: Journaled): void {
-  if (Number(meta['partitions']) === space.partitions && Number(meta['buckets']) === space.buckets) return;
+function checkLayout({ ledger: { keyspace } }: Context, { newest: { meta } }: Journaled): void {
+  if (Number(meta['partitions']) === keyspace.partitions && Number(meta['buckets']) === keyspace.buckets) return;
   const layout = `PARTITIONS=${meta['partitions']} and INDEX_BUCKETS=${meta['buckets']}`;
   throw new ArchiveError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
 }
@@ -100,7 +100,7 @@ class PartitionCatchUp {
     const { state, journaled } = found;
     this.#context = context;
     this.#found = found;
-    this.#reader = new PartitionReader(context.ledger.space, state);
+    this.#reader = new PartitionReader(context.ledger.keyspace, state);
     this.#round = Math.max(state.round, journaled.newest.round) + 1;
     this.#expired = journaled.newest.expired;
   }
@@ -200,7 +200,7 @@ class PartitionCatchUp {
   readonly #isErased = ({ id, partition }: ItemKey): boolean => this.#found.erased.has(`${id}-${partition}`);
 
   readonly #entryOf = ({ digest, id }: ItemKey): IndexEntry => [
-    `${bucketOf(this.#context.ledger.space, digest)}`,
+    `${bucketOf(this.#context.ledger.keyspace, digest)}`,
     digest,
     id,
   ];

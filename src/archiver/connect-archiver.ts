@@ -25,11 +25,11 @@ export function connectToRedis(
   observer: TopologyObserver & AckObserver,
 ): RedisConnection {
   const access = accessOf(config);
-  const space = new StoredKeyspace(config.REDIS_KEY_PREFIX);
+  const keyspace = new StoredKeyspace(config.REDIS_KEY_PREFIX);
   const { ACKS: acks, ACK_TIMEOUT_MS: ackTimeoutMs, REPLICA_GRACE_MS: replicaGraceMs, DURABILITY } = config;
   const open = access.target.kind === 'migrating' ? openMigration : openMasters;
   const topology = open(
-    { access, space, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk' },
+    { access, keyspace, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk' },
     observer,
   );
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
@@ -37,7 +37,7 @@ export function connectToRedis(
     async ledger() {
       const { obstacles } = topology.setup;
       if (obstacles?.length !== 0) throw new Error(obstacles?.[0]?.text ?? 'Redis has not responded yet');
-      return openLedger(topology, space, observer, metaInArchive);
+      return openLedger(topology, keyspace, observer, metaInArchive);
     },
     close: () => topology.close(REDIS_GRACE_MS),
   };

@@ -40,7 +40,7 @@ export class Damage {
   /** Call it with a segment that cannot be read. Returns whether it has written it again. */
   async found(state: PartitionState, segment: Segment): Promise<boolean> {
     const { ledger, observer } = this.#context;
-    const current = await new PartitionReader(ledger.space, state).catalog.continuing(idBefore(segment.last));
+    const current = await new PartitionReader(ledger.keyspace, state).catalog.continuing(idBefore(segment.last));
     if (current.name !== segment.name) {
       this.lost.delete(segment.name);
     } else if (!isOnlyCopy(segment, state)) {
@@ -63,7 +63,7 @@ export class Damage {
   }
 
   async checkSome(state: PartitionState): Promise<void> {
-    const { catalog } = new PartitionReader(this.#context.ledger.space, state);
+    const { catalog } = new PartitionReader(this.#context.ledger.keyspace, state);
     const segments = await catalog.after(this.#sampled.get(state.partition) ?? NO_ID, SAMPLED_SEGMENTS);
     for (const segment of segments) await this.check(state, segment);
     this.#sampled.set(state.partition, segments.at(SAMPLED_SEGMENTS - 1)?.last ?? NO_ID);

@@ -88,7 +88,7 @@ export class Journal {
     let after = latest(state.journaled, sealed, state.left);
     let last = after;
     if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
-      const reader = new PartitionReader(this.#context.ledger.space, state);
+      const reader = new PartitionReader(this.#context.ledger.keyspace, state);
       for await (const read of reader.items({ after, last: tail })) {
         for (const item of read.items) writer.add(item);
         last = read.last;

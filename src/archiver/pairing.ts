@@ -59,7 +59,7 @@ export class Pairing {
   /** The same, but throws unless all partitions can be worked on. */
   async allStates(isForJournal = false): Promise<PartitionState[]> {
     const states = await this.states(isForJournal);
-    if (states.length === this.#context.ledger.space.partitions) return states;
+    if (states.length === this.#context.ledger.keyspace.partitions) return states;
     throw this.problem === null ? new Interrupted('some partitions are not available') : refusal(this.problem);
   }
 
@@ -95,7 +95,7 @@ export class Pairing {
   async #begin(): Promise<string> {
     const { ledger, files, observer } = this.#context;
     const look = await ledger.states({ archive: null, roundOf: () => 0 });
-    if (look.length < ledger.space.partitions) throw new Interrupted('some partitions are not available');
+    if (look.length < ledger.keyspace.partitions) throw new Interrupted('some partitions are not available');
     if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
       throw refusal(
         `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "The archive is lost" in docs/archive.md`,

@@ -93,7 +93,7 @@ export async function copyFromRedis(
   range: IdRange,
   { version, maxBytes, lines }: CopyOptions,
 ): Promise<{ readonly segment: Segment; readonly writer: FileWriter }> {
-  const reader = new PartitionReader(ledger.space, state);
+  const reader = new PartitionReader(ledger.keyspace, state);
   const writer = new FileWriter();
   const { partition } = state;
   const { after } = range;

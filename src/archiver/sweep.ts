@@ -236,6 +236,6 @@ export class Sweeper {
   }
 
   #readerOf(state: PartitionState): PartitionReader {
-    return new PartitionReader(this.#context.ledger.space, state);
+    return new PartitionReader(this.#context.ledger.keyspace, state);
   }
 }

@@ -36,7 +36,7 @@ export class ChainPlan {
     const listed = await Array.fromAsync(listSegments(context.files, state.partition));
     const usable = await usableSegments(context, state, journaled, listed);
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
-    const { catalog } = new PartitionReader(context.ledger.space, state);
+    const { catalog } = new PartitionReader(context.ledger.keyspace, state);
     const found = new Set(usable.map(rangeText));
     const known = (await Array.fromAsync(catalog.allAfter(NO_ID))).filter(
       (segment) => !isAfter(segment.last, earliest(state.left, state.sealed)) && !found.has(rangeText(segment)),

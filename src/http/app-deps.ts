@@ -14,8 +14,8 @@ import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 import type { StatusBoard } from '../status/board.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
-import type { ENDLESS_TIMES } from './server/limits.ts';
-import type { RateLimit } from './server/rate-limit.ts';
+import type { ENDLESS_TIMES } from './limits/limits.ts';
+import type { RateLimit } from './limits/rate-limit.ts';
 
 /** For metrics and health checks. */
 export type OpsDeps = {

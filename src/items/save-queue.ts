@@ -1,7 +1,7 @@
 // Saves items. Requests for the same item share a save. It goes through these steps until each of them has its response:
 //
 //   step    ends when                                         next     the client gets
-//   queue   its shard commits the next batch, see lane.ts     commit
+//   queue   its shard commits the next batch, see commit-queue.ts     commit
 //   commit  the store has decided                                      201, 409 duplicate, or 422 key reused
 //           … but not about a request that came later         queue
 //           another instance is saving the item               busy
@@ -15,7 +15,7 @@
 // accepts none (503). `PendingSave.settle` decides what follows a commit.
 import type { Identity } from './content.ts';
 import { ServiceFailure } from './errors.ts';
-import { Lane } from './lane.ts';
+import { CommitQueue } from './commit-queue.ts';
 import { PendingSave } from './pending-save.ts';
 import type { Clock, OpenStore, Verdict } from './ports.ts';
 import { retryDelayMs } from './retry.ts';
@@ -47,7 +47,7 @@ type SaveQueueOptions = {
   readonly maxBusyMs: number;
 };
 
-/** Lanes that were idle for this long can be removed. The names of shards change with their nodes. */
+/** Queues that were idle for this long can be removed. The names of shards change with their nodes. */
 const MAX_IDLE_MS = 60_000;
 /** The share of the queue that shards without a master can fill. The rest is for the others. */
 const MAX_FAILING_SHARE = 0.75;
@@ -57,7 +57,7 @@ export class SaveQueue {
   readonly #options: SaveQueueOptions;
   readonly #byIdentity = new TransientMap<string, PendingSave>();
   /** By the name of their shard. */
-  readonly #lanes = new Map<string, Lane>();
+  readonly #queues = new Map<string, CommitQueue>();
   /** Saves that wait for their retry. */
   readonly #retries: PendingSave[] = [];
   #pending = 0;
@@ -97,14 +97,14 @@ export class SaveQueue {
       inFlight.join(request, waiter);
       return;
     }
-    const lane = this.#laneOf(request.identity);
+    const queue = this.#queueOf(request.identity);
     // Reject at once what would fail at its deadline.
-    if (lane.waitMs > request.deadlineMs - this.#deps.clock.nowMs())
+    if (queue.waitMs > request.deadlineMs - this.#deps.clock.nowMs())
       return waiter(new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late'));
     this.#pending++;
     const save = new PendingSave(request, waiter, this.#onAnswer);
     this.#byIdentity.set(save.identity.hex, save);
-    lane.add(save);
+    queue.add(save);
   }
 
   /** Rejects new saves and resolves when all accepted ones are finished. */
@@ -124,7 +124,7 @@ export class SaveQueue {
   #isFullFor(identity: Identity): boolean {
     const { maxPendingSaves } = this.#options;
     if (this.#pending < maxPendingSaves * MAX_FAILING_SHARE) return false;
-    return this.#pending >= maxPendingSaves || (this.#lanes.size > 1 && this.#laneOf(identity).isFailing);
+    return this.#pending >= maxPendingSaves || (this.#queues.size > 1 && this.#queueOf(identity).isFailing);
   }
 
   readonly #onAnswer = (identity: Identity, result: SaveOutcome | Error): void => {
@@ -139,24 +139,24 @@ export class SaveQueue {
 
   readonly #end = (save: PendingSave): void => this.#byIdentity.delete(save.identity.hex);
 
-  #laneOf(identity: Identity): Lane {
+  #queueOf(identity: Identity): CommitQueue {
     const shard = this.#deps.store.saves.shardOf(identity);
-    return this.#lanes.get(shard) ?? this.#openLane(shard);
+    return this.#queues.get(shard) ?? this.#openQueue(shard);
   }
 
-  #openLane(shard: string): Lane {
+  #openQueue(shard: string): CommitQueue {
     const idleSinceMs = this.#deps.clock.nowMs() - MAX_IDLE_MS;
-    for (const [name, lane] of this.#lanes) if (lane.isIdleSince(idleSinceMs)) this.#lanes.delete(name);
+    for (const [name, queue] of this.#queues) if (queue.isIdleSince(idleSinceMs)) this.#queues.delete(name);
     const { store, clock, observer } = this.#deps;
-    const lane = new Lane({
+    const queue = new CommitQueue({
       store: store.saves,
       clock,
       committed: (batchSize, durationMs) => observer.committed(batchSize, durationMs),
       settled: this.#settled,
       expired: this.#end,
     });
-    this.#lanes.set(shard, lane);
-    return lane;
+    this.#queues.set(shard, queue);
+    return queue;
   }
 
   readonly #settled = (save: PendingSave, result: Verdict | Error, sentMs: number): void => {
@@ -164,7 +164,7 @@ export class SaveQueue {
     const { clock, random } = this.#deps;
     const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
     if (next === null) return this.#end(save);
-    if (next === 'queue') return this.#laneOf(save.identity).add(save);
+    if (next === 'queue') return this.#queueOf(save.identity).add(save);
     // One retry for all. Thousands of single ones would keep the process too busy to reconnect.
     if (this.#retries.push(save) > 1) return;
     void clock.delay(retryDelayMs(random())).then(() => this.#retryAll());
@@ -172,6 +172,6 @@ export class SaveQueue {
 
   #retryAll(): void {
     // Their items may have moved to other shards.
-    for (const save of this.#retries.splice(0)) this.#laneOf(save.identity).add(save);
+    for (const save of this.#retries.splice(0)) this.#queueOf(save.identity).add(save);
   }
 }

@@ -29,7 +29,7 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
   const store = openStore(settings, observeStore(metrics, createLogger('silent')));
   try {
     await readLayout(store);
-    return await store.obstaclesFor({ version, layout: settings.space });
+    return await store.obstaclesFor({ version, layout: settings.keyspace });
   } catch (error) {
     const causes = [(error as Error).message, ...store.setup.problems.map(({ text }) => text)];
     return [`The data could not be checked: ${causes.join('; ')}`];

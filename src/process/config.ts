@@ -1,7 +1,7 @@
 // Reads the settings from an environment, and checks what the schema cannot express.
 import type { z } from 'zod';
 import { noFile } from '../access/json-file.ts';
-import { trustedProxies } from '../http/server/trusted-proxy.ts';
+import { trustedProxies } from '../http/access/trusted-proxy.ts';
 import type { StoreAccess, StoreTarget } from '../redis/connection/connection-options.ts';
 import { SECRET_SETTINGS, settingsSchema } from './settings.ts';
 

@@ -8,9 +8,9 @@ import type { AppDeps } from '../http/app-deps.ts';
 import { accessOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { BatchAdmission } from '../http/save/batch-admission.ts';
-import { RateLimit } from '../http/server/rate-limit.ts';
-import { ENDLESS_TIMES } from '../http/server/limits.ts';
-import { trustedProxies } from '../http/server/trusted-proxy.ts';
+import { RateLimit } from '../http/limits/rate-limit.ts';
+import { ENDLESS_TIMES } from '../http/limits/limits.ts';
+import { trustedProxies } from '../http/access/trusted-proxy.ts';
 import { systemClock } from '../items/ports.ts';
 import { SaveQueue } from '../items/save-queue.ts';
 import { inSpace } from '../items/space.ts';
@@ -240,7 +240,7 @@ function openRateLimit(config: Config): RateLimit | null {
 export function storeSettings(config: Config): StoreSettings {
   return {
     access: accessOf(config),
-    space: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },
+    keyspace: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },
     acks: config.ACKS,
     ackTimeoutMs: config.ACK_TIMEOUT_MS,
     replicaGraceMs: config.REPLICA_GRACE_MS,

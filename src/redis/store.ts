@@ -27,9 +27,9 @@ import { openMigration } from './topology/open-migration.ts';
 
 export const CONNECTIONS: readonly ConnectionName[] = ['commit', 'command', 'read', 'feed', 'watch', 'sentinel'];
 
-export type StoreSettings = Omit<TopologySettings, 'space'> & {
+export type StoreSettings = Omit<TopologySettings, 'keyspace'> & {
   /** The layout is for an empty Redis. Data keeps the one that it has. */
-  readonly space: Keyspace;
+  readonly keyspace: Keyspace;
   /** How long to retry reads and erasures. */
   readonly deadlineMs: number;
   /** How long contents are kept. Undefined: for ever. */
@@ -61,21 +61,21 @@ export type RedisStore = OpenStore & {
 /** Opens the connections and returns at once, even if Redis is unreachable. */
 export function openStore(settings: StoreSettings, observers: StoreObservers, hooks: StoreHooks = {}): RedisStore {
   const { deadlineMs, contentRetentionMs } = settings;
-  const space = new StoredKeyspace(settings.space.prefix);
+  const keyspace = new StoredKeyspace(settings.keyspace.prefix);
   const { kind } = settings.access.target;
-  const topology = (kind === 'migrating' ? openMigration : openMasters)({ ...settings, space }, observers);
+  const topology = (kind === 'migrating' ? openMigration : openMasters)({ ...settings, keyspace }, observers);
   const { shards, setup } = topology;
   const loss = shards.isCluster
     ? null
-    : new DataLoss(space, {
+    : new DataLoss(keyspace, {
         noticed: (text) => observers.dataNoticed('error', text),
         reported: (report) => setup.noteDataLoss(report),
       });
   const data = new StoredData({
     loss,
     shards,
-    space,
-    whenEmpty: settings.space,
+    keyspace,
+    whenEmpty: settings.keyspace,
     kind,
     notice: (level, text) => observers.dataNoticed(level, text),
   });
@@ -102,7 +102,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         return verdicts;
       },
     },
-    partitions: () => space.partitions,
+    partitions: () => keyspace.partitions,
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
     items,
     deliveries,
@@ -133,7 +133,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     async checkDataVersion() {
       // A rejected write is no obstacle to the next one.
       if (!setup.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
-      if (space.layout !== null) return data.check();
+      if (keyspace.layout !== null) return data.check();
       if (await archive.watch.isRedisOlder()) throw new Error('Redis is older than the archive');
       try {
         const mismatch = await data.check();

@@ -68,8 +68,8 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
  * (Redis 6.0.9).
  */
 async function limitHandOver(move: Move): Promise<void> {
-  const { space, partition, source, target, mover, lock } = move;
-  const limit = `${recordKeyPrefix(space, partition)}hand-over`;
+  const { keyspace, partition, source, target, mover, lock } = move;
+  const limit = `${recordKeyPrefix(keyspace, partition)}hand-over`;
   await sendImported(target, [
     ['SET', limit, '1', 'PX', HAND_OVER_MS],
     ['WATCH', limit],

@@ -41,12 +41,12 @@ const EXPIRE_IF_IMPORTING = `
 
 /** Throws if instances would still save in the set only, or if the cluster has other items. */
 export async function importSet(set: WatchedShard, resharding: Resharding): Promise<void> {
-  const { watch, access, space, say } = resharding;
+  const { watch, access, keyspace, say } = resharding;
   const shardOf = (partition: number): WatchedShard => watch.shardOf(partition) as WatchedShard;
-  const locks = allPartitions(space).map((partition) => partitionLockKey(space, partition));
+  const locks = allPartitions(keyspace).map((partition) => partitionLockKey(keyspace, partition));
   const [holders] = await ask(set.master as string, access, [['MGET', ...locks]]);
   await checkInstances(set, resharding);
-  const left = allPartitions(space).filter((partition) => (holders as unknown[])[partition] !== IN_CLUSTER);
+  const left = allPartitions(keyspace).filter((partition) => (holders as unknown[])[partition] !== IN_CLUSTER);
   for (const partition of left) await reserve(partition, shardOf(partition), resharding);
   await prepareSet(set, resharding);
   // One at a time for each master of the cluster.
@@ -55,7 +55,7 @@ export async function importSet(set: WatchedShard, resharding: Resharding): Prom
       await moveWithRetries(resharding, partition, () => importPartition(resharding, partition, set));
     }
   };
-  const results = await Promise.allSettled([...Map.groupBy(allPartitions(space), shardOf).values()].map(moveAll));
+  const results = await Promise.allSettled([...Map.groupBy(allPartitions(keyspace), shardOf).values()].map(moveAll));
   const failed = results.find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
   say('The cluster has all items. Unset REDIS_SENTINELS, restart the instances, and stop the Sentinel set.');
@@ -63,21 +63,21 @@ export async function importSet(set: WatchedShard, resharding: Resharding): Prom
 
 /** Blocks saves by instances without REDIS_CLUSTER, and arranges the data as a cluster needs it. */
 async function prepareSet(set: WatchedShard, resharding: Resharding): Promise<void> {
-  const { access, space } = resharding;
+  const { access, keyspace } = resharding;
   using locking = await connectToOne(set.master as string, access);
-  await confirm(locking, set, [['SET', setLockKey(space), '1']]);
+  await confirm(locking, set, [['SET', setLockKey(keyspace), '1']]);
   // Such an instance could have started meanwhile.
   await checkInstances(set, resharding);
   // The check can take longer than a failover.
   using master = await connectToOne(set.master as string, access);
-  await spreadRecords(master, space);
+  await spreadRecords(master, keyspace);
 }
 
 /**
  * Waits until all instances are connected to both the set and the cluster. Their connections then have a different name. Other
  * instances would save in the set only, or in another cluster.
  */
-async function checkInstances(set: WatchedShard, { watch, access, space }: Resharding): Promise<void> {
+async function checkInstances(set: WatchedShard, { watch, access, keyspace }: Resharding): Promise<void> {
   const countAt = async (master: string, name: string): Promise<number> => {
     const [clients] = await ask(master, access, [['CLIENT', 'LIST']]);
     return String(clients).split(` name=${name} `).length - 1;
@@ -87,15 +87,15 @@ async function checkInstances(set: WatchedShard, { watch, access, space }: Resha
   await until(what, async () => {
     const master = set.master as string;
     const inSet = await countAt(master, 'items-migrating-commit');
-    const masters = new Set(allPartitions(space).map((partition) => watch.shardOf(partition)?.master as string));
+    const masters = new Set(allPartitions(keyspace).map((partition) => watch.shardOf(partition)?.master as string));
     const inCluster = await Promise.all([...masters].map((each) => countAt(each, 'items-migrating-commit')));
     return (await countAt(master, 'items-commit')) === 0 && inCluster.every((count) => count === inSet);
   });
 }
 
 /** Locks a partition of the cluster until it has been imported. Throws if it has items that do not come from the set. */
-async function reserve(partition: number, to: WatchedShard, { space, access }: Resharding): Promise<void> {
-  const lock = partitionLockKey(space, partition);
+async function reserve(partition: number, to: WatchedShard, { keyspace, access }: Resharding): Promise<void> {
+  const lock = partitionLockKey(keyspace, partition);
   using target = await connectToOne(to.master as string, access);
   const [keys, holder] = await sendAll(target, [
     ['CLUSTER', 'COUNTKEYSINSLOT', slotOf(partition)],
@@ -113,10 +113,10 @@ async function reserve(partition: number, to: WatchedShard, { space, access }: R
  * Moves the records of idempotency keys to their partitions, where a cluster has them. Data that began in format 2 has all of
  * them in one slot, see `Layout`. Can be repeated.
  */
-export async function spreadRecords(master: Redis, space: Keyspace): Promise<void> {
-  const former = recordKeyPrefix(space, 'k');
+export async function spreadRecords(master: Redis, keyspace: Keyspace): Promise<void> {
+  const former = recordKeyPrefix(keyspace, 'k');
   for await (const names of keysLike(master, `${former}*`)) {
-    const moves = names.map((name) => ['RENAMENX', name, recordKey(space, name.slice(former.length))] as const);
+    const moves = names.map((name) => ['RENAMENX', name, recordKey(keyspace, name.slice(former.length))] as const);
     await sendAll(master, moves).catch((error: Error) => {
       // All commands were sent, and a record can expire before its own arrives.
       if (!error.message.includes('no such key')) throw error;
@@ -131,7 +131,7 @@ export async function spreadRecords(master: Redis, space: Keyspace): Promise<voi
 async function importPartition(resharding: Resharding, partition: number, set: WatchedShard): Promise<string> {
   const to = resharding.watch.shardOf(partition) as WatchedShard;
   using move = await openMove(resharding, partition, set, to);
-  const { space, source, target, mover, lock } = move;
+  const { keyspace, source, target, mover, lock } = move;
   const isReserved = (await target.get(lock)) === IMPORTING;
   if ((await source.get(lock)) === IN_CLUSTER) {
     await checkCopy(move);
@@ -143,7 +143,7 @@ async function importPartition(resharding: Resharding, partition: number, set: W
   await checkOrder(move);
   try {
     await begin(move);
-    await clearPartition(target, space, partition, lock);
+    await clearPartition(target, keyspace, partition, lock);
     return await copyAndHandOver(move, async (lockedAtMs) => {
       // In one step, because the lock could expire now.
       const isMarked = await source.eval(MARK_IF_LOCKED, 1, lock, mover, IN_CLUSTER);
@@ -158,9 +158,9 @@ async function importPartition(resharding: Resharding, partition: number, set: W
 }
 
 /** Throws if items wait for others with the same order key, which may be in another partition. */
-async function checkOrder({ space, source }: Move): Promise<void> {
-  for (const name of await source.smembers(subscriptionsKey(space, 0))) {
-    if ((await source.exists(keysOfSubscription(space, 0, name).lanes)) === 1) {
+async function checkOrder({ keyspace, source }: Move): Promise<void> {
+  for (const name of await source.smembers(subscriptionsKey(keyspace, 0))) {
+    if ((await source.exists(keysOfSubscription(keyspace, 0, name).orderQueues)) === 1) {
       throw new Error(
         `a Redis Cluster cannot keep the order of items: remove orderKey from the subscription "${name}", and repeat the command`,
       );

@@ -17,20 +17,20 @@ import { begin, connectToMove, copyAndHandOver, openMove, type Resharding, unloc
  */
 export async function movePartition(resharding: Resharding, partition: number, to: WatchedShard): Promise<string> {
   using move = await openMove(resharding, partition, resharding.watch.shardOf(partition), to);
-  const { space, source, target } = move;
+  const { keyspace, source, target } = move;
   const [sourceId, targetId] = [await idOf(source), await idOf(target)];
   try {
     await begin(move);
     await learnOwner(target, partition, sourceId);
     // Fails if the target has the slot. So nothing is deleted there.
     await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
-    await clearPartition(target, space, partition);
+    await clearPartition(target, keyspace, partition);
     const moved = await copyAndHandOver(move, (lockedAtMs) => handOver(move, targetId, lockedAtMs));
-    await removeCopy(source, space, partition, targetId).catch(() => {});
+    await removeCopy(source, keyspace, partition, targetId).catch(() => {});
     return moved;
   } catch (error) {
     // Does nothing if the target has the slot, or if another process moves it.
-    const takeBack = async () => (await unlock(move)) && removeCopy(target, space, partition, sourceId);
+    const takeBack = async () => (await unlock(move)) && removeCopy(target, keyspace, partition, sourceId);
     await takeBack().catch(() => {});
     throw error;
   }
@@ -51,9 +51,9 @@ async function learnOwner(target: Redis, partition: number, ownerId: string): Pr
 }
 
 /** Removes the partition from a master that does not have the slot. Throws if it has. */
-async function removeCopy(master: Redis, space: Keyspace, partition: number, ownerId: string): Promise<void> {
+async function removeCopy(master: Redis, keyspace: Keyspace, partition: number, ownerId: string): Promise<void> {
   await sendAll(master, [setSlot(partition, 'IMPORTING', ownerId)]);
-  await clearPartition(master, space, partition);
+  await clearPartition(master, keyspace, partition);
   await sendAll(master, [setSlot(partition, 'STABLE')]);
 }
 
@@ -61,9 +61,9 @@ async function removeCopy(master: Redis, space: Keyspace, partition: number, own
  * Removes the partial copies that interrupted moves have left at this master. With them, it could neither leave the cluster
  * nor become a replica.
  */
-export async function removeCopies({ watch, access, space }: Resharding, address: string): Promise<void> {
+export async function removeCopies({ watch, access, keyspace }: Resharding, address: string): Promise<void> {
   const nodes = await nodesSeenBy(address, access);
-  const others = allPartitions(space).flatMap((partition) => {
+  const others = allPartitions(keyspace).flatMap((partition) => {
     const owner = nodes.find((node) => node.address === watch.shardOf(partition)?.master);
     return owner === undefined || owner.isMyself ? [] : [{ partition, ownerId: owner.id }];
   });
@@ -71,7 +71,7 @@ export async function removeCopies({ watch, access, space }: Resharding, address
   const counts = await ask(address, access, count);
   for (const { partition, ownerId } of others.filter((_, i) => counts[i] !== 0)) {
     using master = await connectToMove(partition, address, access);
-    await removeCopy(master, space, partition, ownerId);
+    await removeCopy(master, keyspace, partition, ownerId);
   }
   // While a master imports a slot, it ignores who has it.
   const stopImports = others.map(({ partition }) => setSlot(partition, 'STABLE'));

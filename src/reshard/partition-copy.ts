@@ -34,7 +34,7 @@ export const MOVING = 'moving';
 export const ERASED = 'erased ';
 
 export class PartitionCopy {
-  readonly #space: Keyspace;
+  readonly #keyspace: Keyspace;
   readonly #partition: number;
   readonly #source: Redis;
   readonly #target: Redis;
@@ -46,13 +46,13 @@ export class PartitionCopy {
   copied = 0;
 
   /** `target` must have the slot or be importing it. */
-  constructor(space: Keyspace, partition: number, source: Redis, target: Redis) {
-    this.#space = space;
+  constructor(keyspace: Keyspace, partition: number, source: Redis, target: Redis) {
+    this.#keyspace = keyspace;
     this.#partition = partition;
     this.#source = source;
     this.#target = target;
-    this.#items = itemsKey(space, partition);
-    this.#counts = countsKey(space, partition);
+    this.#items = itemsKey(keyspace, partition);
+    this.#counts = countsKey(keyspace, partition);
   }
 
   /** Copies all but the items of the last moment. */
@@ -63,9 +63,9 @@ export class PartitionCopy {
       ['XDEL', this.#items, '0-1'],
     ]);
     const [last] = (await this.#source.xrevrange(this.#items, '+', '-', 'COUNT', 1)) as [string, string[]][];
-    await this.#copyWhole(indexKeys(this.#space, this.#partition));
+    await this.#copyWhole(indexKeys(this.#keyspace, this.#partition));
     // Redis 7.4 and later search only the slot of this pattern, others all keys.
-    const records = `${recordKeyPrefix(this.#space, this.#partition)}*`;
+    const records = `${recordKeyPrefix(this.#keyspace, this.#partition)}*`;
     for await (const names of keysLike(this.#source, records)) await this.#copyRecords(names);
     // The items that the copied index has; then newer ones, until few are left.
     while ((await this.#copyItems(last?.[0] ?? '0-0')) > 0);
@@ -84,19 +84,19 @@ export class PartitionCopy {
     await sendImported(this.#target, deletions);
     await this.#copyIndexEntries(erased.map(([, digest]) => new Identity(digest.toString('hex'))));
     // Whole, because takes change subscriptions all the time until the partition is locked.
-    const names = subscriptionsKey(this.#space, this.#partition);
+    const names = subscriptionsKey(this.#keyspace, this.#partition);
     const subscriptions = await this.#source.smembers(names);
     await this.#copyWhole([
-      ...smallKeys(this.#space, this.#partition),
+      ...smallKeys(this.#keyspace, this.#partition),
       this.#counts,
       names,
-      ...subscriptions.flatMap((name) => Object.values(keysOfSubscription(this.#space, this.#partition, name))),
+      ...subscriptions.flatMap((name) => Object.values(keysOfSubscription(this.#keyspace, this.#partition, name))),
     ]);
     await sendImported(this.#target, [['HDEL', this.#counts, MOVING, ...erased.map(([field]) => field)]]);
     await this.#finishLog();
     const sizes: Command[] = [
       ['XLEN', this.#items],
-      ...indexKeys(this.#space, this.#partition).map((name): Command => ['HLEN', name]),
+      ...indexKeys(this.#keyspace, this.#partition).map((name): Command => ['HLEN', name]),
     ];
     const [here, there] = await Promise.all([sendAll(this.#source, sizes), sendImported(this.#target, sizes)]);
     if (!isDeepStrictEqual(here, there)) throw new Error('the copy differs');
@@ -115,7 +115,7 @@ export class PartitionCopy {
 
   /** Copies the next items, and returns how many. With `indexed`: only up to this id, and without their index entries. */
   async #copyItems(indexed?: string): Promise<number> {
-    const logs = redisLogs(this.#space);
+    const logs = redisLogs(this.#keyspace);
     const { entries } = await logs.part(this.#source, {
       partition: this.#partition,
       order: 'asc',
@@ -138,8 +138,8 @@ export class PartitionCopy {
   /** Makes the index of the target equal to that of the source for these identities, whether they were saved or erased. */
   async #copyIndexEntries(identities: readonly Identity[]): Promise<void> {
     const places = identities.map((identity) => {
-      const { bucket } = placeOf(this.#space, identity);
-      return [indexKey(this.#space, this.#partition, bucket), identity.digest] as const;
+      const { bucket } = placeOf(this.#keyspace, identity);
+      return [indexKey(this.#keyspace, this.#partition, bucket), identity.digest] as const;
     });
     const reads = places.map((place): Command => ['HGET', ...place]);
     const ids = (await sendAll(this.#source, reads)) as (string | null)[];
@@ -152,7 +152,7 @@ export class PartitionCopy {
     for (;;) {
       const first = this.#newRecords;
       const last = first + RECORDS_PER_READ - 1;
-      const names = await this.#source.lrange(newRecordsKey(this.#space, this.#partition), first, last);
+      const names = await this.#source.lrange(newRecordsKey(this.#keyspace, this.#partition), first, last);
       if (names.length === 0) return;
       this.#newRecords += names.length;
       await this.#copyRecords(names.filter(Boolean));
@@ -189,7 +189,12 @@ export class PartitionCopy {
  * Removes the partition from a master that does not serve it, and from its replicas. `kept` stays. Throws if the slot has
  * keys of another service.
  */
-export async function clearPartition(master: Redis, space: Keyspace, partition: number, kept?: string): Promise<void> {
+export async function clearPartition(
+  master: Redis,
+  keyspace: Keyspace,
+  partition: number,
+  kept?: string,
+): Promise<void> {
   const remove = async (names: readonly string[]): Promise<void> => {
     const commands = names.flatMap((name): Command[] => [
       ['SET', name, ''],
@@ -198,12 +203,12 @@ export async function clearPartition(master: Redis, space: Keyspace, partition: 
     await sendImported(master, commands);
   };
   const known = [
-    itemsKey(space, partition),
-    countsKey(space, partition),
-    partitionLockKey(space, partition),
-    newRecordsKey(space, partition),
-    ...smallKeys(space, partition),
-    ...indexKeys(space, partition),
+    itemsKey(keyspace, partition),
+    countsKey(keyspace, partition),
+    partitionLockKey(keyspace, partition),
+    newRecordsKey(keyspace, partition),
+    ...smallKeys(keyspace, partition),
+    ...indexKeys(keyspace, partition),
   ];
   // Replicas can have keys that their master lacks (redis#11084). The SET in `remove` makes the DEL reach them.
   const names = known.filter((name) => name !== kept);
@@ -212,7 +217,7 @@ export async function clearPartition(master: Redis, space: Keyspace, partition: 
     const found = (await master.call('CLUSTER', 'GETKEYSINSLOT', slotOf(partition), NAMES_PER_DELETE)) as string[];
     const left = found.filter((name) => name !== kept);
     if (left.length === 0) return;
-    const other = left.find((name) => !isKeyOf(space, partition, name));
+    const other = left.find((name) => !isKeyOf(keyspace, partition, name));
     if (other !== undefined) throw new Error(`another service has data in this slot: ${other}`);
     await remove(left);
   }
@@ -224,15 +229,15 @@ function possibleIdentities([, fields]: StreamEntry): Identity[] {
   return identity.shared === undefined ? [identity] : [identity, new Identity(identity.shared)];
 }
 
-const smallKeys = (space: Keyspace, partition: number): string[] => [
-  metaKey(space, partition),
-  feedMarkKey(space, partition),
-  repeatsKey(space, partition),
-  ...Object.values(archiveKeys(space, partition)),
+const smallKeys = (keyspace: Keyspace, partition: number): string[] => [
+  metaKey(keyspace, partition),
+  feedMarkKey(keyspace, partition),
+  repeatsKey(keyspace, partition),
+  ...Object.values(archiveKeys(keyspace, partition)),
 ];
 
-const indexKeys = (space: Keyspace, partition: number): string[] =>
-  Array.from({ length: space.buckets }, (_, bucket) => indexKey(space, partition, bucket));
+const indexKeys = (keyspace: Keyspace, partition: number): string[] =>
+  Array.from({ length: keyspace.buckets }, (_, bucket) => indexKey(keyspace, partition, bucket));
 
 const chunksOf = <T>(list: readonly T[], size: number): T[][] =>
   Array.from({ length: Math.ceil(list.length / size) }, (_, i) => list.slice(i * size, (i + 1) * size));

@@ -79,10 +79,10 @@ export async function runShardsCommand(
   }
   const owner = (await nodesSeenBy(member, access)).find((node) => hasSlot(node, slotOf(0)));
   const first = set?.master ?? owner?.address ?? member;
-  const space = await spaceOf(config.REDIS_KEY_PREFIX, first, access);
-  const watch = await watchAll(access, space.partitions, 'not every partition has a master');
-  const resharding = { watch, access, space, say };
-  if (needsNodes) await checkPrefixes(space, first, access);
+  const keyspace = await keyspaceOf(config.REDIS_KEY_PREFIX, first, access);
+  const watch = await watchAll(access, keyspace.partitions, 'not every partition has a master');
+  const resharding = { watch, access, keyspace, say };
+  if (needsNodes) await checkPrefixes(keyspace, first, access);
   if (command === 'add') await add(nodes.split(','), member, resharding);
   if (command === 'remove') await remove(nodes, resharding);
   if (set !== null) await importSet(set, resharding);
@@ -104,7 +104,7 @@ async function memberOf({ REDIS_CLUSTER }: ShardsConfig, access: StoreAccess): P
 }
 
 /** Reads the number of partitions and buckets at the master with partition 0. */
-async function spaceOf(prefix: string, master: string, access: StoreAccess): Promise<Keyspace> {
+async function keyspaceOf(prefix: string, master: string, access: StoreAccess): Promise<Keyspace> {
   const key = metaKey({ prefix }, 0);
   const [reply] = await ask(master, access, [['HMGET', key, 'partitions', 'buckets']]);
   const [partitions, buckets] = (reply as (string | null)[]).map(Number);
@@ -113,9 +113,9 @@ async function spaceOf(prefix: string, master: string, access: StoreAccess): Pro
 }
 
 /** Several services use the same slots, and Redis moves whole slots: the data of the others would be lost. */
-async function checkPrefixes(space: Keyspace, master: string, access: StoreAccess): Promise<void> {
-  const own = metaKey(space, 0);
-  const name = own.slice(space.prefix.length);
+async function checkPrefixes(keyspace: Keyspace, master: string, access: StoreAccess): Promise<void> {
+  const own = metaKey(keyspace, 0);
+  const name = own.slice(keyspace.prefix.length);
   using node = await connectToOne(master, access);
   for await (const found of keysLike(node, `*${name}`)) {
     const other = found.find((key) => key !== own);
@@ -140,15 +140,15 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
 }
 
 /** Gives a master a slot without data. Takes it from the largest group of such slots: those of one master, or unowned ones. */
-async function giveOneSlot(master: string, { watch, access, space }: Resharding): Promise<void> {
+async function giveOneSlot(master: string, { watch, access, keyspace }: Resharding): Promise<void> {
   const nodes = await nodesSeenBy(watch.shards[0]?.master as string, access);
-  const byOwner = Map.groupBy(slotsWithoutPartition(space), (slot) => nodes.find((node) => hasSlot(node, slot)));
+  const byOwner = Map.groupBy(slotsWithoutPartition(keyspace), (slot) => nodes.find((node) => hasSlot(node, slot)));
   const [most = []] = [...byOwner.values()].toSorted((a, b) => b.length - a.length);
   await takeEmptySlots(master, most.slice(-1), access);
 }
 
 async function remove(node: string, resharding: Resharding): Promise<void> {
-  const { watch, access, space, say } = resharding;
+  const { watch, access, keyspace, say } = resharding;
   // Undefined if an interrupted attempt has already taken all its slots.
   const leaving = watch.shards.find((shard) => nodesOf(shard).has(node));
   const others = watch.shards.filter((shard) => shard !== leaving);
@@ -164,7 +164,7 @@ async function remove(node: string, resharding: Resharding): Promise<void> {
       return;
     }
     const former = (await nodesSeenBy(remaining, access)).find(({ address }) => address === leaving.master);
-    const free = slotsWithoutPartition(space).filter((slot) => former !== undefined && hasSlot(former, slot));
+    const free = slotsWithoutPartition(keyspace).filter((slot) => former !== undefined && hasSlot(former, slot));
     await takeEmptySlots(remaining, free, access);
     await until('the other masters do not know that it is empty', () => !watch.shards.includes(leaving));
   }
@@ -204,11 +204,11 @@ async function level(shards: readonly WatchedShard[], resharding: Resharding, le
 const nodesOf = ({ lastPoll }: WatchedShard): ReadonlySet<string> => lastPoll?.known ?? new Set();
 /** Saves need a replica. */
 const hasReplicas = (shard: WatchedShard): boolean => nodesOf(shard).size > 1;
-const partitionsOf = (shard: WatchedShard, { watch, space }: Resharding): number[] =>
-  allPartitions(space).filter((partition) => watch.shardOf(partition) === shard);
+const partitionsOf = (shard: WatchedShard, { watch, keyspace }: Resharding): number[] =>
+  allPartitions(keyspace).filter((partition) => watch.shardOf(partition) === shard);
 
-function slotsWithoutPartition(space: Keyspace): number[] {
-  const used = new Set(allPartitions(space).map(slotOf));
+function slotsWithoutPartition(keyspace: Keyspace): number[] {
+  const used = new Set(allPartitions(keyspace).map(slotOf));
   return Array.from({ length: SLOTS }, (_, slot) => slot).filter((slot) => !used.has(slot));
 }
 

@@ -25,7 +25,7 @@ export type Resharding = {
   readonly watch: MasterWatch;
   /** The same user for all nodes. */
   readonly access: StoreAccess;
-  readonly space: Keyspace;
+  readonly keyspace: Keyspace;
   readonly say: (line: string) => void;
 };
 
@@ -68,12 +68,12 @@ export async function openMove(
   from: WatchedShard | null,
   to: WatchedShard,
 ): Promise<Move & Disposable> {
-  const { access, space } = resharding;
+  const { access, keyspace } = resharding;
   if (from === null || from.master === null || to.master === null) throw new Error('a master is unknown');
   using opening = new DisposableStack();
   const source = opening.use(await connectToMove(partition, from.master, access));
   const target = opening.use(await connectToMove(partition, to.master, access));
-  const keys = { lock: partitionLockKey(space, partition), counts: countsKey(space, partition) };
+  const keys = { lock: partitionLockKey(keyspace, partition), counts: countsKey(keyspace, partition) };
   return Object.assign(opening.move(), resharding, keys, { partition, from, to, source, target, mover: randomUUID() });
 }
 
@@ -105,14 +105,14 @@ export const extendLock = ({ lock }: Move): Command => ['PEXPIRE', lock, LOCK_MS
  * Makes the source record erasures and new idempotency keys from now on, and waits until the partition is unlocked. Another
  * process that has begun to move it, but has not locked it yet, will fail.
  */
-export async function begin({ source, mover, space, partition, lock, counts }: Move): Promise<void> {
+export async function begin({ source, mover, keyspace, partition, lock, counts }: Move): Promise<void> {
   await source.hset(counts, MOVING, mover);
   const locked = new Error('another process moves this partition');
   const checkUnlocked = async (): Promise<void> => {
     if ((await source.exists(lock)) === 1) throw locked;
   };
   await retryUntil(performance.now() + 2 * LOCK_MS, checkUnlocked, (error) => error === locked);
-  const newRecords = newRecordsKey(space, partition);
+  const newRecords = newRecordsKey(keyspace, partition);
   await sendAll(source, [
     ['DEL', newRecords],
     ['RPUSH', newRecords, ''],
@@ -124,8 +124,8 @@ export async function begin({ source, mover, space, partition, lock, counts }: M
  * which the target got the partition; both are monotonic. Returns the line to print.
  */
 export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number) => Promise<number>): Promise<string> {
-  const { space, partition, from, to, source, target, mover, lock, counts, say } = move;
-  const copy = new PartitionCopy(space, partition, source, target);
+  const { keyspace, partition, from, to, source, target, mover, lock, counts, say } = move;
+  const copy = new PartitionCopy(keyspace, partition, source, target);
   const history = await historyOf(source);
   const report = (): void => say(`partition ${partition}: ${copy.copied} items copied so far`);
   const reports = setInterval(report, REPORT_EVERY_MS);
@@ -141,7 +141,7 @@ export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number)
   await confirm(source, from, [extendLock(move)], deadlineMs);
   await copy.copyRest();
   if ((await historyOf(source)) !== history) throw new Error('the source was replaced and may have had other items');
-  await confirm(target, to, [['ASKING'], ['SET', feedMarkKey(space, partition), '1']], deadlineMs);
+  await confirm(target, to, [['ASKING'], ['SET', feedMarkKey(keyspace, partition), '1']], deadlineMs);
   const lockedMs = Math.round((await handOver(lockedAtMs)) - lockedAtMs);
   return `${copy.copied} items moved to ${to.master}, ${lockedMs} ms without saves`;
 }
@@ -172,10 +172,10 @@ export async function confirm(
 }
 
 /** Unlocks the source after a failure, and undoes `begin`. Returns false if another process moves the partition by now. */
-export async function unlock({ source, mover, space, partition, lock, counts }: Move): Promise<boolean> {
+export async function unlock({ source, mover, keyspace, partition, lock, counts }: Move): Promise<boolean> {
   if ((await source.get(lock)) === mover) await source.del(lock);
   if ((await source.hget(counts, MOVING)) !== mover) return false;
-  await source.del(newRecordsKey(space, partition));
+  await source.del(newRecordsKey(keyspace, partition));
   const fields = await source.hkeys(counts);
   await source.hdel(counts, MOVING, ...fields.filter((field) => field.startsWith(ERASED)));
   return true;

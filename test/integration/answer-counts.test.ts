@@ -12,8 +12,8 @@ const redis = await redisAtMaster();
 
 async function totals(): Promise<Record<string, number>> {
   const sums: Record<string, number> = { saved: 0, duplicate: 0, replayed: 0 };
-  for (let partition = 0; partition < store.space.partitions; partition++) {
-    const { saved = 0, duplicates = 0, replayed = 0 } = await redis.hgetall(countsKey(store.space, partition));
+  for (let partition = 0; partition < store.keyspace.partitions; partition++) {
+    const { saved = 0, duplicates = 0, replayed = 0 } = await redis.hgetall(countsKey(store.keyspace, partition));
     sums['saved']! += Number(saved);
     sums['duplicate']! += Number(duplicates);
     sums['replayed']! += Number(replayed);
@@ -23,7 +23,7 @@ async function totals(): Promise<Record<string, number>> {
 
 test('unwritten counts are written when the store disconnects', async () => {
   const before = await totals();
-  const leaving = await openTestStore({ space: store.space });
+  const leaving = await openTestStore({ keyspace: store.keyspace });
   await waitFor(() => leaving.ping(), { what: 'the connection for counts is not up' });
   for (const answer of ['duplicates', 'duplicates', 'replayed'] as const) {
     leaving.tally.add(command(randomUUID()).identity, answer);
@@ -38,7 +38,7 @@ test('unwritten counts are written when the store disconnects', async () => {
 test('an item shows when it was sent again, and how often with another content', async () => {
   const id = '1700000000000-5-3';
   const [first, other] = ['a', 'b'].map((text) => command(text).identity);
-  const { partition } = placeOf(store.space, first!);
+  const { partition } = placeOf(store.keyspace, first!);
   const position = { ...(parseItemId(id) as ItemPosition), partition };
   const repeated = formatItemId(position);
   for (const contentDiffers of [false, true, false])
@@ -53,7 +53,7 @@ test('failed writes are retried', async () => {
   const before = await totals();
   const cut = redis.duplicate({ lazyConnect: true });
   cut.disconnect();
-  const tally = new RedisAnswerTally(onlyShard(cut, store.space));
+  const tally = new RedisAnswerTally(onlyShard(cut, store.keyspace));
   const writes = vi.spyOn(cut, 'eval');
   tally.add(command('x').identity, 'duplicates');
   await vi.waitUntil(() => writes.mock.calls.length > 0, { timeout: 20_000 });

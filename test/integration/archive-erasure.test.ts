@@ -67,7 +67,7 @@ test('an erased item is gone at once, and leaves segments and journal with the n
 
 test('what release 0.3.0 has erased without a note leaves the files, too', async () => {
   const { place, store, journal, sealAll, sweep } = await opened();
-  const { space } = store;
+  const { keyspace } = store;
   const commands = webhooks(0, 4);
   const positions = await saved(store, ...commands.slice(0, 2));
   await sealAll();
@@ -76,9 +76,9 @@ test('what release 0.3.0 has erased without a note leaves the files, too', async
   for (const n of [0, 2]) {
     const { partition, ms, seq } = positions[n]!;
     const { identity } = commands[n]!;
-    await redis.hdel(indexKey(space, partition, placeOf(space, identity).bucket), identity.digest);
-    await redis.xdel(itemsKey(space, partition), `${ms}-${seq}`);
-    await redis.hincrby(countsKey(space, partition), 'deleted', 1);
+    await redis.hdel(indexKey(keyspace, partition, placeOf(keyspace, identity).bucket), identity.digest);
+    await redis.xdel(itemsKey(keyspace, partition), `${ms}-${seq}`);
+    await redis.hincrby(countsKey(keyspace, partition), 'deleted', 1);
   }
   await sweep();
   const text = await textOfFiles(place.files);
@@ -109,9 +109,9 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   const texts = Array.from({ length: 30 }, (_, n) => `aged ${n}.`);
   const positions = [];
   for (const [n, text] of texts.entries())
-    positions.push(await saveAged(redis, store.space, text, (30.5 - n) * DAY_MS));
+    positions.push(await saveAged(redis, store.keyspace, text, (30.5 - n) * DAY_MS));
   // These expire before the archive has them.
-  await expire(redis, store.space, 25 * DAY_MS);
+  await expire(redis, store.keyspace, 25 * DAY_MS);
   await trimAll();
   await openStoreAt(place, { contentRetentionMs: 10 * DAY_MS });
   await waitFor(async () => (await store.items.counts()).expired === 21, { what: 'the contents did not expire' });
@@ -135,7 +135,7 @@ test('after a content has expired, an event of another source with the same body
   await saved(store, from('shop'));
   await sealAll();
   const hasExpired = async (): Promise<boolean> => {
-    await expire(redis, store.space, 0);
+    await expire(redis, store.keyspace, 0);
     return (await store.items.counts()).expired === 1;
   };
   await waitFor(hasExpired, { what: 'the content did not expire' });

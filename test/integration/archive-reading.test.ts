@@ -31,8 +31,10 @@ async function opened(commands = webhooks(0, 150)) {
   return { place, store, commands, positions, ...(await openArchiver(place)) };
 }
 
-async function entriesInRedis({ space }: TestStore): Promise<number> {
-  const lengths = await Promise.all(allPartitions(space).map((partition) => redis.xlen(itemsKey(space, partition))));
+async function entriesInRedis({ keyspace }: TestStore): Promise<number> {
+  const lengths = await Promise.all(
+    allPartitions(keyspace).map((partition) => redis.xlen(itemsKey(keyspace, partition))),
+  );
   return lengths.reduce((a, b) => a + b);
 }
 
@@ -66,12 +68,12 @@ test('single items, pages, the feed and the counts are the same after a trim', a
   });
   const before = await readAll(commands.length);
   expect(before.up).toHaveLength(commands.length - 1);
-  expect(await redis.hget(metaKey(store.space, 1), 'version')).toBe('5');
+  expect(await redis.hget(metaKey(store.keyspace, 1), 'version')).toBe('5');
 
   await trimAll();
   expect(await entriesInRedis(store)).toBe(0);
   expect(await readAll(commands.length)).toEqual(before);
-  expect(await redis.hget(metaKey(store.space, 1), 'version')).toBe('6');
+  expect(await redis.hget(metaKey(store.keyspace, 1), 'version')).toBe('6');
 
   const newer = await saved(store, ...webhooks(200, 20));
   const ids = [...before.up.map(({ id }) => id), ...newer.map(formatItemId)];
@@ -154,7 +156,7 @@ test('a hole in the catalog is an error, not an absent item', async () => {
   const { store, positions, trimAll } = await opened();
   await trimAll();
   const position = positions[0]!;
-  await redis.zremrangebyrank(archiveKeys(store.space, position.partition).catalog, 0, 0);
+  await redis.zremrangebyrank(archiveKeys(store.keyspace, position.partition).catalog, 0, 0);
   await expect(store.items.find(position)).rejects.toThrow('cannot read the archive');
   await expect(listAll(store, 'desc')).rejects.toThrow('cannot read the archive');
 });
@@ -167,7 +169,7 @@ test('nothing is trimmed until an instance has read the archive', async () => {
   await sealAll();
   await archiver.trimmer.relieve();
   expect(archiver.problems).toEqual([expect.stringContaining('no instance has read the archive')]);
-  expect(await redis.hget(metaKey(store.space, 0), 'version')).toBe('5');
+  expect(await redis.hget(metaKey(store.keyspace, 0), 'version')).toBe('5');
   await waitFor(async () => store.setup.problems.some(({ text }) => text.includes('ARCHIVE_URL is not set')), {
     what: 'no warning',
   });

@@ -24,12 +24,14 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 const redis = await redisAtMaster();
 
 /** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
-async function backUp({ files, space }: ArchivePlace): Promise<ArchivePlace> {
+async function backUp({ files, keyspace }: ArchivePlace): Promise<ArchivePlace> {
   const backup = newArchivePlace(files);
   const keys = (
-    await Array.fromAsync(redis.scanStream({ match: `${space.prefix}*`, count: 10_000 }))
+    await Array.fromAsync(redis.scanStream({ match: `${keyspace.prefix}*`, count: 10_000 }))
   ).flat() as string[];
-  await Promise.all(keys.map((key) => redis.copy(key, key.replace(space.prefix, backup.space.prefix), 'REPLACE')));
+  await Promise.all(
+    keys.map((key) => redis.copy(key, key.replace(keyspace.prefix, backup.keyspace.prefix), 'REPLACE')),
+  );
   return backup;
 }
 
@@ -53,7 +55,7 @@ async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
 }
 
 async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
-  const store = openUncheckedStore({ ...DECIDES_AT_ONCE, space: place.space, archive: place.files });
+  const store = openUncheckedStore({ ...DECIDES_AT_ONCE, keyspace: place.keyspace, archive: place.files });
   const isWaiting = async (): Promise<boolean> => {
     await expect(store.checkDataVersion()).rejects.toThrow(/older than the archive|has obstacles/);
     return store.setup.obstacles?.some(({ text }) => text.includes(why)) === true;
@@ -62,7 +64,7 @@ async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
   expect(await store.saves.commit([webhook(999)])).toMatchObject([{ kind: 'unknown' }]);
 }
 
-const versionOf = (space: Keyspace) => redis.hget(metaKey(space, 0), 'version');
+const versionOf = (keyspace: Keyspace) => redis.hget(metaKey(keyspace, 0), 'version');
 
 test('an empty Redis saves nothing until it is rebuilt, and then has every item but the erased ones', async () => {
   const { place, store, positions, journal } = await filled();
@@ -131,13 +133,13 @@ test('a Redis that lacks no item keeps its entries and its data version when it 
   const { states: caughtUp, notices } = await openArchiver(backup);
   expect((await caughtUp()).map(({ trimmed }) => trimmed)).toEqual(['0-0', '0-0', '0-0']);
   expect(notices[0]).toContain('catches up');
-  expect(await versionOf(backup.space)).toBe('5');
+  expect(await versionOf(backup.keyspace)).toBe('5');
 });
 
 test('a catalog that release 0.3.0 has left behind in a move comes back from the files', async () => {
   const { store, states } = await filled();
   const before = await listAll(store);
-  await redis.del(archiveKeys(store.space, 1).catalog);
+  await redis.del(archiveKeys(store.keyspace, 1).catalog);
   await states();
   expect(await listAll(store)).toEqual(before);
 });
@@ -168,7 +170,10 @@ test.each(['items', 'journal'])(
 test('an archiver leaves the archive of another Redis alone', async () => {
   const [ours, theirs] = [await filled(), await filled()];
   const files = pathsIn(theirs.place.files, '.');
-  const { sweep } = await openArchiver({ space: ours.place.space, files: theirs.place.files }, { rebuilds: true });
+  const { sweep } = await openArchiver(
+    { keyspace: ours.place.keyspace, files: theirs.place.files },
+    { rebuilds: true },
+  );
   await expect(sweep()).rejects.toThrow('Redis belongs to another archive');
   expect(pathsIn(theirs.place.files, '.')).toEqual(files);
 });

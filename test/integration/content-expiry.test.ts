@@ -21,8 +21,8 @@ test('removes older contents from any log, and marks the newest removed one', as
   const entry = fc.record({ day: fc.nat(9), bytes: fc.constantFrom(0, 10, 100, 5_000), isErased: fc.boolean() });
   await fc.assert(
     fc.asyncProperty(fc.array(entry, { maxLength: 700 }), fc.array(fc.nat(10), { maxLength: 3 }), async (log, ages) => {
-      const space = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
-      const key = itemsKey(space, 0);
+      const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+      const key = itemsKey(keyspace, 0);
       const now = Date.now();
       const ids: string[] = [];
       const writes = redis.pipeline();
@@ -38,27 +38,27 @@ test('removes older contents from any log, and marks the newest removed one', as
       for (const [n, age] of ages.entries()) {
         const isOld = (id: string): boolean => Number.parseInt(id, 10) < now - age * DAY_MS;
         const before = await redis.xlen(key);
-        await expire(redis, space, age * DAY_MS);
+        await expire(redis, keyspace, age * DAY_MS);
         const left = (await redis.xrange(key, '-', '+')).map(([id]) => id);
         const shortest = Math.min(...ages.slice(0, n + 1));
         expect(left).toEqual(ids.filter((id) => Number.parseInt(id, 10) >= now - shortest * DAY_MS));
         if (left.length < before) mark = ids.findLast(isOld) ?? null;
-        expect(await redis.hget(countsKey(space, 0), 'expired')).toBe(mark);
+        expect(await redis.hget(countsKey(keyspace, 0), 'expired')).toBe(mark);
       }
-      await redis.del(key, countsKey(space, 0));
+      await redis.del(key, countsKey(keyspace, 0));
     }),
     { numRuns: 12 },
   );
 });
 
 test('each round removes contents of every partition, even if one has more than a round can remove', async () => {
-  const space = { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 1 };
-  const logs = Array.from({ length: space.partitions }, (_, partition) => itemsKey(space, partition));
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 1 };
+  const logs = Array.from({ length: keyspace.partitions }, (_, partition) => itemsKey(keyspace, partition));
   const writes = redis.pipeline();
   for (const key of logs)
     for (let n = 0; n < 500; n++) writes.xadd(key, `${n + 1}-0`, 'c', 'old', 'm', 's anonymous token');
   await writes.exec();
-  await new ContentExpiry(onlyShard(redis, space), DAY_MS).expireSome();
+  await new ContentExpiry(onlyShard(redis, keyspace), DAY_MS).expireSome();
   const left = await Promise.all(logs.map((key) => redis.xlen(key)));
   expect(left.filter((count) => count === 500)).toEqual([]);
 });
@@ -69,7 +69,7 @@ test('an instance whose clock is ahead removes nothing too soon', async () => {
   const ours = Date.now;
   try {
     Date.now = () => ours() + 100 * DAY_MS;
-    await new ContentExpiry(onlyShard(redis, own.space), DAY_MS).expireSome();
+    await new ContentExpiry(onlyShard(redis, own.keyspace), DAY_MS).expireSome();
   } finally {
     Date.now = ours;
   }
@@ -79,12 +79,12 @@ test('an instance whose clock is ahead removes nothing too soon', async () => {
 test('an instance removes contents by itself, and reads by id, by content and in listings report it', async () => {
   await using own = await openTestStore();
   const [old, older] = [
-    await saveAged(redis, own.space, 'older', 60 * DAY_MS),
-    await saveAged(redis, own.space, 'old', 50 * DAY_MS),
+    await saveAged(redis, own.keyspace, 'older', 60 * DAY_MS),
+    await saveAged(redis, own.keyspace, 'old', 50 * DAY_MS),
   ].toSorted((a, b) => b.ms - a.ms);
   await saveAll(own, 'new');
   expect((await own.items.list('asc', 10)).expiredUntilMs).toBeUndefined();
-  await using instance = await openTestStore({ space: own.space, contentRetentionMs: 30 * DAY_MS });
+  await using instance = await openTestStore({ keyspace: own.keyspace, contentRetentionMs: 30 * DAY_MS });
   await waitFor(async () => (await instance.items.counts()).stored === 1, { what: 'nothing was removed' });
   expect(await own.items.counts()).toMatchObject({ saved: 3, stored: 1, expired: 2 });
   for (const position of [old!, older!]) expect(await own.items.find(position)).toEqual(expiredItemAt(position));
@@ -99,12 +99,12 @@ test('an instance removes contents by itself, and reads by id, by content and in
 });
 
 test('a feed that returns too late gets an error, and one that has everything does not', async () => {
-  await using own = await openTestStore({ space: { prefix: `test-${randomUUID()}:`, partitions: 2, buckets: 1 } });
-  for (let n = 0; n < 20; n++) await saveAged(redis, own.space, `old ${n}`, (60 - n) * DAY_MS);
+  await using own = await openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 2, buckets: 1 } });
+  for (let n = 0; n < 20; n++) await saveAged(redis, own.keyspace, `old ${n}`, (60 - n) * DAY_MS);
   const events = await withReader(own, 'beginning', (reader) => read(reader, 20));
   const [behind, last] = [events.find(({ cursor }) => !cursor.positions.includes(null))!.cursor, events.at(-1)!.cursor];
   const reader = await own.feed.open(behind);
-  await expire(redis, own.space, 30 * DAY_MS);
+  await expire(redis, own.keyspace, 30 * DAY_MS);
   // It had not read them, so it ends, and its consumer reconnects.
   expect(await reader.next(60_000)).toBeNull();
   const skipping = (await own.feed.skipExpired(behind)) as ListCursor;
@@ -122,9 +122,9 @@ test('a feed that returns too late gets an error, and one that has everything do
 
 test('after an expired item is erased, its duplicates are no longer recognised', async () => {
   await using own = await openTestStore();
-  const position = await saveAged(redis, own.space, 'to be forgotten', 60 * DAY_MS);
-  const other = await saveAged(redis, own.space, 'another', 50 * DAY_MS);
-  await expire(redis, own.space, 30 * DAY_MS);
+  const position = await saveAged(redis, own.keyspace, 'to be forgotten', 60 * DAY_MS);
+  const other = await saveAged(redis, own.keyspace, 'another', 50 * DAY_MS);
+  await expire(redis, own.keyspace, 30 * DAY_MS);
   expect(await own.erasure.erase(position)).toBe('erased');
   expect(await own.erasure.erase(position)).toBe('absent');
   expect(await own.items.lookup(command('to be forgotten').identity)).toBeNull();
@@ -133,14 +133,14 @@ test('after an expired item is erased, its duplicates are no longer recognised',
 });
 
 test('over HTTP: duplicates are recognised for ever, and get id and time of their item', async () => {
-  const space = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 8 };
-  const position = await saveAged(redis, space, 'old', 2 * DAY_MS);
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 8 };
+  const position = await saveAged(redis, keyspace, 'old', 2 * DAY_MS);
   await using service = new ServiceProcess({
     REDIS_SENTINELS: inject('sentinels'),
     ...loginSettings(inject('secrets'), 'service'),
-    REDIS_KEY_PREFIX: space.prefix,
-    PARTITIONS: `${space.partitions}`,
-    INDEX_BUCKETS: `${space.buckets}`,
+    REDIS_KEY_PREFIX: keyspace.prefix,
+    PARTITIONS: `${keyspace.partitions}`,
+    INDEX_BUCKETS: `${keyspace.buckets}`,
     CONTENT_RETENTION: '1d',
   });
   const url = await service.ready();

@@ -33,22 +33,26 @@ function ownStore({ probe, isCluster = false, commits, data = sameData }: Change
     acknowledged: () => {},
     unconfirmed: (reason: string) => seen.push(reason),
   };
-  const space = { ...store.space, prefix: `test-${randomUUID()}:`, partitions: 4 };
-  const shards = { ...onlyShard(redis, space), isCluster, ...(commits && { shardOf: () => ({ commits }) }) } as Shards;
-  const lockOf = (text: string) => contentLockKey(space, identityOfContent(text));
+  const keyspace = { ...store.keyspace, prefix: `test-${randomUUID()}:`, partitions: 4 };
+  const shards = {
+    ...onlyShard(redis, keyspace),
+    isCluster,
+    ...(commits && { shardOf: () => ({ commits }) }),
+  } as Shards;
+  const lockOf = (text: string) => contentLockKey(keyspace, identityOfContent(text));
   const script = new RedisSaveStore({ shards, data, observer, probe });
   const commit = async (...texts: string[]) =>
     (await script.commit(texts.map((text) => command(text)))).map(({ kind }) => kind);
-  return { script, seen, space, lockOf, commit };
+  return { script, seen, keyspace, lockOf, commit };
 }
 
 test('while somebody holds the lock of a content, it waits and others do not; then it is saved once', async () => {
-  const space = { ...store.space, prefix: `test-${randomUUID()}:` };
+  const keyspace = { ...store.keyspace, prefix: `test-${randomUUID()}:` };
   await using service = new ServiceProcess({
     REDIS_SENTINELS: inject('sentinels'),
     ...loginSettings(inject('secrets'), 'service'),
-    REDIS_KEY_PREFIX: space.prefix,
-    PARTITIONS: String(space.partitions),
+    REDIS_KEY_PREFIX: keyspace.prefix,
+    PARTITIONS: String(keyspace.partitions),
     LOCK_WAIT_MS: '9000',
   });
   const url = await service.ready();
@@ -57,7 +61,7 @@ test('while somebody holds the lock of a content, it waits and others do not; th
     const { code } = (await answer.json()) as { code?: string };
     return answer.status === 503 || code === 'save-in-progress' ? statusOf(content) : answer.status;
   };
-  const lock = await lockItem(redis, space, identityOfContent('held'));
+  const lock = await lockItem(redis, keyspace, identityOfContent('held'));
   let answered = 0;
   const waiting = [1, 2, 3].map(() => statusOf('held').finally(() => answered++));
   const busyLocks = async () =>
@@ -77,16 +81,16 @@ test('while somebody holds the lock of a content, it waits and others do not; th
 });
 
 test.each([false, true])('a held lock delays no other content of the commit (cluster: %s)', async (isCluster) => {
-  const { commit, space, lockOf } = ownStore({ isCluster });
+  const { commit, keyspace, lockOf } = ownStore({ isCluster });
   const texts = Array.from({ length: 12 }, (_, i) => `item ${i}`);
-  const theirs = await lockItem(redis, space, identityOfContent('item 5'));
+  const theirs = await lockItem(redis, keyspace, identityOfContent('item 5'));
   expect(await commit(...texts)).toEqual(texts.map((text) => (text === 'item 5' ? 'busy' : 'saved')));
   expect(await redis.mget(texts.map(lockOf))).toEqual(texts.map((text) => (text === 'item 5' ? theirs.value : null)));
 });
 
 test('a held lock does not delay a known duplicate', async () => {
   await decided(store, [command('known')]);
-  await lockItem(redis, store.space, identityOfContent('known'));
+  await lockItem(redis, store.keyspace, identityOfContent('known'));
   expect(await decided(store, [command('known')])).toMatchObject([{ kind: 'duplicate' }]);
 });
 
@@ -138,17 +142,17 @@ test('an instance that cannot commit takes no locks, so others can save the item
 });
 
 test('while a partition of a cluster moves, a commit saves the items of the others', async () => {
-  const { script, seen, space } = ownStore({ isCluster: true });
+  const { script, seen, keyspace } = ownStore({ isCluster: true });
   const commands = Array.from({ length: 20 }, (_, i) => command(`item ${i}`));
-  const isMoving = commands.map(({ identity }) => placeOf(space, identity).partition === 2);
-  await redis.set(partitionLockKey(space, 2), 'the mover');
+  const isMoving = commands.map(({ identity }) => placeOf(keyspace, identity).partition === 2);
+  await redis.set(partitionLockKey(keyspace, 2), 'the mover');
   const during = await script.commit(commands);
   expect(during.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'unknown' : 'saved')));
   expect(
     new Set(during.filter(({ kind }) => kind === 'unknown').map((verdict) => 'detail' in verdict && verdict.detail)),
   ).toEqual(new Set(['not confirmed: moved']));
   expect(seen.filter((event) => event !== 'lock acquired')).toEqual(['moved']);
-  await redis.del(partitionLockKey(space, 2));
+  await redis.del(partitionLockKey(keyspace, 2));
   const after = await script.commit(commands);
   expect(after.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'saved' : 'duplicate')));
 });

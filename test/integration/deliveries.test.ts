@@ -103,8 +103,8 @@ describe('two instances', () => {
 });
 
 test('subscriptions of one instance read each content once', async () => {
-  const { redis, space, save, instance } = await openRedisStore();
-  const log = redisLogReader(onlyShard(redis, space));
+  const { redis, keyspace, save, instance } = await openRedisStore();
+  const log = redisLogReader(onlyShard(redis, keyspace));
   let read = 0;
   const after: LogReader['after'] = async (...args) => {
     const pages = await log.after(...args);
@@ -137,10 +137,10 @@ test('`unread` is an estimate after a seek into a long log, until its end is rea
 
 describe('a connection', () => {
   test('that loses a reply gives its items back at once, as if nobody had tried', async () => {
-    const { redis, space, save, instance } = await openRedisStore();
+    const { redis, keyspace, save, instance } = await openRedisStore();
     let lost = 0;
     const ackRule = () => ({ commands: [], judge: () => (lost-- > 0 ? ('short_wait' as const) : null) });
-    const shards = singleShard({ ...onlyShard(redis, space).shardOf(0), deliveries: { redis, ackRule } }, space);
+    const shards = singleShard({ ...onlyShard(redis, keyspace).shardOf(0), deliveries: { redis, ackRule } }, keyspace);
     const { take } = await subscribe({ deliveries: await instance({ shards }) });
     await take();
     const ids = await save(numbered(5));
@@ -169,14 +169,14 @@ describe('a connection', () => {
   });
 
   test('that is replaced after a read hands out nothing that a failover has removed', async () => {
-    const { redis, space, save, instance } = await openRedisStore(1);
+    const { redis, keyspace, save, instance } = await openRedisStore(1);
     const own = await redisAtMaster();
-    const log = redisLogReader(onlyShard(own, space));
+    const log = redisLogReader(onlyShard(own, keyspace));
     let unconfirmed: string | undefined;
     const after: LogReader['after'] = async (...args) => {
       const pages = await log.after(...args);
       if (unconfirmed === undefined) return pages;
-      await redis.xdel(itemsKey(space, 0), unconfirmed.replace(/-0$/, ''));
+      await redis.xdel(itemsKey(keyspace, 0), unconfirmed.replace(/-0$/, ''));
       unconfirmed = undefined;
       own.disconnect(true);
       await new Promise((resolve) => own.once('ready', resolve));
@@ -191,10 +191,10 @@ describe('a connection', () => {
 
 /** Moves the log to another key, which only the reader knows. */
 async function archived(contents: readonly object[], more = {}) {
-  const { redis, space, save, instance } = await openRedisStore(1);
+  const { redis, keyspace, save, instance } = await openRedisStore(1);
   const ids = await save(contents);
-  const elsewhere = { ...space, prefix: `${space.prefix}elsewhere:` };
-  await redis.rename(itemsKey(space, 0), itemsKey(elsewhere, 0));
+  const elsewhere = { ...keyspace, prefix: `${keyspace.prefix}elsewhere:` };
+  await redis.rename(itemsKey(keyspace, 0), itemsKey(elsewhere, 0));
   const reader = redisLogReader(onlyShard(redis, elsewhere));
   const broken = new Set<'after' | 'at'>();
   const failure = new ServiceFailure('store-unavailable', 'the archive is away');
@@ -241,7 +241,7 @@ describe('what earlier versions have left', () => {
   test.each(['1000-0', '2000-0'])('keeps its order if the first id is %s', async (id) => {
     const store = await openRedisStore();
     const saveAt = (partition: number, at: string, n: number) =>
-      store.redis.xadd(itemsKey(store.space, partition), at, 'c', `{"order":1,"n":${n}}`, 'm', 'j anonymous token');
+      store.redis.xadd(itemsKey(store.keyspace, partition), at, 'c', `{"order":1,"n":${n}}`, 'm', 'j anonymous token');
     const { take, settle } = await subscribe(store, ORDERED);
     await saveAt(3, id, 1);
     const first = await take();
@@ -253,14 +253,14 @@ describe('what earlier versions have left', () => {
 
   test('is filtered when its turn comes, is found, and has no outcome that nobody knows', async () => {
     const store = await openRedisStore(1);
-    const { redis, space, erase } = store;
+    const { redis, keyspace, erase } = store;
     const types = ['paid', 'paid', 'paid', 'draft', 'paid'];
     const ids = await store.save(types.map((type, n) => ({ type, n, order: 1 })));
     const { name, take, settle, state, history, outcomes } = await subscribe(store, ORDERED);
     await settle(await take(), DONE);
     await settle(await take(), LATER);
     // As 0.3.0 leaves it, which queues items before it applies the filter.
-    const keys = keysOfSubscription(space, 0, name);
+    const keys = keysOfSubscription(keyspace, 0, name);
     await redis.del(keys.keys, keys.marks);
     await redis.hdel(keys.state, 'own', 'filter');
     const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
@@ -278,11 +278,11 @@ describe('what earlier versions have left', () => {
 
 describe('outcomes', () => {
   test('take no memory for items that are done or filtered out', async () => {
-    const { here, redis, space, save } = await twoInstances([], { ...ORDERED, ...ofType('paid') });
+    const { here, redis, keyspace, save } = await twoInstances([], { ...ORDERED, ...ofType('paid') });
     const finish = async (from: number): Promise<number[]> => {
       await save(numbered(100).map(({ n }) => ({ order: from + n, type: n % 2 === 0 ? 'paid' : 'draft' })));
       await here.settle(await here.take(), DONE);
-      const keys = Object.values(keysOfSubscription(space, 0, here.name));
+      const keys = Object.values(keysOfSubscription(keyspace, 0, here.name));
       const lengths = keys.map(async (key) =>
         (await redis.type(key)) === 'hash' ? redis.hlen(key) : redis.zcard(key),
       );
@@ -338,8 +338,8 @@ test('the last report about a receiver is kept', async () => {
 });
 
 test('all instances sign receipts with the same secret', async () => {
-  const { deliveries, space } = await openRedisStore();
+  const { deliveries, keyspace } = await openRedisStore();
   const secret = await deliveries.receiptSecret();
   expect(secret).toHaveLength(32);
-  expect(await (await openTestStore({ space })).deliveries.receiptSecret()).toEqual(secret);
+  expect(await (await openTestStore({ keyspace })).deliveries.receiptSecret()).toEqual(secret);
 });

@@ -63,6 +63,6 @@ test('both digests of an event have the same place', () => {
   const item = newItem('event');
   const [own, shared] = [identityOfEvent(item, 'shop'), identityOf(item, 'shop')];
   expect(own.shared).toBe(shared.hex);
-  expect(placeOf(store.space, own)).toEqual(placeOf(store.space, shared));
+  expect(placeOf(store.keyspace, own)).toEqual(placeOf(store.keyspace, shared));
   expect(own.hex.slice(PLACE_HEX_DIGITS)).not.toBe(shared.hex.slice(PLACE_HEX_DIGITS));
 });

@@ -13,8 +13,8 @@ const redis = await redisAtMaster();
 const save = async (what: SaveCommand, target = store) => (await saved(target, what))[0]!;
 
 const indexed = ({ identity: key }: SaveCommand) => {
-  const { partition, bucket } = placeOf(store.space, key);
-  return redis.hget(indexKey(store.space, partition, bucket), key.digest);
+  const { partition, bucket } = placeOf(store.keyspace, key);
+  return redis.hget(indexKey(store.keyspace, partition, bucket), key.digest);
 };
 
 async function replicationOffset(): Promise<number> {
@@ -52,17 +52,17 @@ test('always writes, because WAIT confirms nothing without a write', async () =>
 test('an index entry for another item is an error, and nothing is erased', async () => {
   const what = command('index changed by hand');
   const position = await save(what);
-  const { partition, bucket } = placeOf(store.space, what.identity);
-  await redis.hset(indexKey(store.space, partition, bucket), what.identity.digest, '1-1');
+  const { partition, bucket } = placeOf(store.keyspace, what.identity);
+  await redis.hset(indexKey(store.keyspace, partition, bucket), what.identity.digest, '1-1');
   await expect(store.erasure.erase(position)).rejects.toThrow(/index does not name/);
   expect(await store.items.find(position)).not.toBeNull();
   expect(await indexed(what)).toBe('1-1');
 });
 
 test('concurrent saves and erasures of one content leave an item with its index entry, or neither', async () => {
-  await using other = await openTestStore({ space: store.space });
+  await using other = await openTestStore({ keyspace: store.keyspace });
   const what = command('wanted and unwanted');
-  const { partition } = placeOf(store.space, what.identity);
+  const { partition } = placeOf(store.keyspace, what.identity);
   for (let round = 0; round < 30; round++) {
     const position = await save(what);
     await Promise.all([
@@ -71,7 +71,7 @@ test('concurrent saves and erasures of one content leave an item with its index 
       other.saves.commit([what]),
       store.erasure.erase(position),
     ]);
-    const entries = await redis.xrange(itemsKey(store.space, partition), '-', '+');
+    const entries = await redis.xrange(itemsKey(store.keyspace, partition), '-', '+');
     const stored = entries.filter(([, fields]) => fields[1] === what.item.content.text).map(([id]) => id);
     const named = await indexed(what);
     expect(stored).toEqual(named === null ? [] : [named]);
@@ -85,7 +85,12 @@ describe('counts only when every promotable replica has it', () => {
     await using own = await ownRedisSet({ downAfterMs: 60_000 });
     const access = accessTo(own.sentinels);
     await using hasty = await openTestStore({ access, ackTimeoutMs: 200, deadlineMs: 1_000 });
-    await using patient = await openTestStore({ access, ackTimeoutMs: 200, deadlineMs: 60_000, space: hasty.space });
+    await using patient = await openTestStore({
+      access,
+      ackTimeoutMs: 200,
+      deadlineMs: 60_000,
+      keyspace: hasty.keyspace,
+    });
     const [first, second] = [await save(command('one'), hasty), await save(command('two'), hasty)];
     const replica = own.nodes[1]!;
     await pauseAll(replica);

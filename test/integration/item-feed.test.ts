@@ -57,7 +57,7 @@ describe('begins', () => {
 
 test('every item arrives once, in the order of its partition, while two instances save and others read', async () => {
   await using one = await openTestStore();
-  await using two = await openTestStore({ space: one.space });
+  await using two = await openTestStore({ keyspace: one.keyspace });
   const texts = numbered('load', 600);
   const saving = [one, two].map(async (target, side) => {
     for (let n = side * 3; n < texts.length; n += 6) await saveAll(target, ...texts.slice(n, n + 3));

@@ -34,7 +34,7 @@ test.each<[string, SaveCommand]>([
 test('an index entry without an item is an error, not a 404', async () => {
   const wanted = command('damaged');
   const [{ ms, seq, partition }] = (await saved(store, wanted)) as [ItemPosition];
-  await redis.xdel(itemsKey(store.space, partition), `${ms}-${seq}`);
+  await redis.xdel(itemsKey(store.keyspace, partition), `${ms}-${seq}`);
   await expect(store.items.lookup(wanted.identity)).rejects.toThrow(
     `${ms}-${seq}-${partition}, which the log does not have`,
   );
@@ -42,15 +42,15 @@ test('an index entry without an item is an error, not a 404', async () => {
 
 test('an item that is erased and saved again during the lookup is found or missing, never an error', async () => {
   const wanted = command('erased');
-  const { partition, bucket } = placeOf(store.space, wanted.identity);
+  const { partition, bucket } = placeOf(store.keyspace, wanted.identity);
   const looks: Promise<unknown>[] = [];
   for (let round = 0; round < 100; round++) {
     const [{ ms, seq }] = (await saved(store, wanted)) as [ItemPosition];
     looks.push(...Array.from({ length: 3 }, () => store.items.lookup(wanted.identity)));
     await redis
       .multi()
-      .xdel(itemsKey(store.space, partition), `${ms}-${seq}`)
-      .hdel(indexKey(store.space, partition, bucket), wanted.identity.digest)
+      .xdel(itemsKey(store.keyspace, partition), `${ms}-${seq}`)
+      .hdel(indexKey(store.keyspace, partition, bucket), wanted.identity.digest)
       .exec();
     looks.push(store.items.lookup(wanted.identity));
   }

@@ -29,12 +29,12 @@ describe('a commit', () => {
   });
 
   test('stores an idempotency key for a day, and rejects it for another content', async () => {
-    const keyed = command('keyed', { token: `token-${store.space.prefix}`, isIdempotencyKey: true });
+    const keyed = command('keyed', { token: `token-${store.keyspace.prefix}`, isIdempotencyKey: true });
     expect(await decide(keyed)).toMatchObject([{ kind: 'saved' }]);
     expect(await decide(keyed)).toMatchObject([{ kind: 'duplicate', token: keyed.token }]);
     const [reused] = await decide(command('another', { token: keyed.token, isIdempotencyKey: true }));
     expect(reused).toEqual({ kind: 'key_reused' });
-    const seconds = await redis.ttl(recordKey(store.space, keyed.token));
+    const seconds = await redis.ttl(recordKey(store.keyspace, keyed.token));
     expect(seconds).toBeGreaterThan(86_000);
     expect(seconds).toBeLessThanOrEqual(86_400);
   });
@@ -57,8 +57,8 @@ describe('a commit', () => {
   test('reports an index entry without a log entry', async () => {
     const lost = command('lost by hand');
     const id = idOf((await decide(lost))[0]);
-    const { partition } = placeOf(store.space, lost.identity);
-    await redis.xdel(itemsKey(store.space, partition), id.replace(/-\d+$/, ''));
+    const { partition } = placeOf(store.keyspace, lost.identity);
+    await redis.xdel(itemsKey(store.keyspace, partition), id.replace(/-\d+$/, ''));
     expect(await decide(lost)).toMatchObject([{ kind: 'damaged' }]);
   });
 });
@@ -67,7 +67,7 @@ describe('a commit', () => {
 async function orderOf(what: string): Promise<[ms: number, seq: number][]> {
   const verdicts = await decide(...Array.from({ length: 40 }, (_, n) => command(`${what} ${n}`)));
   const positions = verdicts.map((verdict) => parseItemId(idOf(verdict)) as ItemPosition);
-  expect(new Set(positions.map(({ partition }) => partition)).size).toBe(store.space.partitions);
+  expect(new Set(positions.map(({ partition }) => partition)).size).toBe(store.keyspace.partitions);
   return positions.map(({ ms, seq }) => [ms, seq]);
 }
 
@@ -82,7 +82,7 @@ describe('ids are in the order of the saves', () => {
 
   test('when a log is ahead of the clock, because an earlier version saved there', async () => {
     const aheadMs = Date.now() + 3_600_000;
-    await redis.xadd(itemsKey(store.space, 1), `${aheadMs}-7`, 'c', 'by hand', 'm', 's anonymous token');
+    await redis.xadd(itemsKey(store.keyspace, 1), `${aheadMs}-7`, 'c', 'by hand', 'm', 's anonymous token');
     await orderOf('meets it');
     const order = await orderOf('after it');
     expect(order).toEqual(sorted(order));
@@ -93,6 +93,6 @@ describe('ids are in the order of the saves', () => {
 test('the index stays small enough for its compact form', async () => {
   const one = command('indexed');
   await decide(one);
-  const { partition, bucket } = placeOf(store.space, one.identity);
-  expect(await redis.object('ENCODING', indexKey(store.space, partition, bucket))).toBe('listpack');
+  const { partition, bucket } = placeOf(store.keyspace, one.identity);
+  expect(await redis.object('ENCODING', indexKey(store.keyspace, partition, bucket))).toBe('listpack');
 });

@@ -16,12 +16,12 @@ test('it holds up no other partition', async () => {
   const redis = new Redis(clientOptions(await cluster.masterNode(0)));
   const voter = new Redis(clientOptions(cluster.voters[0]!));
   for (const client of [redis, voter]) atEnd(() => client.disconnect());
-  const space = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 1 };
-  const shards = { ...onlyShard(redis, space), isCluster: true };
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 1 };
+  const shards = { ...onlyShard(redis, keyspace), isCluster: true };
   const saves = new RedisSaveStore({ shards, data: sameData, observer: recordingObservers([]) });
   const tails = new FeedTails(shards);
   const commands = Array.from({ length: 20 }, (_, i) => command(`item ${i}`));
-  const isMoving = commands.map(({ identity }) => placeOf(space, identity).partition === 2);
+  const isMoving = commands.map(({ identity }) => placeOf(keyspace, identity).partition === 2);
   const slot = slotOf(2);
   await redis.cluster('SETSLOT', slot, 'MIGRATING', await voter.cluster('MYID'));
   const verdicts = await saves.commit(commands);

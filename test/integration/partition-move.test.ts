@@ -21,8 +21,8 @@ const moves = await twoShards({ downAfterMs: 20_000 });
 async function fill(): Promise<void> {
   const redis = new Redis(clientOptions(await moves.cluster.masterNode(0)));
   const texts = Array.from({ length: 10 * ITEMS }, (_, i) => `${i}`);
-  const some = texts.filter((text) => placeOf(moves.space, identityOfContent(text)).partition === 0).slice(0, ITEMS);
-  for (const text of some) await saveAged(redis, moves.space, text, 1_000);
+  const some = texts.filter((text) => placeOf(moves.keyspace, identityOfContent(text)).partition === 0).slice(0, ITEMS);
+  for (const text of some) await saveAged(redis, moves.keyspace, text, 1_000);
   redis.disconnect();
 }
 
@@ -52,7 +52,7 @@ test('a mover that was paused deletes nothing after another one has moved the pa
   await waitFor(isMoved, { what: 'the partition was not moved' });
   resuming.resolve();
   expect(await paused).toBeInstanceOf(Error);
-  expect(await askRedis(target, ['XLEN', itemsKey(moves.space, 0)], LONGEST_MS)).toBe(ITEMS);
+  expect(await askRedis(target, ['XLEN', itemsKey(moves.keyspace, 0)], LONGEST_MS)).toBe(ITEMS);
 });
 
 test('a subscription continues where it was', async () => {
@@ -62,7 +62,7 @@ test('a subscription continues where it was', async () => {
   const [other, owner] = await moves.cluster.masters();
   const clients = [owner!, other!].map((node) => new Redis({ ...clientOptions(node), protocol: 2 }));
   const [before, after] = clients.map((redis) => {
-    const shards = { ...onlyShard(redis, { ...moves.space, partitions: 1 }), isCluster: true };
+    const shards = { ...onlyShard(redis, { ...moves.keyspace, partitions: 1 }), isCluster: true };
     const observer = { acknowledged() {}, unconfirmed() {} };
     return new RedisDeliveries({ shards, observer, items: { find: async () => null }, deadlineMs: 60_000 });
   });
@@ -90,22 +90,22 @@ test.each([
   // The shared set can have another version of Redis, whose dumps the cluster rejects.
   await using set = await ownRedisSet({ downAfterMs: 60_000 });
   await using store = await openTestStore({ access: accessTo(set.sentinels) });
-  const { space } = store;
+  const { keyspace } = store;
   // No other test moves this partition.
   const partition = 2;
   const texts = Array.from({ length: 100 }, (_text, i) => `${i}`);
-  const text = texts.find((one) => placeOf(space, identityOfContent(one)).partition === partition)!;
+  const text = texts.find((one) => placeOf(keyspace, identityOfContent(one)).partition === partition)!;
   const source = await redisAtMaster(set.sentinels);
   const target = new Redis(clientOptions(await moves.cluster.masterNode(0)));
-  const copy = new PartitionCopy(space, partition, source, target);
-  await source.hset(countsKey(space, partition), MOVING, 'test');
+  const copy = new PartitionCopy(keyspace, partition, source, target);
+  await source.hset(countsKey(keyspace, partition), MOVING, 'test');
   const [posted] = await saved(store, command(text, { source: 'acme' }));
   await copy.copyMost();
   const identity = identityOfEvent(newItem(text), 'shop');
   await saved(store, { ...command(text, { source: 'shop' }), identity });
   if (isErased) await store.erasure.erase(posted!);
   await copy.copyRest();
-  const index = indexKey(space, partition, placeOf(space, identity).bucket);
+  const index = indexKey(keyspace, partition, placeOf(keyspace, identity).bucket);
   const idsAt = (redis: Redis) => redis.hmget(index, identity.digest, identityOfContent(text).digest);
   expect(await idsAt(target)).toEqual(await idsAt(source));
   target.disconnect();

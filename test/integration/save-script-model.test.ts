@@ -63,16 +63,16 @@ test('decides like the model, and leaves one item and one index entry for each c
       for (const next of steps) {
         if ('erase' in next) {
           const key = keyOf(next.erase);
-          const { partition, bucket } = placeOf(store.space, key);
+          const { partition, bucket } = placeOf(store.keyspace, key);
           // The position of the item, or an unused one.
-          const id = (await redis.hget(indexKey(store.space, partition, bucket), key.digest)) ?? '1-1';
+          const id = (await redis.hget(indexKey(store.keyspace, partition, bucket), key.digest)) ?? '1-1';
           erasures.push([await store.erasure.erase(positionOf(id, partition)), model.erase(key)]);
           continue;
         }
         if ('expire' in next) {
           await redis.config('SET', 'maxmemory', '1');
           // Longer than the difference of clocks and the duration of the test.
-          await expire(redis, store.space, -60_000);
+          await expire(redis, store.keyspace, -60_000);
           await redis.config('SET', 'maxmemory', '0');
           model.expireAll();
           continue;
@@ -83,7 +83,7 @@ test('decides like the model, and leaves one item and one index entry for each c
           locks.delete(key.hex);
           model.holders.delete(key.hex);
           if (next.holder === null) continue;
-          locks.set(key.hex, await lockItem(redis, store.space, key));
+          locks.set(key.hex, await lockItem(redis, store.keyspace, key));
           model.holders.set(key.hex, next.holder);
           continue;
         }
@@ -101,10 +101,10 @@ test('decides like the model, and leaves one item and one index entry for each c
       expect(erasures.map(([outcome]) => outcome)).toEqual(erasures.map(([, modelledOutcome]) => modelledOutcome));
       for (const content of ['a', 'b', 'c']) {
         const key = keyOf(content);
-        const { partition, bucket } = placeOf(store.space, key);
-        const entries = await redis.xrange(itemsKey(store.space, partition), '-', '+');
+        const { partition, bucket } = placeOf(store.keyspace, key);
+        const entries = await redis.xrange(itemsKey(store.keyspace, partition), '-', '+');
         const stored = entries.filter(([, fields]) => fields[1] === `${run} ${content}`);
-        const indexed = await redis.hget(indexKey(store.space, partition, bucket), key.digest);
+        const indexed = await redis.hget(indexKey(store.keyspace, partition, bucket), key.digest);
         const saved = model.saved.get(key.hex);
         expect(indexed === null).toBe(saved === undefined);
         expect(stored.map(([id]) => id)).toEqual(saved?.item ? [indexed] : []);
@@ -116,15 +116,19 @@ test('decides like the model, and leaves one item and one index entry for each c
 
 test('counts every saved item once', async () => {
   const counts = await Promise.all(
-    Array.from({ length: store.space.partitions }, (_, partition) => redis.hgetall(countsKey(store.space, partition))),
+    Array.from({ length: store.keyspace.partitions }, (_, partition) =>
+      redis.hgetall(countsKey(store.keyspace, partition)),
+    ),
   );
   const lengths = await Promise.all(
-    Array.from({ length: store.space.partitions }, (_, partition) => redis.xlen(itemsKey(store.space, partition))),
+    Array.from({ length: store.keyspace.partitions }, (_, partition) =>
+      redis.xlen(itemsKey(store.keyspace, partition)),
+    ),
   );
   const indexed = await Promise.all(
-    Array.from({ length: store.space.partitions }, async (_, partition) => {
-      const buckets = Array.from({ length: store.space.buckets }, (_bucket, bucket) =>
-        redis.hlen(indexKey(store.space, partition, bucket)),
+    Array.from({ length: store.keyspace.partitions }, async (_, partition) => {
+      const buckets = Array.from({ length: store.keyspace.buckets }, (_bucket, bucket) =>
+        redis.hlen(indexKey(store.keyspace, partition, bucket)),
       );
       return (await Promise.all(buckets)).reduce((total, length) => total + length, 0);
     }),
@@ -149,10 +153,10 @@ async function replicationOffset(): Promise<number> {
 }
 
 test('always writes, because WAIT confirms nothing without a write', async () => {
-  const first = command('twice', { token: `twice-${store.space.prefix}`, isIdempotencyKey: true });
+  const first = command('twice', { token: `twice-${store.keyspace.prefix}`, isIdempotencyKey: true });
   const held = command('held for the offset');
   await decided(store, [first]);
-  await lockItem(redis, store.space, held.identity);
+  await lockItem(redis, store.keyspace, held.identity);
   const reused = command('another', { token: first.token, isIdempotencyKey: true });
   for (const again of [first, command('twice'), held, reused]) {
     const before = await replicationOffset();

@@ -30,7 +30,7 @@ test('only its own clients can find and erase an item, also after its content ha
   };
   await tryStrangers();
   // Longer than the difference of clocks and the duration of the test.
-  await expire(await redisAtMaster(), store.space, -60_000);
+  await expire(await redisAtMaster(), store.keyspace, -60_000);
   await tryStrangers();
   expect(await store.erasure.erase(inSpace, 'acme')).toBe('erased');
   expect(await store.erasure.erase(common)).toBe('erased');

@@ -35,7 +35,7 @@ const open = (layout = { partitions: 12, buckets: 4_096 }): TestStore =>
   openUncheckedStore({
     access: { target: { kind: 'standalone', url: redis.url } },
     acks: 0,
-    space: { prefix: '', ...layout },
+    keyspace: { prefix: '', ...layout },
   });
 const checked = (store: TestStore): Promise<unknown> =>
   waitFor(async () => ({ refusal: await store.checkDataVersion() }), { what: 'Redis did not respond' });
@@ -91,13 +91,13 @@ test('data of the first release is opened by several instances at once, wherever
 });
 
 test('before data of the first release moves to a Redis Cluster, its idempotency keys move to their partitions', async () => {
-  const space = { prefix: '', partitions: 16, buckets: 2_048, records: 'k' } as const;
+  const keyspace = { prefix: '', partitions: 16, buckets: 2_048, records: 'k' } as const;
   const tokens = Array.from({ length: 2_500 }, (_, n) => requestToken({ source: 'a', idempotencyKey: `${n}` }).token);
   const client = new Redis(redis.url, { protocol: 2 });
   try {
-    await client.mset(tokens.flatMap((token) => [recordKeyInSet(space, token), token]));
-    await spreadRecords(client, space);
-    expect(await client.mget(tokens.map((token) => recordKey(space, token)))).toEqual(tokens);
+    await client.mset(tokens.flatMap((token) => [recordKeyInSet(keyspace, token), token]));
+    await spreadRecords(client, keyspace);
+    expect(await client.mget(tokens.map((token) => recordKey(keyspace, token)))).toEqual(tokens);
     expect(await client.dbsize()).toBe(tokens.length);
   } finally {
     client.disconnect();

@@ -52,7 +52,7 @@ test.each([
     const { nodes } = own;
     await using store = await openTestStore({ access: accessTo(own.sentinels) });
     const secret = randomBytes(60).toString('base64');
-    const partitionOf = (text: string): number => placeOf(store.space, command(text).identity).partition;
+    const partitionOf = (text: string): number => placeOf(store.keyspace, command(text).identity).partition;
     const other = Array.from({ length: 1_000 }, (_, i) => `a content that stays ${i}`).find(
       (text) => (partitionOf(text) === partitionOf(secret)) === isNeighbour,
     ) as string;

@@ -8,8 +8,8 @@ import { ownRedisSet } from '../support/own-redis-set.ts';
 
 const COUNT = 160;
 const redis = await ownRedisSet({ downAfterMs: 60_000 });
-const space = { prefix: `test-${randomUUID()}:`, partitions: 16, buckets: 8 };
-const store = await openTestStore({ access: accessTo(redis.sentinels), space });
+const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 16, buckets: 8 };
+const store = await openTestStore({ access: accessTo(redis.sentinels), keyspace });
 const texts = numbered('large', COUNT).map((text) => text.padEnd(65_536, 'x'));
 for (let n = 0; n < texts.length; n += 20) await saveAll(store, ...texts.slice(n, n + 20));
 

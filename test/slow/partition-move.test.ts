@@ -91,33 +91,33 @@ test('a master that hangs while it takes over a partition, and is replaced, does
 });
 
 test('a shard with remains of an interrupted move can be removed, but not while another service has data there', async () => {
-  const { space, access, watch } = moves;
+  const { keyspace, access, watch } = moves;
   const leaving = await moves.cluster.masterNode(1);
   const owner = await moves.cluster.masterNode(0);
   const first = moves.cluster.nodes.find(({ address }) => address === watch.shardOf(0)?.master)!;
   await askRedis(first, [
     'HSET',
-    metaKey(space, 0),
+    metaKey(keyspace, 0),
     'partitions',
-    `${space.partitions}`,
+    `${keyspace.partitions}`,
     'buckets',
-    `${space.buckets}`,
+    `${keyspace.buckets}`,
   ]);
   const redis = new Redis(clientOptions(leaving));
   await redis.call('CLUSTER', 'SETSLOT', slotOf(2), 'IMPORTING', String(await askRedis(owner, ['CLUSTER', 'MYID'])));
-  await redis.pipeline().call('ASKING').set(itemsKey(space, 2), 'a part').exec();
+  await redis.pipeline().call('ASKING').set(itemsKey(keyspace, 2), 'a part').exec();
   redis.disconnect();
   const { username, password } = access;
   const env = {
     REDIS_CLUSTER: moves.cluster.settings['REDIS_CLUSTER'],
     REDIS_USERNAME: username,
     REDIS_PASSWORD: password,
-    REDIS_KEY_PREFIX: space.prefix,
+    REDIS_KEY_PREFIX: keyspace.prefix,
   };
   const lines: string[] = [];
   const remove = () =>
     runShardsCommand(['remove', leaving.address], loadShardsConfig(env, String), (line) => lines.push(line));
-  const ofOthers = { ...space, prefix: 'test-of-others:' };
+  const ofOthers = { ...keyspace, prefix: 'test-of-others:' };
   await askRedis(first, ['HSET', metaKey(ofOthers, 0), 'partitions', '1']);
   await expect(remove()).rejects.toThrow('REDIS_KEY_PREFIX=test-of-others:');
   await askRedis(first, ['DEL', metaKey(ofOthers, 0)]);

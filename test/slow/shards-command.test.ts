@@ -12,8 +12,8 @@ import { saveAged } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
 // Enough partitions to interrupt the command several times while they move.
-const space = { prefix: '', partitions: 48, buckets: 64 };
-const { partitions, buckets } = space;
+const keyspace = { prefix: '', partitions: 48, buckets: 64 };
+const { partitions, buckets } = keyspace;
 const env = { CONTENT_RETENTION: '1d', PARTITIONS: `${partitions}`, INDEX_BUCKETS: `${buckets}` };
 const { redis, instances, url } = await openClusterStack({ shards: 2, voters: 2, partitions, env });
 
@@ -21,7 +21,7 @@ const { redis, instances, url } = await openClusterStack({ shards: 2, voters: 2,
 const aged = Array.from({ length: 500 }, (_, i) => `aged ${i}`);
 const masters = (await redis.masters()).map((node) => new Redis(clientOptions(node)));
 for (const text of aged) {
-  await saveAged(masters[placeOf(space, identityOfContent(text)).partition % 2]!, space, text, 2 * DAY_MS);
+  await saveAged(masters[placeOf(keyspace, identityOfContent(text)).partition % 2]!, keyspace, text, 2 * DAY_MS);
 }
 for (const master of masters) master.disconnect();
 const load = new CheckedLoad(url, aged);

@@ -32,17 +32,17 @@ import {
 } from './open-store.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
-export type ArchivePlace = { readonly files: FileStore; readonly space: Keyspace };
+export type ArchivePlace = { readonly files: FileStore; readonly keyspace: Keyspace };
 
 export const newArchivePlace = (files: FileStore = new FolderStore(temporaryFolder('archive'))): ArchivePlace => ({
   files,
-  space: { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 8 },
+  keyspace: { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 8 },
 });
 
 export const openStoreAt = (
-  { files, space }: ArchivePlace,
+  { files, keyspace }: ArchivePlace,
   settings: Partial<StoreSettings> = {},
-): Promise<TestStore> => openTestStore({ ...DECIDES_AT_ONCE, space, archive: files, ...settings });
+): Promise<TestStore> => openTestStore({ ...DECIDES_AT_ONCE, keyspace, archive: files, ...settings });
 
 /** Repeats work that a busy machine has interrupted. */
 export const patiently = <T>(work: () => Promise<T>): Promise<T> =>
@@ -54,16 +54,19 @@ export type TestArchiver = Awaited<ReturnType<typeof openArchiver>>;
 
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
-  { files, space: { prefix } }: ArchivePlace,
+  { files, keyspace: { prefix } }: ArchivePlace,
   options: Partial<PairingOptions & Pick<Context, 'probe'>> = {},
 ) {
-  const space = new StoredKeyspace(prefix);
+  const keyspace = new StoredKeyspace(prefix);
   const quiet = recordingObservers([]);
-  const topology = openMasters({ access: accessTo(inject('sentinels'), 'archiver'), space, ...DECIDES_AT_ONCE }, quiet);
+  const topology = openMasters(
+    { access: accessTo(inject('sentinels'), 'archiver'), keyspace, ...DECIDES_AT_ONCE },
+    quiet,
+  );
   atEnd(() => topology.close(1_000));
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
   const open = async () =>
-    topology.setup.obstacles?.length === 0 && (await openLedger(topology, space, quiet, metaInArchive));
+    topology.setup.obstacles?.length === 0 && (await openLedger(topology, keyspace, quiet, metaInArchive));
   const ledger = await waitFor(open, { what: 'the archiver did not find the data' });
   const notices: string[] = [];
   const observer = {

@@ -39,7 +39,7 @@ export function accessTo(sentinels: string, role: Role = 'service'): StoreAccess
 
 export type TestStore = ReturnType<typeof openStore> & {
   readonly seen: string[];
-  readonly space: Keyspace;
+  readonly keyspace: Keyspace;
 } & AsyncDisposable;
 
 /**
@@ -56,7 +56,7 @@ export async function openTestStore(settings: Partial<StoreSettings> = {}): Prom
 /** The same at once: the store has not compared its settings with the data, and saves nothing. */
 export function openUncheckedStore(settings: Partial<StoreSettings> = {}): TestStore {
   const seen: string[] = [];
-  const space = settings.space ?? { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 8 };
+  const keyspace = settings.keyspace ?? { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 8 };
   const store = openStore(
     {
       access: accessTo(inject('sentinels')),
@@ -64,11 +64,11 @@ export function openUncheckedStore(settings: Partial<StoreSettings> = {}): TestS
       ackTimeoutMs: 10_000,
       deadlineMs: 20_000,
       ...settings,
-      space,
+      keyspace,
     },
     recordingObservers(seen),
   );
-  return { ...store, seen, space, [Symbol.asyncDispose]: atEnd(() => store.close(1_000)) };
+  return { ...store, seen, keyspace, [Symbol.asyncDispose]: atEnd(() => store.close(1_000)) };
 }
 
 /** An erasure is confirmed like a save, and this one changes nothing. */
@@ -188,17 +188,17 @@ export async function redisAtMaster(sentinels: string = inject('sentinels')): Pr
 }
 
 /** Everything on one connection, without a proof of replication. */
-export function onlyShard(redis: Redis, space: Keyspace): Shards {
+export function onlyShard(redis: Redis, keyspace: Keyspace): Shards {
   const confirming = { redis, ackRule: () => ({ commands: [], judge: () => null }) };
   const both = { commits: confirming, feeds: confirming, deliveries: confirming };
-  return singleShard({ name: 'all', ...both, commands: redis, pages: redis, waits: redis }, space);
+  return singleShard({ name: 'all', ...both, commands: redis, pages: redis, waits: redis }, keyspace);
 }
 
-export const singleShard = (shard: Shard, space: Keyspace): Shards => ({
-  space,
+export const singleShard = (shard: Shard, keyspace: Keyspace): Shards => ({
+  keyspace,
   all: [shard],
   shardOf: () => shard,
-  partitionsOf: () => allPartitions(space),
+  partitionsOf: () => allPartitions(keyspace),
   isCluster: false,
 });
 
@@ -206,23 +206,23 @@ export const singleShard = (shard: Shard, space: Keyspace): Shards => ({
 export const sameData = { isCheckedAt: () => true, problemAt: async () => null };
 
 /** Writes an item as the save script does, at a time in the past. In a partition, the oldest must be written first. */
-export async function saveAged(redis: Redis, space: Keyspace, text: string, ageMs: number): Promise<ItemPosition> {
+export async function saveAged(redis: Redis, keyspace: Keyspace, text: string, ageMs: number): Promise<ItemPosition> {
   const { identity, token } = command(text);
-  const { partition, bucket } = placeOf(space, identity);
+  const { partition, bucket } = placeOf(keyspace, identity);
   const meta = `s anonymous ${token}`;
-  const id = await redis.xadd(itemsKey(space, partition), `${Date.now() - ageMs}-*`, 'c', text, 'm', meta);
+  const id = await redis.xadd(itemsKey(keyspace, partition), `${Date.now() - ageMs}-*`, 'c', text, 'm', meta);
   if (id === null) throw new Error('the log does not exist');
-  await redis.hset(indexKey(space, partition, bucket), identity.digest, id);
-  await redis.hincrby(countsKey(space, partition), 'saved', 1);
+  await redis.hset(indexKey(keyspace, partition, bucket), identity.digest, id);
+  await redis.hincrby(countsKey(keyspace, partition), 'saved', 1);
   return positionOf(id, partition);
 }
 
 /** Removes contents that are older than this. */
-export async function expire(redis: Redis, space: Keyspace, ageMs: number): Promise<void> {
-  const expiry = new ContentExpiry(onlyShard(redis, space), ageMs);
+export async function expire(redis: Redis, keyspace: Keyspace, ageMs: number): Promise<void> {
+  const expiry = new ContentExpiry(onlyShard(redis, keyspace), ageMs);
   while (await expiry.expireSome());
 }
 
 /** Holds the lock of an item, as any user of the library could. */
-export const lockItem = (redis: Redis, space: Keyspace, item: Identity): Promise<Lock> =>
-  new Redlock([redis], { retryCount: 10 }).acquire([contentLockKey(space, item)], 600_000);
+export const lockItem = (redis: Redis, keyspace: Keyspace, item: Identity): Promise<Lock> =>
+  new Redlock([redis], { retryCount: 10 }).acquire([contentLockKey(keyspace, item)], 600_000);

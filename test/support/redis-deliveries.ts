@@ -11,11 +11,11 @@ type Options = Partial<ConstructorParameters<typeof RedisDeliveries>[0]>;
 
 /** An `ExampleStore`. `instance` opens the deliveries of a further instance, whose script runs on `connection`. */
 export async function openRedisStore(partitions = 4) {
-  const store = await openTestStore({ space: { prefix: `test-${randomUUID()}:`, partitions, buckets: 8 } });
-  const { space, items, deliveries } = store;
+  const store = await openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions, buckets: 8 } });
+  const { keyspace, items, deliveries } = store;
   const redis = await redisAtMaster();
   return {
-    space,
+    keyspace,
     redis,
     deliveries,
     save: async (contents: readonly object[], source = 'anonymous'): Promise<string[]> => {
@@ -23,9 +23,12 @@ export async function openRedisStore(partitions = 4) {
       return commands.length === 0 ? [] : (await saved(store, ...commands)).map(formatItemId);
     },
     erase: (id: string) => store.erasure.erase(positionAt(id)),
-    expireAll: () => expire(redis, space, -60_000),
+    expireAll: () => expire(redis, keyspace, -60_000),
     instance: async (options: Options = {}, connection: Redis = redis): Promise<RedisDeliveries> => {
-      const shards = singleShard({ ...onlyShard(connection, space).shardOf(0), waits: await redisAtMaster() }, space);
+      const shards = singleShard(
+        { ...onlyShard(connection, keyspace).shardOf(0), waits: await redisAtMaster() },
+        keyspace,
+      );
       const observer = { acknowledged() {}, unconfirmed() {} };
       const other = new RedisDeliveries({ shards, observer, items, deadlineMs: 60_000, ...options });
       atEnd(() => other.close());

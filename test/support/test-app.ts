@@ -7,7 +7,7 @@ import type { AppDeps } from '../../src/http/app-deps.ts';
 import { buildApp } from '../../src/http/app.ts';
 import { contentDiffers } from '../../src/items/content.ts';
 import { BatchAdmission } from '../../src/http/save/batch-admission.ts';
-import { ENDLESS_TIMES } from '../../src/http/server/limits.ts';
+import { ENDLESS_TIMES } from '../../src/http/limits/limits.ts';
 import {
   comparePositions,
   type ExpiredItem,

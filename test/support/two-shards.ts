@@ -23,13 +23,13 @@ export async function twoShards(options: Partial<RedisClusterOptions>) {
   const nodes = cluster.nodes.map(({ host, port }) => ({ host, port }));
   const access: StoreAccess = { ...accessTo('any:1', 'operator'), target: { kind: 'cluster', nodes } };
   const watch = watchMasters(access, UNOBSERVED, { ...VIEW_OF_INSTANCES, partitions: PARTITIONS });
-  const space: Keyspace = { prefix: `test-${randomUUID()}:`, partitions: PARTITIONS, buckets: 8 };
+  const keyspace: Keyspace = { prefix: `test-${randomUUID()}:`, partitions: PARTITIONS, buckets: 8 };
   atEnd(() => watch.close());
   return {
     cluster,
     watch,
     access,
-    space,
+    keyspace,
     say() {},
     shardOf: (master: RedisNode): Promise<WatchedShard> =>
       waitFor(() => watch.shards.find((shard) => shard.fresh()?.master === master.address), {

@@ -2,7 +2,7 @@
 import { Resolver } from 'node:dns/promises';
 import type { FastifyInstance } from 'fastify';
 import { installChecks } from '../server/checks.ts';
-import { checkHost } from '../server/known-hosts.ts';
+import { checkHost } from '../access/known-hosts.ts';
 
 /** Prometheus gives up after 10 s. */
 const LOOKUP_TIMEOUT_MS = 1_000;

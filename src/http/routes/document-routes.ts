@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { FastifyInstance } from 'fastify';
-import { fixedResponse, HTML, JSON_TYPE } from '../server/responses.ts';
+import { fixedResponse, HTML, JSON_TYPE } from '../response/responses.ts';
 
 const DOCUMENT = new URL('../../../docs/openapi.json', import.meta.url);
 

@@ -6,14 +6,14 @@ import { itemJson, onOneLine } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../server/cursors.ts';
-import { ProblemError } from '../server/problems.ts';
-import { clientOf } from '../server/rate-limit.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
+import { ProblemError } from '../response/problems.ts';
+import { clientOf } from '../limits/rate-limit.ts';
 import { recordRequest } from '../server/request-log.ts';
-import { EVENT_HEADERS, sendEvents } from '../server/responses.ts';
-import { feedQuery } from '../server/queries.ts';
-import { parseQuery } from '../server/validation.ts';
+import { EVENT_HEADERS, sendEvents } from '../response/responses.ts';
+import { feedQuery } from '../request/queries.ts';
+import { parseQuery } from '../request/validation.ts';
 import { FeedPlaces } from './feed-places.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */

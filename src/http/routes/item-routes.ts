@@ -8,13 +8,13 @@ import { inSpace } from '../../items/space.ts';
 import type { EraseMetricOutcome } from '../../observability/metrics.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { readItem } from '../save/item-body.ts';
-import { audit } from '../server/audit.ts';
-import { rejectInSpace, sourceOf, spaceIn } from '../server/authentication.ts';
-import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../server/cursors.ts';
-import { ProblemError } from '../server/problems.ts';
-import { listQuery } from '../server/queries.ts';
-import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../server/responses.ts';
-import { parseQuery } from '../server/validation.ts';
+import { audit } from '../access/audit.ts';
+import { rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
+import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
+import { ProblemError } from '../response/problems.ts';
+import { listQuery } from '../request/queries.ts';
+import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../response/responses.ts';
+import { parseQuery } from '../request/validation.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 

@@ -4,10 +4,10 @@ import type { Scope } from '../../access/key-file.ts';
 import { withFormerLabels, withFormerNames } from '../../observability/former-metrics.ts';
 import type { ReadinessReport } from '../../observability/readiness.ts';
 import type { AppDeps, OpsDeps } from '../app-deps.ts';
-import { rejectInSpace } from '../server/authentication.ts';
+import { rejectInSpace } from '../access/authentication.ts';
 import { installChecks } from '../server/checks.ts';
-import { checkHost } from '../server/known-hosts.ts';
-import { ProblemError } from '../server/problems.ts';
+import { checkHost } from '../access/known-hosts.ts';
+import { ProblemError } from '../response/problems.ts';
 
 const UNCACHED = { 'cache-control': 'no-store' };
 const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, string>> = {

@@ -1,7 +1,7 @@
 // HTML pages: the front page, a page for each problem at the URL in its `type`, and their index.
 import type { FastifyInstance } from 'fastify';
-import { PROBLEMS, type ProblemCode, ProblemError } from '../server/problems.ts';
-import { type FixedResponse, fixedResponse, HTML } from '../server/responses.ts';
+import { PROBLEMS, type ProblemCode, ProblemError } from '../response/problems.ts';
+import { type FixedResponse, fixedResponse, HTML } from '../response/responses.ts';
 
 /** For pages without scripts. */
 const PAGE_HEADERS = {

@@ -5,9 +5,9 @@ import type { FastifyInstance } from 'fastify';
 import type { Watch } from '../../status/board.ts';
 import type { StatusDeps } from '../app-deps.ts';
 import { installChecks } from '../server/checks.ts';
-import { checkHost } from '../server/known-hosts.ts';
-import { ProblemError } from '../server/problems.ts';
-import { EVENT_HEADERS, fixedResponse, HTML, sendEvents } from '../server/responses.ts';
+import { checkHost } from '../access/known-hosts.ts';
+import { ProblemError } from '../response/problems.ts';
+import { EVENT_HEADERS, fixedResponse, HTML, sendEvents } from '../response/responses.ts';
 import { SCRIPT_PAGE_HEADERS } from './document-routes.ts';
 
 /** Viewers of the status page at one instance. Each gets a few kilobytes a second. */

@@ -1,7 +1,7 @@
 // Limits the share of the save queue that batches and streams take.
 import { ServiceFailure } from '../../items/errors.ts';
-import { ClientPlaces } from '../server/client-places.ts';
-import { MAX_BATCH_ITEMS } from '../server/limits.ts';
+import { ClientPlaces } from '../limits/client-places.ts';
+import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
 
 /** Concurrent streams of an instance. They share one window, so more would not be faster. */
 const MAX_STREAMS = 16;

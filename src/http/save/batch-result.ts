@@ -1,8 +1,8 @@
 // Results and counts of batches and streams.
 import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
 import type { SaveOutcome } from '../../items/save.ts';
-import type { Preferences } from '../server/prefer.ts';
-import { type ProblemCode, type ProblemDetail, type ProblemError, PROBLEMS } from '../server/problems.ts';
+import type { Preferences } from '../request/prefer.ts';
+import { type ProblemCode, type ProblemDetail, type ProblemError, PROBLEMS } from '../response/problems.ts';
 import { unsavedProblem } from './save-request.ts';
 
 /** The result of one item: the status that a single request would have had, and the item or the problem. */

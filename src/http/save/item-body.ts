@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { JsonValue } from '../../items/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { hasMoreValues } from '../../items/json/json-scan.ts';
-import { MAX_BATCH_ITEMS } from '../server/limits.ts';
-import { type ProblemDetail, ProblemError } from '../server/problems.ts';
-import { parseBody } from '../server/validation.ts';
+import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
+import { type ProblemDetail, ProblemError } from '../response/problems.ts';
+import { parseBody } from '../request/validation.ts';
 
 /**
  * The largest number of members, elements, objects and arrays in a JSON batch. 8 MB of `[],[],…` blocked the process

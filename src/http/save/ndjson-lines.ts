@@ -1,7 +1,7 @@
 // Splits a stream into lines.
 import { isUtf8 } from 'node:buffer';
-import { MAX_BODY_BYTES } from '../server/limits.ts';
-import { ProblemError } from '../server/problems.ts';
+import { MAX_BODY_BYTES } from '../limits/limits.ts';
+import { ProblemError } from '../response/problems.ts';
 
 /** The valid UTF-8 of a line without its line feed, or the reason why it cannot be read. */
 export type Line = Buffer | ProblemError;

@@ -1,6 +1,6 @@
 // Formats the results of a stream: one for each line, or only failures and totals.
 import { onOneLine } from '../../items/item.ts';
-import type { ProblemError } from '../server/problems.ts';
+import type { ProblemError } from '../response/problems.ts';
 import { type BatchCounts, type BatchResult, failureResult, resultJson } from './batch-result.ts';
 
 /** The size limit of listed failures, over 5,000 of them. */

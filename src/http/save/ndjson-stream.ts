@@ -1,9 +1,9 @@
 // Saves lines while they arrive, and sends a result for each: in order, in bounded memory, at the pace of the slower end.
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { withoutByteOrderMark } from '../server/body-parser.ts';
-import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../server/limits.ts';
-import { ProblemError } from '../server/problems.ts';
+import { withoutByteOrderMark } from '../request/body-parser.ts';
+import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../limits/limits.ts';
+import { ProblemError } from '../response/problems.ts';
 import { type BatchAdmission, MIN_LINE_BYTES } from './batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
 import { type ContentLimits, readItem, type SentItem } from './item-body.ts';

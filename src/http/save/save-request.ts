@@ -7,10 +7,10 @@ import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
 import type { RequestToken } from '../../items/request-token.ts';
 import type { SAVE_MODES, SaveMetricOutcome } from '../../observability/metrics.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { audit } from '../server/audit.ts';
-import { sourceOf } from '../server/authentication.ts';
-import { ProblemError } from '../server/problems.ts';
-import { attemptIdOf, idempotencyKeyOf } from '../server/request-headers.ts';
+import { audit } from '../access/audit.ts';
+import { sourceOf } from '../access/authentication.ts';
+import { ProblemError } from '../response/problems.ts';
+import { attemptIdOf, idempotencyKeyOf } from '../request/request-headers.ts';
 import { saveTraceOf } from '../server/request-trace.ts';
 import type { SentItem } from './item-body.ts';
 

@@ -5,9 +5,9 @@ import { requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
 import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../items/item.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { preferenceApplied, readPreferences } from '../server/prefer.ts';
-import { sendProblem } from '../server/problems.ts';
-import { etagOf, JSON_TYPE, pathOf } from '../server/responses.ts';
+import { preferenceApplied, readPreferences } from '../request/prefer.ts';
+import { sendProblem } from '../response/problems.ts';
+import { etagOf, JSON_TYPE, pathOf } from '../response/responses.ts';
 import { readItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from './save-request.ts';
 

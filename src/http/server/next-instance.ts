@@ -1,8 +1,8 @@
 // Makes nginx send requests to another instance while this one is not ready.
 import type { AppDeps } from '../app-deps.ts';
 import type { Check } from './checks.ts';
-import { ProblemError } from './problems.ts';
-import { attemptIdOf } from './request-headers.ts';
+import { ProblemError } from '../response/problems.ts';
+import { attemptIdOf } from '../request/request-headers.ts';
 
 /**
  * nginx tries the next instance if a connection breaks, but not after a 503: an overloaded service would then get every

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from '../../observability/logger.ts';
 import type { CommonMetrics } from '../../observability/common-metrics.ts';
 import type { BatchCounts } from '../save/batch-result.ts';
-import type { Problem } from './problems.ts';
+import type { Problem } from '../response/problems.ts';
 import { endTrace } from './request-trace.ts';
 
 declare module 'fastify' {

@@ -5,9 +5,9 @@ import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.t
 import { spaceOf } from '../../items/space.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { dedupKey } from '../save/item-body.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { ProblemError } from '../server/problems.ts';
-import { JSON_TYPE } from '../server/responses.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { ProblemError } from '../response/problems.ts';
+import { JSON_TYPE } from '../response/responses.ts';
 import { visibleNames } from './subscription-access.ts';
 import { readBody, searchBody } from './subscription-bodies.ts';
 

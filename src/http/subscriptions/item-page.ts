@@ -4,9 +4,9 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { formatItemId, itemJson, type ItemPosition, parseItemId } from '../../items/item.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
 import { pageWith } from '../routes/problem-pages.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { addBodyParser } from '../server/body-parser.ts';
-import { HTML } from '../server/responses.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { addBodyParser } from '../request/body-parser.ts';
+import { HTML } from '../response/responses.ts';
 import { findItems, historyOf, type ItemHistory } from './item-history.ts';
 import { type StateDeps, statesOf } from './subscription-states.ts';
 

@@ -3,8 +3,8 @@ import type { FastifyRequest } from 'fastify';
 import { mayUse, PUSH_CALLER } from '../../access/keyring.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import type { SubscriptionDeps } from '../app-deps.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { ProblemError } from '../server/problems.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { ProblemError } from '../response/problems.ts';
 
 /** The same for unknown subscriptions and those of others. */
 export const noSubscription = (): ProblemError =>

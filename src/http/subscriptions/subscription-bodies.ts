@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, MAX_LEASE_SECONDS } from '../../subscriptions/subscription-file.ts';
 import { readJson } from '../save/item-body.ts';
-import { ProblemError } from '../server/problems.ts';
-import { itemPosition } from '../server/queries.ts';
-import { parseBody } from '../server/validation.ts';
+import { ProblemError } from '../response/problems.ts';
+import { itemPosition } from '../request/queries.ts';
+import { parseBody } from '../request/validation.ts';
 
 const MAX_TAKEN = 100;
 const MAX_RECEIPTS = 1_000;

@@ -7,7 +7,7 @@ import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
-import { spaceIn } from '../server/authentication.ts';
+import { spaceIn } from '../access/authentication.ts';
 import { timeOf } from './item-history.ts';
 import { visibleNames } from './subscription-access.ts';
 

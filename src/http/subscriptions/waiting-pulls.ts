@@ -2,8 +2,8 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { ClientPlaces } from '../server/client-places.ts';
-import { clientOf } from '../server/rate-limit.ts';
+import { ClientPlaces } from '../limits/client-places.ts';
+import { clientOf } from '../limits/rate-limit.ts';
 
 /** Each takes a connection and a few kilobytes. */
 const MAX_PULLS = 2_000;

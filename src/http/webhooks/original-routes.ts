@@ -4,9 +4,9 @@ import { IMPORTED } from '../../items/content.ts';
 import { type Item, parseItemId } from '../../items/item.ts';
 import { requestOf } from '../../items/original.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { ProblemError } from '../server/problems.ts';
-import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../server/responses.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { ProblemError } from '../response/problems.ts';
+import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
 
 type Params = { readonly id: string };
 

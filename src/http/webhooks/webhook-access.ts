@@ -6,8 +6,8 @@ import { type Refusal, verify } from '../../sources/signing/verify.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { spaceIn } from '../server/authentication.ts';
-import { ProblemError } from '../server/problems.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { ProblemError } from '../response/problems.ts';
 
 const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
 

@@ -5,8 +5,8 @@ import { listedIn } from '../../sources/webhook-events.ts';
 import type { Element } from '../../sources/elements.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import { MAX_BATCH_VALUES } from '../save/item-body.ts';
-import { MAX_DELIVERED_ITEMS } from '../server/limits.ts';
-import { ProblemError } from '../server/problems.ts';
+import { MAX_DELIVERED_ITEMS } from '../limits/limits.ts';
+import { ProblemError } from '../response/problems.ts';
 
 /** The received bytes, and the decompressed ones. */
 export type Received = { readonly sent: Buffer; readonly unpacked: Buffer };

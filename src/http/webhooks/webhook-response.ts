@@ -3,7 +3,7 @@ import type { FastifyReply } from 'fastify';
 import type { Echo } from '../../sources/echo.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
-import { pathOf } from '../server/responses.ts';
+import { pathOf } from '../response/responses.ts';
 import type { StoredOutcome } from './webhook-records.ts';
 import { isAlwaysNew } from './webhook-save.ts';
 

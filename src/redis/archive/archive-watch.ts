@@ -94,7 +94,7 @@ export class ArchiveWatch {
     if (why !== null && round <= FIRST_ROUNDS) return START_INTERVAL_MS;
     this.#problem = why === null ? null : warning(`this instance cannot read the archive: ${why}`);
     if (why !== null) return INTERVAL_MS / 6;
-    await this.#shards.shardOf(0).commands.hsetnx(metaKey(this.#shards.space, 0), readerField(archive), '1');
+    await this.#shards.shardOf(0).commands.hsetnx(metaKey(this.#shards.keyspace, 0), readerField(archive), '1');
     return INTERVAL_MS;
   }
 
@@ -111,7 +111,11 @@ export class ArchiveWatch {
 
   async #read(partition: number): Promise<{ readonly archive: string | null; readonly round: number }> {
     const { commands } = this.#shards.shardOf(partition);
-    const [archive = null, round] = await commands.hmget(countsKey(this.#shards.space, partition), 'archive', 'round');
+    const [archive = null, round] = await commands.hmget(
+      countsKey(this.#shards.keyspace, partition),
+      'archive',
+      'round',
+    );
     return { archive, round: Number(round) };
   }
 }

@@ -27,12 +27,12 @@ const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
 
 /** All methods throw the errors of ioredis, or `ServiceFailure` if the archive cannot be read. None returns "absent" for that. */
 export class ArchivedItems {
-  readonly #space: Keyspace;
+  readonly #keyspace: Keyspace;
   readonly #cache: SegmentCache | null;
   readonly #observer: ArchiveObserver;
 
-  constructor(space: Keyspace, cache: SegmentCache | null, observer: ArchiveObserver) {
-    this.#space = space;
+  constructor(keyspace: Keyspace, cache: SegmentCache | null, observer: ArchiveObserver) {
+    this.#keyspace = keyspace;
     this.#cache = cache;
     this.#observer = observer;
   }
@@ -44,7 +44,7 @@ export class ArchivedItems {
         for await (const lines of cache.lines(segment, range, order)) {
           while (lines.length > 0) {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
-            const items = await existing(redis, this.#space, next.map(itemIn));
+            const items = await existing(redis, this.#keyspace, next.map(itemIn));
             if (items.length > 0) return items;
           }
         }
@@ -66,7 +66,7 @@ export class ArchivedItems {
       for await (const segment of this.#segments(redis, partition, range, 'asc')) {
         const keys = (await cache.keys(segment)).filter(({ id }) => isIn(id, range));
         while (keys.length > 0) {
-          const found = await existing(redis, this.#space, keys.splice(0, count));
+          const found = await existing(redis, this.#keyspace, keys.splice(0, count));
           if (found.length > 0) return found;
         }
       }
@@ -78,7 +78,7 @@ export class ArchivedItems {
   count(redis: Redis, partition: number, range: IdRange): Promise<number> {
     return this.#reading(async (cache) => {
       let count = 0;
-      for await (const segment of new Catalog(redis, this.#space, partition).allAfter(range.after)) {
+      for await (const segment of new Catalog(redis, this.#keyspace, partition).allAfter(range.after)) {
         if (isAfter(segment.last, range.last)) break;
         const isWhole = !isAfter(range.after, segment.after);
         count += isWhole ? segment.items : (await cache.keys(segment)).filter(({ id }) => isIn(id, range)).length;
@@ -88,7 +88,7 @@ export class ArchivedItems {
   }
 
   async *#segments(redis: Redis, partition: number, range: IdRange, order: ListOrder): AsyncGenerator<Segment> {
-    const catalog = new Catalog(redis, this.#space, partition);
+    const catalog = new Catalog(redis, this.#keyspace, partition);
     for (let { after, last } = range; !isEmpty({ after, last });) {
       const segment = await catalog.continuing(order === 'asc' ? after : idBefore(last));
       yield segment;

@@ -53,7 +53,7 @@ export class ArchivedOriginals implements SaveStore {
     const { partition, ms, seq } = verdict.position;
     const id = `${ms}-${seq}`;
     const redis = this.#shards.shardOf(partition).commands;
-    const [expired, sealed] = await redis.hmget(countsKey(this.#shards.space, partition), 'expired', 'sealed');
+    const [expired, sealed] = await redis.hmget(countsKey(this.#shards.keyspace, partition), 'expired', 'sealed');
     const hasExpired = !isAfter(id, expired ?? NO_ID);
     // Of an expired item, the archive knows the source.
     if (hasExpired && (command.identity.shared === undefined || isAfter(id, sealed ?? NO_ID))) return verdict;

@@ -23,9 +23,9 @@ export class Catalog {
   readonly #key: string;
   readonly #partition: number;
 
-  constructor(redis: Redis, space: Keyspace, partition: number) {
+  constructor(redis: Redis, keyspace: Keyspace, partition: number) {
     this.#redis = redis;
-    this.#key = archiveKeys(space, partition).catalog;
+    this.#key = archiveKeys(keyspace, partition).catalog;
     this.#partition = partition;
   }
 

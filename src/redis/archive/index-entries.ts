@@ -11,32 +11,32 @@ const READ_BUCKETS = readFileSync(new URL('read-buckets.lua', import.meta.url), 
 const BUCKETS_PER_READ = 16;
 const KEYS_PER_READ = 1_000;
 
-export const bucketOf = (space: Keyspace, digest: string): number => placeOf(space, new Identity(digest)).bucket;
+export const bucketOf = (keyspace: Keyspace, digest: string): number => placeOf(keyspace, new Identity(digest)).bucket;
 
 /** Whether the index has this digest with this id. */
-export async function isIndexed(redis: Redis, space: Keyspace, key: Omit<ItemKey, 'source'>): Promise<boolean> {
+export async function isIndexed(redis: Redis, keyspace: Keyspace, key: Omit<ItemKey, 'source'>): Promise<boolean> {
   holdWrites(redis);
-  const index = indexKey(space, key.partition, bucketOf(space, key.digest));
+  const index = indexKey(keyspace, key.partition, bucketOf(keyspace, key.digest));
   return (await redis.hget(index, Buffer.from(key.digest, 'hex'))) === key.id;
 }
 
 /** Those that are not erased. */
-export async function existing<T extends ItemKey>(redis: Redis, space: Keyspace, keys: readonly T[]): Promise<T[]> {
+export async function existing<T extends ItemKey>(redis: Redis, keyspace: Keyspace, keys: readonly T[]): Promise<T[]> {
   const found: T[] = [];
   for (let first = 0; first < keys.length; first += KEYS_PER_READ) {
     const some = keys.slice(first, first + KEYS_PER_READ);
-    const exists = await Promise.all(some.map((key) => isIndexed(redis, space, key)));
+    const exists = await Promise.all(some.map((key) => isIndexed(redis, keyspace, key)));
     found.push(...some.filter((_, i) => exists[i]));
   }
   return found;
 }
 
 /** The whole index of a partition, a part at a time and in no order. It does not know sources. */
-export async function* indexEntries(redis: Redis, space: Keyspace, partition: number): AsyncGenerator<ItemKey[]> {
-  for (let first = 0; first < space.buckets; first += BUCKETS_PER_READ) {
-    const buckets = Array.from({ length: Math.min(BUCKETS_PER_READ, space.buckets - first) }, (_, i) => first + i);
+export async function* indexEntries(redis: Redis, keyspace: Keyspace, partition: number): AsyncGenerator<ItemKey[]> {
+  for (let first = 0; first < keyspace.buckets; first += BUCKETS_PER_READ) {
+    const buckets = Array.from({ length: Math.min(BUCKETS_PER_READ, keyspace.buckets - first) }, (_, i) => first + i);
     // In a script, because ioredis would turn the binary digests of HGETALL into the names of an object.
-    const keys = buckets.map((bucket) => indexKey(space, partition, bucket));
+    const keys = buckets.map((bucket) => indexKey(keyspace, partition, bucket));
     const reply = await redis.callBuffer('EVAL', READ_BUCKETS, keys.length, ...keys);
     const values = (reply as Buffer[][]).flat();
     yield values.flatMap((digest, i) =>

@@ -77,8 +77,8 @@ export class Ledger {
     this.#script = new ConfirmedScript(SOURCE, observer);
   }
 
-  get space(): Keyspace {
-    return this.#shards.space;
+  get keyspace(): Keyspace {
+    return this.#shards.keyspace;
   }
 
   /** One object for each current connection to a master. */
@@ -158,7 +158,7 @@ export class Ledger {
   }
 
   async #run({ feeds }: Shard, step: string, calls: readonly Call[]): Promise<Reply[]> {
-    const withKeys = calls.map((call) => ({ ...call, keys: keysOf(this.space, call.partition) }));
+    const withKeys = calls.map((call) => ({ ...call, keys: keysOf(this.keyspace, call.partition) }));
     const result = await this.#script.run(feeds, { keys: [], args: [step, JSON.stringify(withKeys)] });
     if (result.kind !== 'confirmed') throw new Interrupted(`Redis did not confirm the step ${step}: ${result.reason}`);
     return result.reply as Reply[];
@@ -170,10 +170,10 @@ export function checkConnection({ connection }: Pick<PartitionState, 'connection
   if (connection.redis.stream !== connection.stream) throw new Interrupted('the connection to Redis has changed');
 }
 
-function keysOf(space: Keyspace, partition: number) {
-  const [items, counts, index] = partitionKeys(space, partition);
-  const subscriptions = subscriptionsKey(space, partition);
-  const endings = Object.entries(keysOfSubscription(space, partition, '')).map(([kind, key]) => [
+function keysOf(keyspace: Keyspace, partition: number) {
+  const [items, counts, index] = partitionKeys(keyspace, partition);
+  const subscriptions = subscriptionsKey(keyspace, partition);
+  const endings = Object.entries(keysOfSubscription(keyspace, partition, '')).map(([kind, key]) => [
     kind,
     key.slice(subscriptions.length),
   ]);
@@ -181,9 +181,9 @@ function keysOf(space: Keyspace, partition: number) {
     items,
     counts,
     index,
-    lock: partitionLockKey(space, partition),
-    meta: metaKey(space, partition),
-    ...archiveKeys(space, partition),
+    lock: partitionLockKey(keyspace, partition),
+    meta: metaKey(keyspace, partition),
+    ...archiveKeys(keyspace, partition),
     subscriptions,
     subscriptionEndings: Object.fromEntries(endings) as Record<string, string>,
   };

@@ -4,7 +4,7 @@ import { type IdRange, NO_ID } from '../../archive/ids.ts';
 import { countsKey, type Keyspace } from '../data/keys.ts';
 
 /** The ids whose items are only in the archive: contents before them have expired, and later ones are in the log. */
-export async function readArchivedRange(redis: Redis, space: Keyspace, partition: number): Promise<IdRange> {
-  const [expired, trimmed] = await redis.hmget(countsKey(space, partition), 'expired', 'trimmed');
+export async function readArchivedRange(redis: Redis, keyspace: Keyspace, partition: number): Promise<IdRange> {
+  const [expired, trimmed] = await redis.hmget(countsKey(keyspace, partition), 'expired', 'trimmed');
   return { after: expired ?? NO_ID, last: trimmed ?? NO_ID };
 }

@@ -11,12 +11,12 @@ import { ArchivedOriginals } from './archived-originals.ts';
 import { ReadThrough } from './read-through.ts';
 
 export function openArchive(shards: Shards, files: FileStore | null, observer: ArchiveObserver) {
-  const { space } = shards;
-  const items = new ArchivedItems(space, files && new SegmentCache(files), observer);
-  const through = new ReadThrough(space, items);
+  const { keyspace } = shards;
+  const items = new ArchivedItems(keyspace, files && new SegmentCache(files), observer);
+  const through = new ReadThrough(keyspace, items);
   return {
     watch: new ArchiveWatch(shards, files),
-    logs: through.logs(redisLogs(space)),
+    logs: through.logs(redisLogs(keyspace)),
     logReader: through.reader(redisLogReader(shards)),
     trimmedKeys: through.keys.bind(through),
     withOriginals: (saves: SaveStore): SaveStore => new ArchivedOriginals(saves, shards, items),

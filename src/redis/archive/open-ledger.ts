@@ -16,15 +16,15 @@ type Masters = {
  */
 export async function openLedger(
   { shards, setup }: Masters,
-  space: StoredKeyspace,
+  keyspace: StoredKeyspace,
   observer: AckObserver,
   whenEmpty: () => Promise<Meta>,
 ): Promise<Ledger | null> {
-  const stored = await shards.shardOf(0).commands.hgetall(metaKey(space, 0));
+  const stored = await shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0));
   const layout = decideLayout([stored], {}) ?? decideLayout([await whenEmpty()], {});
   if (typeof layout === 'string') throw new Error(layout);
   if (layout === null) return null;
-  space.layout = layout;
+  keyspace.layout = layout;
   setup.hasLayout(null);
   return new Ledger(shards, observer);
 }

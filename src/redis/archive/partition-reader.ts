@@ -21,14 +21,14 @@ const FIRST_ENTRIES_PER_READ = 8;
 export class PartitionReader {
   readonly catalog: Catalog;
   readonly #state: PartitionState;
-  readonly #space: Keyspace;
+  readonly #keyspace: Keyspace;
   readonly #redis: Redis;
 
-  constructor(space: Keyspace, state: PartitionState) {
+  constructor(keyspace: Keyspace, state: PartitionState) {
     this.#state = state;
-    this.#space = space;
+    this.#keyspace = keyspace;
     this.#redis = state.connection.redis;
-    this.catalog = new Catalog(this.#redis, space, state.partition);
+    this.catalog = new Catalog(this.#redis, keyspace, state.partition);
   }
 
   /** The items that the log has in a range, a few at a time. `last` is the id up to which it has been read. */
@@ -47,7 +47,7 @@ export class PartitionReader {
 
   /** The id up to which entries have left the log by now. Read it after the items, to know whether some were missing. */
   async left(): Promise<string> {
-    const { after, last } = await readArchivedRange(this.#redis, this.#space, this.#state.partition);
+    const { after, last } = await readArchivedRange(this.#redis, this.#keyspace, this.#state.partition);
     checkConnection(this.#state);
     return latest(after, last);
   }
@@ -64,24 +64,24 @@ export class PartitionReader {
   }
 
   async *index(): AsyncGenerator<ItemKey[]> {
-    yield* indexEntries(this.#redis, this.#space, this.#state.partition);
+    yield* indexEntries(this.#redis, this.#keyspace, this.#state.partition);
     checkConnection(this.#state);
   }
 
   /** Those that are not erased. */
   async existing(keys: readonly ItemKey[]): Promise<ItemKey[]> {
-    const found = await existing(this.#redis, this.#space, keys);
+    const found = await existing(this.#redis, this.#keyspace, keys);
     checkConnection(this.#state);
     return found;
   }
 
   /** Ids of erased items that the archive lists, and whose bytes may still be in a file. */
   async erasuresToSweep(maxIds: number): Promise<string[]> {
-    return this.#redis.srandmember(archiveKeys(this.#space, this.#state.partition).sweep, maxIds);
+    return this.#redis.srandmember(archiveKeys(this.#keyspace, this.#state.partition).sweep, maxIds);
   }
 
   get #log(): string {
-    return itemsKey(this.#space, this.#state.partition);
+    return itemsKey(this.#keyspace, this.#state.partition);
   }
 
   /** Null if the item was erased meanwhile. */
@@ -91,7 +91,7 @@ export class PartitionReader {
     // The log does not say which of its two digests an event has, see `Identity.shared`.
     const { hex, shared } = identityOfEvent(savedItem(fields), sourceIn(fields));
     for (const digest of shared === undefined ? [hex] : [shared, hex]) {
-      if (await isIndexed(this.#redis, this.#space, { partition, id, digest }))
+      if (await isIndexed(this.#redis, this.#keyspace, { partition, id, digest }))
         return archivedItemOf(entry, partition, digest);
     }
     if ((await this.#redis.xrange(this.#log, id, id)).length === 0) return null;

@@ -27,13 +27,13 @@ function idsOf({ order, first, last }: LogRange): IdRange {
 }
 
 export class ReadThrough {
-  readonly #space: Keyspace;
+  readonly #keyspace: Keyspace;
   readonly #archive: ArchivedItems;
   /** The last `trimmed` that was seen for each partition. Before it, reading the log first would be wasted. */
   readonly #trimmed = new Map<number, string>();
 
-  constructor(space: Keyspace, archive: ArchivedItems) {
-    this.#space = space;
+  constructor(keyspace: Keyspace, archive: ArchivedItems) {
+    this.#keyspace = keyspace;
     this.#archive = archive;
   }
 
@@ -139,7 +139,7 @@ export class ReadThrough {
   }
 
   async #archivedIn(redis: Redis, partition: number): Promise<IdRange> {
-    const range = await readArchivedRange(redis, this.#space, partition);
+    const range = await readArchivedRange(redis, this.#keyspace, partition);
     this.#trimmed.set(partition, range.last);
     return range;
   }

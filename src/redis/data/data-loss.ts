@@ -25,15 +25,15 @@ type LossObserver = {
 
 /** For one master only, because a Redis Cluster has no common clock. */
 export class DataLoss {
-  readonly #space: Keyspace;
+  readonly #keyspace: Keyspace;
   readonly #observer: LossObserver;
   /** Data gets a random id once. One that we have seen before is no news: the data was brought back. */
   readonly #dataIds = new Set<string | undefined>();
   /** The newest item that this instance has saved. */
   #newest: ItemPosition | null = null;
 
-  constructor(space: Keyspace, observer: LossObserver) {
-    this.#space = space;
+  constructor(keyspace: Keyspace, observer: LossObserver) {
+    this.#keyspace = keyspace;
     this.#observer = observer;
   }
 
@@ -51,9 +51,9 @@ export class DataLoss {
   }
 
   async #compare(redis: Redis): Promise<void> {
-    const key = metaKey(this.#space, 0);
+    const key = metaKey(this.#keyspace, 0);
     const [hasSeenData, newest] = [this.#dataIds.size > 0, this.#newest];
-    const [found, clock] = await Promise.all([redis.hgetall(key), redis.hget(countsKey(this.#space, 0), 'clock')]);
+    const [found, clock] = await Promise.all([redis.hgetall(key), redis.hget(countsKey(this.#keyspace, 0), 'clock')]);
     let loss: string | null = null;
     if (hasSeenData && !this.#dataIds.has(found['id'])) loss = REPLACED;
     else if (newest !== null && isBefore(positionOf(clock ?? '0-0', 0), newest)) loss = OLDER;

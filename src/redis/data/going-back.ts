@@ -42,16 +42,16 @@ const OBSTACLES: readonly Obstacle[] = [
   },
   {
     since: '0.3.0',
-    async find({ space }, { version, layout }) {
+    async find({ keyspace }, { version, layout }) {
       // 0.1.0 has other defaults, and compares its settings with the data itself.
-      if (version === '0.1.0' || describe(layout) === describe(space)) return null;
-      return `It takes the layout from its settings, and would not find the items. Write PARTITIONS=${space.partitions} and INDEX_BUCKETS=${space.buckets} into .env.`;
+      if (version === '0.1.0' || describe(layout) === describe(keyspace)) return null;
+      return `It takes the layout from its settings, and would not find the items. Write PARTITIONS=${keyspace.partitions} and INDEX_BUCKETS=${keyspace.buckets} into .env.`;
     },
   },
   {
     since: '0.2.0',
-    find: async ({ space, isCluster }) =>
-      space.records === 'k' && !isCluster
+    find: async ({ keyspace, isCluster }) =>
+      keyspace.records === 'k' && !isCluster
         ? null
         : 'It cannot use data that a later version has created or moved, and would save duplicates. Export the items, and import them into a new set.',
   },
@@ -77,17 +77,17 @@ export async function findObstacles(shards: Shards, release: EarlierRelease): Pr
 }
 
 async function highestFormat(shards: Shards): Promise<number> {
-  const metas = await readEach(shards, 'commands', allPartitions(shards.space), (redis, partition) =>
-    redis.hgetall(metaKey(shards.space, partition)),
+  const metas = await readEach(shards, 'commands', allPartitions(shards.keyspace), (redis, partition) =>
+    redis.hgetall(metaKey(shards.keyspace, partition)),
   );
   return Math.max(...metas.map(({ version }) => Number(version ?? 0)));
 }
 
 /** Reads all logs, because nothing else records what their entries have. */
 async function findEntry(shards: Shards, isWanted: (fields: EntryFields) => boolean): Promise<EntryFields | null> {
-  for (const partition of allPartitions(shards.space)) {
+  for (const partition of allPartitions(shards.keyspace)) {
     const { pages } = shards.shardOf(partition);
-    const key = itemsKey(shards.space, partition);
+    const key = itemsKey(shards.keyspace, partition);
     let start: string | null = '-';
     while (start !== null) {
       const entries = (await pages.xrange(key, start, '+', 'COUNT', PAGE)) as StreamEntry[];

@@ -51,31 +51,31 @@ export class StoredKeyspace implements Keyspace {
 }
 
 /** The place of an item, calculated from the first 12 digits of its digest, see `PLACE_HEX_DIGITS`. */
-export const placeOf = (space: Keyspace, identity: Identity): { partition: number; bucket: number } => ({
-  partition: partitionOf(space, identity),
-  bucket: Number.parseInt(identity.hex.slice(4, 12), 16) % space.buckets,
+export const placeOf = (keyspace: Keyspace, identity: Identity): { partition: number; bucket: number } => ({
+  partition: partitionOf(keyspace, identity),
+  bucket: Number.parseInt(identity.hex.slice(4, 12), 16) % keyspace.buckets,
 });
 
 export const partitionOf = ({ partitions }: Keyspace, { hex }: Identity): number =>
   Number.parseInt(hex.slice(0, 4), 16) % partitions;
 
 /** Stream: the items of a partition. */
-export const itemsKey = (space: Keyspace, partition: number): string => `${space.prefix}items:{${partition}}`;
+export const itemsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}items:{${partition}}`;
 
 /** Hash: digest → stream id, for the contents of one bucket. */
-export const indexKey = (space: Keyspace, partition: number, bucket: number): string =>
-  `${indexKeyPrefix(space, partition)}${bucket}`;
-const indexKeyPrefix = (space: Keyspace, partition: number): string => `${space.prefix}index:{${partition}}:`;
+export const indexKey = (keyspace: Keyspace, partition: number, bucket: number): string =>
+  `${indexKeyPrefix(keyspace, partition)}${bucket}`;
+const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}index:{${partition}}:`;
 
 /**
  * Hash: saved, duplicates, replayed, deleted, commits; `expired`, see `expire-contents.lua`; `moving`, see `erase-item.lua`;
  * in partition 0 `clock`, see `save-items.lua`.
  */
-export const countsKey = (space: Keyspace, partition: number): string => `${space.prefix}counts:{${partition}}`;
+export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
 
 /** String with TTL: the Redlock lock of one content, while an instance saves it. */
-export const contentLockKey = (space: Keyspace, identity: Identity): string =>
-  `${space.prefix}lock:{${partitionOf(space, identity)}}:${identity.hex}`;
+export const contentLockKey = (keyspace: Keyspace, identity: Identity): string =>
+  `${keyspace.prefix}lock:{${partitionOf(keyspace, identity)}}:${identity.hex}`;
 
 /**
  * String with TTL. While it exists, the partition moves to another master of a Redis Cluster, and every script that would
@@ -98,43 +98,45 @@ export const setLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${p
  * List: records of idempotency keys that are created while the partition is copied to another master. Scripts append only if
  * the list exists.
  */
-export const newRecordsKey = (space: Keyspace, partition: number): string => `${space.prefix}new-keys:{${partition}}`;
+export const newRecordsKey = (keyspace: Keyspace, partition: number): string =>
+  `${keyspace.prefix}new-keys:{${partition}}`;
 
 /** Several keys in one argument of a script. Prefixes contain no space. */
 export const keyLine = (keys: readonly string[]): string => keys.join(' ');
 
 /** String with TTL: the digest of the item for which an idempotency key was used. Its place depends on the request token. */
-export const recordKey = (space: Keyspace, token: string): string =>
-  recordKeyPrefix(space, partitionOfToken(space, token)) + token;
-export const recordKeyPrefix = (space: Keyspace, partition: number | 'k'): string =>
-  `${space.prefix}key:{${partition}}:`;
+export const recordKey = (keyspace: Keyspace, token: string): string =>
+  recordKeyPrefix(keyspace, partitionOfToken(keyspace, token)) + token;
+export const recordKeyPrefix = (keyspace: Keyspace, partition: number | 'k'): string =>
+  `${keyspace.prefix}key:{${partition}}:`;
 /** The same record where all keys are on one master. */
-export const recordKeyInSet = (space: Keyspace, token: string): string =>
-  recordKeyPrefix(space, space.records ?? partitionOfToken(space, token)) + token;
+export const recordKeyInSet = (keyspace: Keyspace, token: string): string =>
+  recordKeyPrefix(keyspace, keyspace.records ?? partitionOfToken(keyspace, token)) + token;
 
 /** Tokens of idempotency keys are the beginning of a SHA-256 in base64url. */
 export const partitionOfToken = ({ partitions }: Keyspace, token: string): number =>
   Buffer.from(token.slice(0, 4), 'base64url').readUInt16BE() % partitions;
 
 /** The keys of a partition for save-items.lua: log, counts and the prefix of the index. */
-export const partitionKeys = (space: Keyspace, partition: number): string[] => [
-  itemsKey(space, partition),
-  countsKey(space, partition),
-  indexKeyPrefix(space, partition),
+export const partitionKeys = (keyspace: Keyspace, partition: number): string[] => [
+  itemsKey(keyspace, partition),
+  countsKey(keyspace, partition),
+  indexKeyPrefix(keyspace, partition),
 ];
 
 /** Whether the service has such a key in this partition. Others can use the same slot with another prefix. */
-export const isKeyOf = (space: Keyspace, partition: number, name: string): boolean =>
-  name.startsWith(space.prefix) &&
+export const isKeyOf = (keyspace: Keyspace, partition: number, name: string): boolean =>
+  name.startsWith(keyspace.prefix) &&
   new RegExp(`^(items|index|counts|lock|key|new-keys|feed-mark|meta|sub|archive):\\{${partition}\\}`).test(
-    name.slice(space.prefix.length),
+    name.slice(keyspace.prefix.length),
   );
 
 /** String: written by feeds, because WAIT needs a write. */
-export const feedMarkKey = (space: Keyspace, partition: number): string => `${space.prefix}feed-mark:{${partition}}`;
+export const feedMarkKey = (keyspace: Keyspace, partition: number): string =>
+  `${keyspace.prefix}feed-mark:{${partition}}`;
 
 /** Channel: figures of instances for the status page. Not stored. */
-export const statusChannel = (space: Pick<Keyspace, 'prefix'>): string => `${space.prefix}status`;
+export const statusChannel = (keyspace: Pick<Keyspace, 'prefix'>): string => `${keyspace.prefix}status`;
 
 /** Hash: version of the data format, and the layout. */
 export const metaKey = ({ prefix }: Pick<Keyspace, 'prefix'>, partition: number): string =>
@@ -146,22 +148,23 @@ export const metaKeyOf2 = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${p
  * Set: the names of all subscriptions. Also the beginning of their keys, see `deliver/parts.lua`. Does not exist without
  * subscriptions.
  */
-export const subscriptionsKey = (space: Keyspace, partition: number): string => `${space.prefix}sub:{${partition}}:`;
+export const subscriptionsKey = (keyspace: Keyspace, partition: number): string =>
+  `${keyspace.prefix}sub:{${partition}}:`;
 
 /** Stream: which items were sent again, see `add-answers.lua`. Its rights are those of subscriptions. */
-export const repeatsKey = (space: Keyspace, partition: number): string =>
-  `${subscriptionsKey(space, partition)}repeats`;
+export const repeatsKey = (keyspace: Keyspace, partition: number): string =>
+  `${subscriptionsKey(keyspace, partition)}repeats`;
 
-/** All keys of a subscription in a partition. `lanes` exists only in partition 0 of a Sentinel set. */
-export const keysOfSubscription = (space: Keyspace, partition: number, name: string) => {
-  const keyOf = (kind: string): string => `${subscriptionsKey(space, partition)}${name}:${kind}`;
+/** All keys of a subscription in a partition. `orderQueues` exists only in partition 0 of a Sentinel set. */
+export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
+  const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;
   return {
     state: keyOf('state'),
     open: keyOf('open'),
     tried: keyOf('tried'),
     parked: keyOf('parked'),
     failures: keyOf('failures'),
-    lanes: keyOf('lanes'),
+    orderQueues: keyOf('lanes'),
     keys: keyOf('keys'),
     marks: keyOf('marks'),
     endings: keyOf('endings'),
@@ -169,8 +172,8 @@ export const keysOfSubscription = (space: Keyspace, partition: number, name: str
 };
 
 /** String with TTL: what this instance was handed out last, see `deliver/run.lua`. */
-export const givenKey = (space: Keyspace, partition: number, instance: string): string =>
-  `${subscriptionsKey(space, partition)}given:${instance}`;
+export const givenKey = (keyspace: Keyspace, partition: number, instance: string): string =>
+  `${subscriptionsKey(keyspace, partition)}given:${instance}`;
 
 /** The keys of the archive in a partition, see `archive/common.lua`. */
 export const archiveKeys = ({ prefix }: Keyspace, partition: number) => ({

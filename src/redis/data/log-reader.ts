@@ -38,8 +38,8 @@ type Streams = [key: string, entries: StreamEntry[]][] | null;
 const COUNTED = 16;
 
 /** Reads what is in Redis. */
-export function redisLogReader(shards: Pick<Shards, 'space' | 'isCluster'>): LogReader {
-  const keyOf = ({ partition }: LogPosition): string => itemsKey(shards.space, partition);
+export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): LogReader {
+  const keyOf = ({ partition }: LogPosition): string => itemsKey(shards.keyspace, partition);
 
   async function read(redis: Redis, positions: readonly LogPosition[], count: number, blockMs?: number) {
     const block = blockMs === undefined ? [] : ['BLOCK', blockMs];

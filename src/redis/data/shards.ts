@@ -23,7 +23,7 @@ export type Shard = {
 };
 
 export interface Shards {
-  readonly space: Keyspace;
+  readonly keyspace: Keyspace;
   readonly all: readonly Shard[];
   /** The shard with this partition. Throws CLUSTERDOWN, as Redis does, while it is unknown. */
   shardOf(partition: number): Shard;

@@ -18,7 +18,7 @@ import { addToMeta } from './meta-hash.ts';
 
 type StoredDataOptions = {
   readonly shards: Shards;
-  readonly space: StoredKeyspace;
+  readonly keyspace: StoredKeyspace;
   /** The layout for an empty Redis. */
   readonly whenEmpty: Layout;
   /** Where the data is or will be. */
@@ -54,8 +54,8 @@ export class StoredData {
   }
 
   async #checkLayout(): Promise<string | null> {
-    const { space } = this.#options;
-    const { layout } = space;
+    const { keyspace } = this.#options;
+    const { layout } = keyspace;
     const found = await this.#readAll();
     this.lastBackup = Math.max(0, ...found.map(({ meta }) => Number(meta['backup'] ?? 0)));
     if (layout !== null && found.every(({ meta }) => isMetaOf(layout, meta))) return null;
@@ -72,17 +72,17 @@ export class StoredData {
     const written = await Promise.all(missing.map(({ partition }) => this.#write(partition, current)));
     if (!written.every((meta) => isMetaOf(current, meta))) throw new Error('TRYAGAIN another layout was written');
     if (layout === null) this.#noticeDifference(current);
-    space.layout = current;
+    keyspace.layout = current;
     return null;
   }
 
   /** Returns why this connection cannot be used for saves, or null. In data with another layout, items would be misplaced. */
   async problemAt(redis: Redis, partition: number): Promise<UnconfirmedReason | null> {
-    const { space } = this.#options;
+    const { keyspace } = this.#options;
     const { stream } = redis;
     try {
-      const meta = await redis.hgetall(metaKey(space, partition));
-      if (!isMetaOf(space, meta)) return 'setup';
+      const meta = await redis.hgetall(metaKey(keyspace, partition));
+      if (!isMetaOf(keyspace, meta)) return 'setup';
     } catch (error) {
       return reasonOf(error as Error);
     }
@@ -96,19 +96,19 @@ export class StoredData {
 
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {
-    const { shards, space } = this.#options;
+    const { shards, keyspace } = this.#options;
     // HGETALL, because the ACL of earlier releases allows no other read of this key.
-    return `used ${file}` in (await shards.shardOf(0).commands.hgetall(metaKey(space, 0)));
+    return `used ${file}` in (await shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0)));
   }
 
   async remember(file: string): Promise<void> {
-    const { shards, space } = this.#options;
-    await shards.shardOf(0).commands.hsetnx(metaKey(space, 0), `used ${file}`, '1');
+    const { shards, keyspace } = this.#options;
+    await shards.shardOf(0).commands.hsetnx(metaKey(keyspace, 0), `used ${file}`, '1');
   }
 
   async #importProblem(found: readonly Found[]): Promise<string | null> {
-    const { shards, space, kind } = this.#options;
-    if (!shards.isCluster && (await shards.all[0]?.commands.exists(setLockKey(space))) === 1) {
+    const { shards, keyspace, kind } = this.#options;
+    if (!shards.isCluster && (await shards.all[0]?.commands.exists(setLockKey(keyspace))) === 1) {
       return 'the items are being moved to a Redis Cluster, or have been: set REDIS_CLUSTER';
     }
     if (kind !== 'migrating' && found.some(({ lock }) => lock === IMPORTING)) {
@@ -119,13 +119,13 @@ export class StoredData {
 
   /** Skips shards that do not respond, because a shard without a master must not keep instances from starting. */
   async #readAll(): Promise<Found[]> {
-    const { shards, space } = this.#options;
+    const { shards, keyspace } = this.#options;
     const reads = await Promise.allSettled(
-      allPartitions({ partitions: space.possiblePartitions }).map(async (partition) => {
+      allPartitions({ partitions: keyspace.possiblePartitions }).map(async (partition) => {
         const { commands } = shards.shardOf(partition);
         const [meta, lock] = await Promise.all([
-          commands.hgetall(metaKey(space, partition)),
-          commands.get(partitionLockKey(space, partition)),
+          commands.hgetall(metaKey(keyspace, partition)),
+          commands.get(partitionLockKey(keyspace, partition)),
         ]);
         return { partition, meta, lock };
       }),
@@ -138,11 +138,11 @@ export class StoredData {
 
   /** The hash of format 2, which had no Redis Cluster. */
   async #readFormer(metas: readonly Meta[]): Promise<Meta> {
-    const { shards, space, kind } = this.#options;
+    const { shards, keyspace, kind } = this.#options;
     const [set] = shards.all;
     if (kind === 'cluster' || set === undefined) return {};
     try {
-      return await set.commands.hgetall(metaKeyOf2(space));
+      return await set.commands.hgetall(metaKeyOf2(keyspace));
     } catch (error) {
       // Redis nodes that still have the users of 09824f2 do not allow it.
       if (metas.some(({ partitions }) => partitions !== undefined)) return {};
@@ -164,8 +164,8 @@ export class StoredData {
   }
 
   #write(partition: number, layout: Layout): Promise<Meta> {
-    const { shards, space } = this.#options;
-    return addToMeta(shards.shardOf(partition).commands, metaKey(space, partition), metaOf(layout));
+    const { shards, keyspace } = this.#options;
+    return addToMeta(shards.shardOf(partition).commands, metaKey(keyspace, partition), metaOf(layout));
   }
 
   #noticeDifference(layout: Layout): void {
@@ -176,7 +176,7 @@ export class StoredData {
 
   /** A wrong prefix or database looks like a first start, and every duplicate would be saved again. */
   async #noticeOthers(): Promise<void> {
-    const { shards, space, notice } = this.#options;
+    const { shards, keyspace, notice } = this.#options;
     // A provider can refuse INFO.
     const infos = await Promise.all(shards.all.map(({ commands }) => commands.info('keyspace').catch(() => '')));
     const keys = infos
@@ -186,7 +186,7 @@ export class StoredData {
     if (keys === 0) return;
     notice(
       'warn',
-      `no items yet with REDIS_KEY_PREFIX="${space.prefix}", but Redis has ${keys} other keys: if items are missing, correct the prefix, or the database in REDIS_URL`,
+      `no items yet with REDIS_KEY_PREFIX="${keyspace.prefix}", but Redis has ${keys} other keys: if items are missing, correct the prefix, or the database in REDIS_URL`,
     );
   }
 }

@@ -69,13 +69,17 @@ export function isBefore(a: StreamPosition | null, b: StreamPosition | null): bo
 }
 
 /** The newest item of a partition whose content has expired, or null; see expire-contents.lua. Throws the errors of ioredis. */
-export async function readExpiredOf(redis: Redis, space: Keyspace, partition: number): Promise<StreamPosition | null> {
-  const id = await redis.hget(countsKey(space, partition), 'expired');
+export async function readExpiredOf(
+  redis: Redis,
+  keyspace: Keyspace,
+  partition: number,
+): Promise<StreamPosition | null> {
+  const id = await redis.hget(countsKey(keyspace, partition), 'expired');
   return id === null ? null : positionOf(id, partition);
 }
 
 /** The same of all partitions. */
 export const readExpired = (shards: Shards): Promise<(StreamPosition | null)[]> =>
-  readEach(shards, 'pages', allPartitions(shards.space), (redis, partition) =>
-    readExpiredOf(redis, shards.space, partition),
+  readEach(shards, 'pages', allPartitions(shards.keyspace), (redis, partition) =>
+    readExpiredOf(redis, shards.keyspace, partition),
   );

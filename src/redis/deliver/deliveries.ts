@@ -107,7 +107,7 @@ export class RedisDeliveries implements Deliveries {
   }
 
   receiptSecret(): Promise<Buffer> {
-    const meta = metaKey(this.#deps.shards.space, 0);
+    const meta = metaKey(this.#deps.shards.keyspace, 0);
     this.#secret ??= this.#masters
       .at(0, 'secret', { meta, secret: randomBytes(32).toString('hex') })
       .then((hex) => Buffer.from(hex, 'hex'));
@@ -195,7 +195,7 @@ export class RedisDeliveries implements Deliveries {
     // On a connection that exists already. Users of an earlier version may not read it, and have no subscriptions.
     const names = await shards
       .shardOf(position.partition)
-      .commands.smembers(subscriptionsKey(shards.space, position.partition))
+      .commands.smembers(subscriptionsKey(shards.keyspace, position.partition))
       .catch((error: Error) => (reasonOf(error) === 'other' ? [] : null));
     if (names?.length !== 0) await this.#items.forget(position, wasErased);
   }
@@ -241,7 +241,7 @@ export class RedisDeliveries implements Deliveries {
   }
 
   #exists({ partition }: ItemPosition): boolean {
-    return partition < this.#deps.shards.space.partitions;
+    return partition < this.#deps.shards.keyspace.partitions;
   }
 
   #check({ orderKey }: Subscription): void {

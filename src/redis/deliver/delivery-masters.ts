@@ -46,7 +46,7 @@ export class DeliveryMasters {
   }
 
   get partitions(): readonly number[] {
-    return allPartitions(this.#deps.shards.space);
+    return allPartitions(this.#deps.shards.keyspace);
   }
 
   get all(): readonly Master[] {

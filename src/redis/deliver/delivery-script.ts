@@ -71,21 +71,21 @@ export class DeliveryScript {
   }
 
   #keysAt(shard: Shard): { readonly logs: string; readonly given: string; readonly clock: string } {
-    const { space, isCluster } = this.#shards;
+    const { keyspace, isCluster } = this.#shards;
     const partitions = this.#shards.partitionsOf(shard);
     const logs = partitions.map((partition) =>
       keyLine([
         String(partition),
-        isCluster ? partitionLockKey(space, partition) : setLockKey(space),
-        itemsKey(space, partition),
-        countsKey(space, partition),
-        subscriptionsKey(space, partition),
+        isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
+        itemsKey(keyspace, partition),
+        countsKey(keyspace, partition),
+        subscriptionsKey(keyspace, partition),
       ]),
     );
     return {
       logs: logs.join('\n'),
-      given: givenKey(space, partitions[0] ?? 0, this.#instance),
-      clock: isCluster ? '' : countsKey(space, 0),
+      given: givenKey(keyspace, partitions[0] ?? 0, this.#instance),
+      clock: isCluster ? '' : countsKey(keyspace, 0),
     };
   }
 }

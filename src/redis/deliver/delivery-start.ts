@@ -22,7 +22,7 @@ export async function startAt(deps: Deps, start: DeliveryStart): Promise<{ from:
   const from = idBefore('timeMs' in start ? { ms: start.timeMs, seq: 0 } : start);
   const passed: number[] = [];
   const deadlineMs = performance.now() + deps.deadlineMs;
-  for (const partition of allPartitions(deps.shards.space)) {
+  for (const partition of allPartitions(deps.shards.keyspace)) {
     passed.push(await retryRead(deadlineMs, () => countUpTo(deps, partition, from)));
   }
   return { from, passed };
@@ -30,6 +30,6 @@ export async function startAt(deps: Deps, start: DeliveryStart): Promise<{ from:
 
 async function countUpTo({ shards, log }: Deps, partition: number, id: string): Promise<number> {
   const { pages } = shards.shardOf(partition);
-  const saved = Number(await pages.hget(countsKey(shards.space, partition), 'saved'));
+  const saved = Number(await pages.hget(countsKey(shards.keyspace, partition), 'saved'));
   return Math.max(0, saved - (await log.countAfter(pages, { partition, id })));
 }

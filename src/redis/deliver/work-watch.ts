@@ -114,7 +114,7 @@ export class WorkWatch {
 
   async #count(some: readonly Waiting[]): Promise<void> {
     const lines = some.map(({ name, logs, open }) => {
-      const keys = logs.map(({ partition }) => keysOfSubscription(this.#shards.space, partition, name));
+      const keys = logs.map(({ partition }) => keysOfSubscription(this.#shards.keyspace, partition, name));
       return keyLine([typeof open === 'string' ? open : 'leased', keys[0]?.state ?? '', ...keys.map((of) => of.open)]);
     });
     const found = (await this.#shard.commands.eval(DUE_SCRIPT, 0, lines.join('\n'))) as [number, number][];

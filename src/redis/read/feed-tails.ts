@@ -50,14 +50,14 @@ export class FeedTails {
   #polls: PollLoop | undefined;
   #isClosed = false;
 
-  constructor(shards: Shards, logs = redisLogs(shards.space)) {
+  constructor(shards: Shards, logs = redisLogs(shards.keyspace)) {
     this.#logs = logs;
     this.#shards = shards;
   }
 
   /** Null for partitions whose last entry is not confirmed. */
   get all(): readonly (StreamPosition | null)[] {
-    return allPartitions(this.#shards.space).map((partition) => this.#knownOf(partition)?.tail ?? null);
+    return allPartitions(this.#shards.keyspace).map((partition) => this.#knownOf(partition)?.tail ?? null);
   }
 
   get isClosed(): boolean {
@@ -157,12 +157,12 @@ export class FeedTails {
     const last = `${tail.ms}-${tail.seq}`;
     const range = { partition, order: 'asc', first, last, count: ENTRIES_PER_READ, maxBytes: BYTES_PER_READ } as const;
     try {
-      const { space } = this.#shards;
+      const { keyspace } = this.#shards;
       const { redis } = this.#shards.shardOf(partition).feeds;
       if (redis.stream !== known.connection) return null;
       // The log first: if entries are missing there, the mark that is read afterwards shows that they have expired.
       const part = await this.#logs.part(redis, range);
-      const expired = await readExpiredOf(redis, space, partition);
+      const expired = await readExpiredOf(redis, keyspace, partition);
       const entries: StreamEntry[] = [];
       for (const read of part.entries) {
         const entry = await wholeEntry(this.#logs, redis, partition, read);
@@ -188,7 +188,7 @@ export class FeedTails {
   async #behind(shard: Shard): Promise<number[]> {
     const partitions = this.#shards.partitionsOf(shard);
     const reads = shard.feeds.redis.pipeline();
-    for (const partition of partitions) reads.hget(countsKey(this.#shards.space, partition), 'saved');
+    for (const partition of partitions) reads.hget(countsKey(this.#shards.keyspace, partition), 'saved');
     const replies = (await reads.exec()) as [error: Error | null, saved: string | null][];
     return partitions.filter((partition, i) => {
       const [error, saved] = replies[i] as (typeof replies)[number];
@@ -199,7 +199,9 @@ export class FeedTails {
   }
 
   async #confirm({ feeds }: Shard, behind: readonly number[]): Promise<boolean> {
-    const args = behind.flatMap((one) => [feedMarkKey, itemsKey, countsKey].map((key) => key(this.#shards.space, one)));
+    const args = behind.flatMap((one) =>
+      [feedMarkKey, itemsKey, countsKey].map((key) => key(this.#shards.keyspace, one)),
+    );
     const connection = feeds.redis.stream;
     const result = await this.#script.run(feeds, { keys: [], args });
     if (result.kind !== 'confirmed' || feeds.redis.stream !== connection) return false;

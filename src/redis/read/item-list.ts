@@ -35,16 +35,16 @@ export async function listItems(
   reader: Logs,
   from: ListCursor | ListOrder,
   limit: number,
-  { space: ofSpace = '', source }: ListOptions = {},
+  { space = '', source }: ListOptions = {},
 ): Promise<ItemPage> {
-  const { space } = shards;
+  const { keyspace } = shards;
   const { order, positions } = typeof from === 'string' ? { order: from, positions: [] } : from;
-  const logs = Array.from({ length: space.partitions }, (_, partition): PartitionLog => {
+  const logs = Array.from({ length: keyspace.partitions }, (_, partition): PartitionLog => {
     const position = positions[partition] ?? null;
     return { partition, entries: [], taken: position, read: position, exhausted: false };
   });
-  const expected = Math.min(limit, Math.max(MIN_CHUNK, Math.ceil((limit / space.partitions) * 1.5)));
-  const chunk = source === undefined && ofSpace === '' ? Math.min(MAX_CHUNK, expected) : MAX_CHUNK;
+  const expected = Math.min(limit, Math.max(MIN_CHUNK, Math.ceil((limit / keyspace.partitions) * 1.5)));
+  const chunk = source === undefined && space === '' ? Math.min(MAX_CHUNK, expected) : MAX_CHUNK;
   const items: Item[] = [];
   let bytes = 0;
   let hasMore = true;
@@ -58,9 +58,9 @@ export async function listItems(
     const { partition } = log;
     const [read] = log.entries as [ReadEntry];
     // A large entry counts as visible: reading it only for its space would cost too much.
-    if (isFull && read.length === 1 && ofSpace === '') break;
+    if (isFull && read.length === 1 && space === '') break;
     const entry = await wholeEntry(reader, shards.shardOf(partition).pages, partition, read);
-    const isVisible = entry !== null && spaceOf(sourceIn(entry[1])) === ofSpace;
+    const isVisible = entry !== null && spaceOf(sourceIn(entry[1])) === space;
     if (isFull && isVisible) break;
     log.entries.shift();
     log.taken = positionOf(read[0], partition);
@@ -72,7 +72,7 @@ export async function listItems(
   const next = hasMore ? { order, positions: logs.map(({ taken }) => taken) } : null;
   // In descending order, expired items are missing only after the last page.
   // A space gets no gap, because its time would show when others saved.
-  const isGapPossible = ofSpace === '' && (order === 'asc' || next === null);
+  const isGapPossible = space === '' && (order === 'asc' || next === null);
   const expiredUntilMs = isGapPossible ? await findGap(shards, order === 'asc' ? positions : []) : undefined;
   return { items, next, expiredUntilMs };
 }
@@ -95,7 +95,7 @@ async function refill(
   const empty = logs.filter(({ entries, exhausted }) => entries.length === 0 && !exhausted);
   if (empty.length === 0) return;
   const [start, end] = order === 'asc' ? ['-', '+'] : ['+', '-'];
-  const maxBytes = Math.floor(PAGE_BYTES / shards.space.partitions);
+  const maxBytes = Math.floor(PAGE_BYTES / shards.keyspace.partitions);
   const partitions = empty.map(({ partition }) => partition);
   await readEach(shards, 'pages', partitions, async (redis, partition) => {
     const log = logs[partition] as PartitionLog;

@@ -35,18 +35,18 @@ export class RedisItemStore implements ItemStore {
 
   async find(position: ItemPosition, space?: string): Promise<Item | ExpiredItem | null> {
     const { partition, ms, seq } = position;
-    if (partition >= this.#shards.space.partitions) return null;
+    if (partition >= this.#shards.keyspace.partitions) return null;
     const entry = await this.#readIn(partition, (redis) => this.#logs.at(redis, { partition, id: `${ms}-${seq}` }));
     const isVisible = entry !== null && (space === undefined || spaceOf(sourceIn(entry[1])) === space);
     if (isVisible) return itemOf(entry, partition);
     // Also for items of other spaces, so that both take the same time.
-    const expired = await this.#readIn(partition, (redis) => readExpiredOf(redis, this.#shards.space, partition));
+    const expired = await this.#readIn(partition, (redis) => readExpiredOf(redis, this.#shards.keyspace, partition));
     return isBefore(expired, position) ? null : expiredItemAt(position);
   }
 
   async lookup(identity: Identity): Promise<Item | ExpiredItem | null> {
-    const { partition, bucket } = placeOf(this.#shards.space, identity);
-    const index = indexKey(this.#shards.space, partition, bucket);
+    const { partition, bucket } = placeOf(this.#shards.keyspace, identity);
+    const index = indexKey(this.#shards.keyspace, partition, bucket);
     let missing: string | null = null;
     for (;;) {
       const id = await this.#readIn(partition, (redis) => redis.hget(index, identity.digest));
@@ -92,11 +92,11 @@ export class RedisItemStore implements ItemStore {
 
 /** Adds up the counts of all partitions. `archived` are stored, but not in Redis. Throws the errors of ioredis. */
 async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archived: number }> {
-  const { space } = shards;
-  const replies = await readEach(shards, 'commands', allPartitions(space), (redis, partition) =>
+  const { keyspace } = shards;
+  const replies = await readEach(shards, 'commands', allPartitions(keyspace), (redis, partition) =>
     Promise.all([
-      redis.hmget(countsKey(space, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired'),
-      redis.xlen(itemsKey(space, partition)),
+      redis.hmget(countsKey(keyspace, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired'),
+      redis.xlen(itemsKey(keyspace, partition)),
     ]),
   );
   const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, archived: 0, expired: 0 };

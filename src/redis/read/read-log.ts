@@ -35,10 +35,10 @@ export type Logs = {
 };
 
 /** Reads what is in Redis. */
-export const redisLogs = (space: Keyspace): Logs => ({
-  part: (redis, range) => readLog(redis, space, range),
+export const redisLogs = (keyspace: Keyspace): Logs => ({
+  part: (redis, range) => readLog(redis, keyspace, range),
   async at(redis, { partition, id }) {
-    const [entry = null] = (await redis.xrange(itemsKey(space, partition), id, id)) as StreamEntry[];
+    const [entry = null] = (await redis.xrange(itemsKey(keyspace, partition), id, id)) as StreamEntry[];
     return entry;
   },
 });
@@ -46,10 +46,10 @@ export const redisLogs = (space: Keyspace): Logs => ({
 /** Reads a part of a range. Throws the errors of ioredis. */
 async function readLog(
   redis: Redis,
-  space: Keyspace,
+  keyspace: Keyspace,
   { partition, order, first, last, count, maxBytes }: LogRange,
 ): Promise<LogPart> {
-  const reply = await redis.eval(SCRIPT, 1, itemsKey(space, partition), order, first, last, count, maxBytes);
+  const reply = await redis.eval(SCRIPT, 1, itemsKey(keyspace, partition), order, first, last, count, maxBytes);
   const [isLast, ...entries] = reply as [number, ...ReadEntry[]];
   return { entries, isLast: isLast === 1 };
 }

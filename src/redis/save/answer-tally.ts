@@ -32,7 +32,7 @@ export class RedisAnswerTally implements AnswerTally {
   }
 
   add(identity: Identity, answer: CountedAnswer, repeat?: Repeat): void {
-    const answers = this.#answersIn(partitionOf(this.#shards.space, identity));
+    const answers = this.#answersIn(partitionOf(this.#shards.keyspace, identity));
     answers[answer]++;
     if (repeat === undefined) return;
     const { repeats } = answers;
@@ -65,13 +65,13 @@ export class RedisAnswerTally implements AnswerTally {
   }
 
   async #writeAt(partition: number, { duplicates, replayed, repeats }: Answers): Promise<void> {
-    const { space } = this.#shards;
+    const { keyspace } = this.#shards;
     const notes = performance.now() < this.#notesFromMs ? [] : [...repeats];
     const found = notes.map(([id, { all, differing }]) => `${streamIdOf(id)} ${all} ${differing}`).join('\n');
     try {
       const { commands } = this.#shards.shardOf(partition);
-      const keys = [countsKey(space, partition), partitionLockKey(space, partition)];
-      const args = [duplicates, replayed, repeatsKey(space, partition), MAX_KEPT, found];
+      const keys = [countsKey(keyspace, partition), partitionLockKey(keyspace, partition)];
+      const args = [duplicates, replayed, repeatsKey(keyspace, partition), MAX_KEPT, found];
       const isNoted = await commands.eval(SCRIPT, keys.length, ...keys, ...args);
       if (isNoted === 0) this.#notesFromMs = performance.now() + PAUSE_AFTER_REFUSAL_MS;
     } catch {

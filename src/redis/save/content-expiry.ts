@@ -66,8 +66,8 @@ export class ContentExpiry {
   async expireSome(): Promise<boolean> {
     let isMoreLeft = false;
     let failure: Error | null = null;
-    for (let partition = 0; partition < this.#shards.space.partitions && !this.#isClosed; partition++) {
-      const keys = [itemsKey, countsKey, partitionLockKey].map((key) => key(this.#shards.space, partition));
+    for (let partition = 0; partition < this.#shards.keyspace.partitions && !this.#isClosed; partition++) {
+      const keys = [itemsKey, countsKey, partitionLockKey].map((key) => key(this.#shards.keyspace, partition));
       try {
         const { commands } = this.#shards.shardOf(partition);
         const trimmed = await this.#dueInArchive(commands, partition);

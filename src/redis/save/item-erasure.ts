@@ -58,7 +58,7 @@ export class RedisItemErasure {
 
   /** See `ItemErasure`. A foreign item takes as long as an absent one. */
   async erase(position: ItemPosition, ofSpace = ''): Promise<Outcome> {
-    if (position.partition >= this.#deps.shards.space.partitions) return 'absent';
+    if (position.partition >= this.#deps.shards.keyspace.partitions) return 'absent';
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
     const deadlineMs = performance.now() + this.#deps.deadlineMs;
     const history = { mayBeErased: false, disagreements: 0 };
@@ -78,15 +78,24 @@ export class RedisItemErasure {
 
   /** Throws `ServiceFailure` if another attempt can succeed. */
   async #attempt(position: ItemPosition, ofSpace: string, history: History): Promise<Outcome> {
-    const { space } = this.#deps.shards;
+    const { keyspace } = this.#deps.shards;
     const { partition, ms, seq } = position;
     const { at, identity, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
       throw notErased(reasonOf(error));
     });
     const erasable = isForeign ? null : identity;
-    const index = indexKey(space, partition, erasable === null ? 0 : placeOf(space, erasable).bucket);
-    const keys = [itemsKey(space, partition), index, countsKey(space, partition), partitionLockKey(space, partition)];
-    const args = [isForeign ? NO_ITEM : `${ms}-${seq}`, erasable?.digest ?? '', archiveKeys(space, partition).erased];
+    const index = indexKey(keyspace, partition, erasable === null ? 0 : placeOf(keyspace, erasable).bucket);
+    const keys = [
+      itemsKey(keyspace, partition),
+      index,
+      countsKey(keyspace, partition),
+      partitionLockKey(keyspace, partition),
+    ];
+    const args = [
+      isForeign ? NO_ITEM : `${ms}-${seq}`,
+      erasable?.digest ?? '',
+      archiveKeys(keyspace, partition).erased,
+    ];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {
       history.mayBeErased ||= result.mayHaveRun && erasable !== null;
@@ -104,7 +113,7 @@ export class RedisItemErasure {
     const { partition, ms, seq } = position;
     const at = shards.shardOf(partition).commits;
     const id = `${ms}-${seq}`;
-    const [entry] = (await at.redis.xrange(itemsKey(shards.space, partition), id, id)) as StreamEntry[];
+    const [entry] = (await at.redis.xrange(itemsKey(shards.keyspace, partition), id, id)) as StreamEntry[];
     if (entry === undefined) {
       const identity = await this.#findRemoved(at.redis, position);
       return { at, identity, isForeign: identity !== null && !isMarkedFor(identity.hex, ofSpace) };
@@ -115,11 +124,11 @@ export class RedisItemErasure {
 
   /** The identity of an item in the index. An event has one of two, see `Identity.shared`. */
   async #identityIn(redis: Redis, { partition }: ItemPosition, [id, fields]: StreamEntry): Promise<Identity> {
-    const { space } = this.#deps.shards;
+    const { keyspace } = this.#deps.shards;
     const [item, source] = [savedItem(fields), sourceIn(fields)];
     const asEvent = identityOfEvent(item, source);
     if (asEvent.shared === undefined) return asEvent;
-    const index = indexKey(space, partition, placeOf(space, asEvent).bucket);
+    const index = indexKey(keyspace, partition, placeOf(keyspace, asEvent).bucket);
     return (await redis.hget(index, asEvent.digest)) === id ? asEvent : identityOf(item, source);
   }
 
@@ -135,16 +144,16 @@ export class RedisItemErasure {
       if (!(error instanceof ServiceFailure)) throw error;
       return this.#findInIndex(redis, position);
     }
-    const hasExpired = !isBefore(await readExpiredOf(redis, shards.space, partition), position);
+    const hasExpired = !isBefore(await readExpiredOf(redis, shards.keyspace, partition), position);
     return hasExpired ? this.#findInIndex(redis, position) : null;
   }
 
   /** Reads up to the whole index of the partition. */
   async #findInIndex(redis: Redis, { partition, ms, seq }: ItemPosition): Promise<Identity | null> {
-    const { space } = this.#deps.shards;
-    const [, , index = ''] = partitionKeys(space, partition);
-    for (let first = 0; first < space.buckets; first += BUCKETS_PER_READ) {
-      const last = Math.min(first + BUCKETS_PER_READ, space.buckets) - 1;
+    const { keyspace } = this.#deps.shards;
+    const [, , index = ''] = partitionKeys(keyspace, partition);
+    for (let first = 0; first < keyspace.buckets; first += BUCKETS_PER_READ) {
+      const last = Math.min(first + BUCKETS_PER_READ, keyspace.buckets) - 1;
       const digest = await redis.callBuffer('EVAL', FIND_SCRIPT, 1, index, `${ms}-${seq}`, first, last);
       if (digest !== null) return new Identity((digest as Buffer).toString('hex'));
     }

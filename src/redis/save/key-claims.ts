@@ -78,9 +78,9 @@ export class KeyClaims {
     const byPartition = Map.groupBy(claims, (claim) => this.#partitionOf(claim));
     const records = [...byPartition].map(([partition, group]) =>
       keyLine([
-        partitionLockKey(this.#shards.space, partition),
-        newRecordsKey(this.#shards.space, partition),
-        ...group.map(({ token }) => recordKey(this.#shards.space, token)),
+        partitionLockKey(this.#shards.keyspace, partition),
+        newRecordsKey(this.#shards.keyspace, partition),
+        ...group.map(({ token }) => recordKey(this.#shards.keyspace, token)),
       ]),
     );
     const ordered = [...byPartition.values()].flat();
@@ -90,7 +90,7 @@ export class KeyClaims {
   }
 
   #partitionOf({ token }: Waiting): number {
-    return partitionOfToken(this.#shards.space, token);
+    return partitionOfToken(this.#shards.keyspace, token);
   }
 }
 

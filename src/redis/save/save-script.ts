@@ -51,14 +51,14 @@ export type SaveReply =
 
 export function saveCall(
   commands: readonly LockedCommand[],
-  { space, isCluster }: Pick<Shards, 'space' | 'isCluster'>,
+  { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
 ): ScriptCall {
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
   for (const { command, lockKey, lockValue } of commands) {
     const { identity, item, claims } = command;
-    const { partition, bucket } = placeOf(space, identity);
+    const { partition, bucket } = placeOf(keyspace, identity);
     if (!partitions.includes(partition)) partitions.push(partition);
     batch.byte(partitions.indexOf(partition));
     batch.shortText(String(bucket));
@@ -74,13 +74,16 @@ export function saveCall(
       batch.shortText(token);
       batch.shortText(source);
       // In a cluster, another script has checked the idempotency keys.
-      batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(space, token) : '');
+      batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
     }
     texts.push(item.content.bytes ?? item.content.text, originalText(item.original));
   }
   const keysOf = (partition: number): string =>
-    keyLine([...partitionKeys(space, partition), isCluster ? partitionLockKey(space, partition) : setLockKey(space)]);
-  const clock = isCluster ? '' : countsKey(space, 0);
+    keyLine([
+      ...partitionKeys(keyspace, partition),
+      isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
+    ]);
+  const clock = isCluster ? '' : countsKey(keyspace, 0);
   const ttl = String(IDEMPOTENCY_KEY_TTL_SECONDS);
   return { keys: [], args: [ttl, partitions.map(keysOf).join('\n'), clock, batch.bytes, ...texts] };
 }

@@ -92,10 +92,10 @@ export class RedisSaveStore implements SaveStore {
   async #lock({ redis, ackRule }: ConfirmingConnection, commands: readonly SaveCommand[]): Promise<Locks> {
     // Without a way to confirm the commit, the script is not sent. Locks would only keep other instances from saving.
     if (typeof ackRule(redis) === 'string') return new Map();
-    const { space, isCluster } = this.#deps.shards;
+    const { keyspace, isCluster } = this.#deps.shards;
     // In a cluster, the keys of one call must be in one slot.
     const groups = Map.groupBy(commands, ({ identity }) => (isCluster ? this.#partitionOf(identity) : 'all'));
-    const keys = [...groups.values()].map((group) => group.map(({ identity }) => contentLockKey(space, identity)));
+    const keys = [...groups.values()].map((group) => group.map(({ identity }) => contentLockKey(keyspace, identity)));
     return this.#locks.acquire(redis, keys);
   }
 
@@ -103,7 +103,7 @@ export class RedisSaveStore implements SaveStore {
   async #save(at: ConfirmingConnection, commands: readonly SaveCommand[], locks: Locks): Promise<Verdict[]> {
     const { shards, observer, probe } = this.#deps;
     const locked = commands.map((command): LockedCommand => {
-      const lockKey = contentLockKey(shards.space, command.identity);
+      const lockKey = contentLockKey(shards.keyspace, command.identity);
       const result = locks.get(lockKey);
       return { command, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
     });
@@ -133,7 +133,7 @@ export class RedisSaveStore implements SaveStore {
   }
 
   #partitionOf(identity: Identity): number {
-    return partitionOf(this.#deps.shards.space, identity);
+    return partitionOf(this.#deps.shards.keyspace, identity);
   }
 }
 

@@ -36,7 +36,7 @@ type Watched = {
 
 type SetupSettings = {
   readonly access: StoreAccess;
-  readonly space: Keyspace;
+  readonly keyspace: Keyspace;
   readonly replicaGraceMs: number;
   readonly acks: 'all' | number;
   readonly isOnDisk?: boolean;
@@ -166,10 +166,10 @@ export class SetupCheck {
 
   /** Until a master passes: the trial counts as errors in the statistics of Redis. */
   async #trySave(): Promise<void> {
-    const { access, space, isOnDisk = false } = this.#settings;
+    const { access, keyspace, isOnDisk = false } = this.#settings;
     const nodeId = this.#watched.urlView()?.nodeId ?? '';
     if (this.#trial.passedAt === nodeId) return;
-    const error = await trySave(access, space, isOnDisk);
+    const error = await trySave(access, keyspace, isOnDisk);
     if (error === null) {
       this.#trial = { passedAt: nodeId };
     } else if (isRefusal(error) && !/^(NOAUTH|WRONGPASS)|DB index/.test(error.message)) {

@@ -14,12 +14,12 @@ export const SUBSCRIPTION_COMMANDS =
 
 /** Returns the problem, or null. Throws the errors of ioredis. */
 export async function subscriptionRightsProblem(shards: Shards): Promise<SetupProblem | null> {
-  const { space } = shards;
+  const { keyspace } = shards;
   const replies = await Promise.all(
     shards.all.map(async (shard): Promise<string[]> => {
       const [partition] = shards.partitionsOf(shard);
       if (partition === undefined) return [];
-      const keys = [metaKey(space, partition), subscriptionsKey(space, partition)];
+      const keys = [metaKey(keyspace, partition), subscriptionsKey(keyspace, partition)];
       return (await shard.commands.eval(DENIED_COMMANDS, 1, ...keys, ...SUBSCRIPTION_COMMANDS)) as string[];
     }),
   );
@@ -29,6 +29,6 @@ export async function subscriptionRightsProblem(shards: Shards): Promise<SetupPr
   return certain(
     'login',
     'warns',
-    `subscriptions deliver nothing, because the Redis user may not send ${what} for the keys ${space.prefix}sub:*: restart all Redis nodes with the users.acl of this version (sh ops/compose/restart-redis.sh), or allow it`,
+    `subscriptions deliver nothing, because the Redis user may not send ${what} for the keys ${keyspace.prefix}sub:*: restart all Redis nodes with the users.acl of this version (sh ops/compose/restart-redis.sh), or allow it`,
   );
 }

@@ -7,9 +7,9 @@ import { countsKey, indexKey, itemsKey, type Keyspace, partitionLockKey } from '
 const SOURCE = readFileSync(new URL('try-save.lua', import.meta.url), 'utf8');
 
 /** Returns the first error, or null if Redis allows everything. `UrlWatch` tries WAIT. */
-export function trySave(access: StoreAccess, space: Keyspace, isOnDisk: boolean): Promise<Error | null> {
-  const unusedLock = `${partitionLockKey(space, 0)}:trial`;
-  const keys = [itemsKey(space, 0), indexKey(space, 1, 0), countsKey(space, 0), unusedLock];
+export function trySave(access: StoreAccess, keyspace: Keyspace, isOnDisk: boolean): Promise<Error | null> {
+  const unusedLock = `${partitionLockKey(keyspace, 0)}:trial`;
+  const keys = [itemsKey(keyspace, 0), indexKey(keyspace, 1, 0), countsKey(keyspace, 0), unusedLock];
   return askOnce(access, async (client) => {
     // Redlock sends its scripts with EVAL, saves load theirs.
     await client.eval('return 0', 1, unusedLock);

@@ -18,7 +18,7 @@ const COMMAND_SILENCE_MS = 500;
 
 export type TopologySettings = {
   readonly access: StoreAccess;
-  readonly space: StoredKeyspace;
+  readonly keyspace: StoredKeyspace;
   /** `all`: every replica that could be promoted. A number: any replicas, this many. */
   readonly acks: 'all' | number;
   readonly ackTimeoutMs: number;
@@ -43,13 +43,13 @@ export type Topology = {
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMasters(settings: TopologySettings, observer: TopologyObserver): Topology {
-  const { access, space, ackTimeoutMs, replicaGraceMs = REPLICA_GRACE_MS } = settings;
+  const { access, keyspace, ackTimeoutMs, replicaGraceMs = REPLICA_GRACE_MS } = settings;
   const url = access.target.kind === 'standalone' ? watchUrl(settings, replicaGraceMs, observer) : null;
   const opened = new Map<WatchedShard, OpenShard>();
   const watch = watchMasters(access, observer, {
     ...VIEW_OF_INSTANCES,
     get partitions() {
-      return space.possiblePartitions;
+      return keyspace.possiblePartitions;
     },
     onMasterChange: (shard, master) => observer.masterChanged(master, shard.label),
     onPoll: (shard, { masterPeers }) => opened.get(shard)?.follow(masterPeers),
@@ -61,7 +61,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
 
   /** The shards with partitions. Other masters only vote. */
   const owners = (): readonly WatchedShard[] => {
-    const partitions = allPartitions({ partitions: space.possiblePartitions });
+    const partitions = allPartitions({ partitions: keyspace.possiblePartitions });
     const found = new Set(partitions.map((partition) => watch.shardOf(partition)));
     return watch.shards.filter((shard) => found.has(shard));
   };
@@ -83,7 +83,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   }
 
   const shards: Shards = {
-    space,
+    keyspace,
     isCluster: access.target.kind === 'cluster',
     get all() {
       return owners().map(open);
@@ -93,7 +93,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
       if (shard === null) throw new Error(`CLUSTERDOWN unknown master of partition ${partition}`);
       return open(shard);
     },
-    partitionsOf: ({ name }) => allPartitions(space).filter((partition) => watch.shardOf(partition)?.name === name),
+    partitionsOf: ({ name }) => allPartitions(keyspace).filter((partition) => watch.shardOf(partition)?.name === name),
   };
   const anyMaster = (): string | null => watch.shards.find(({ master }) => master !== null)?.master ?? null;
   const openListener = (): Redis =>
@@ -101,7 +101,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   return {
     shards,
     setup,
-    statusChannel: openChannel(statusChannel(space), openListener, shards),
+    statusChannel: openChannel(statusChannel(keyspace), openListener, shards),
     setReports: () =>
       owners()
         .toSorted((a, b) => (a.name < b.name ? -1 : 1))
@@ -115,12 +115,12 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   };
 }
 
-function watchUrl({ access, space }: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
+function watchUrl({ access, keyspace }: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
   return new UrlWatch({
     access,
     graceMs,
-    recordKey: countsKey(space, 0),
-    mayWrite: () => space.layout !== null,
+    recordKey: countsKey(keyspace, 0),
+    mayWrite: () => keyspace.layout !== null,
     onMasterChange: (nodeId) => observer.masterChanged(nodeId),
   });
 }

@@ -10,7 +10,7 @@ export const LOCKS_MAX_AGE_MS = 300;
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMigration(settings: TopologySettings, observer: TopologyObserver): Topology {
-  const { access, space } = settings;
+  const { access, keyspace } = settings;
   const { target } = access;
   if (target.kind !== 'migrating') throw new TypeError('The target is not a set that moves to a cluster.');
   const set = openMasters({ ...settings, access: { ...access, target: target.from, isMigrating: true } }, observer);
@@ -21,8 +21,8 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   let locks: readonly (string | null)[] = [];
   let polledAtMs = Number.NEGATIVE_INFINITY;
   const polls = new PollLoop(async (startedAtMs) => {
-    const partitions = allPartitions({ partitions: space.possiblePartitions });
-    const names = partitions.map((partition) => partitionLockKey(space, partition));
+    const partitions = allPartitions({ partitions: keyspace.possiblePartitions });
+    const names = partitions.map((partition) => partitionLockKey(keyspace, partition));
     const reply = await former.commands.mget(names).catch(() => null);
     if (reply !== null) [locks, polledAtMs] = [reply, startedAtMs];
   }, POLL_INTERVAL_MS);
@@ -31,7 +31,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   const isComplete = (): boolean => locks.every((lock) => lock === IN_CLUSTER);
 
   const shards: Shards = {
-    space,
+    keyspace,
     isCluster: true,
     get all() {
       return [...(isComplete() ? [] : [former]), ...(hasBegun() ? cluster.shards.all : [])];
@@ -43,7 +43,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
     },
     partitionsOf: (shard) =>
       shard === former
-        ? allPartitions(space).filter((partition) => !hasMoved(partition))
+        ? allPartitions(keyspace).filter((partition) => !hasMoved(partition))
         : cluster.shards.partitionsOf(shard).filter(hasMoved),
   };
   const both = [set, cluster];

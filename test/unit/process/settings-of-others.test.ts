@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/process/config.ts';
-import * as limits from '../../../src/http/server/limits.ts';
+import * as limits from '../../../src/http/limits/limits.ts';
 import { commonOptions } from '../../../src/redis/connection/connection-options.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
@@ -34,7 +34,7 @@ describe('nginx', () => {
     expect(expressions).toHaveLength(14);
     expect(expressions.filter((line) => line.includes('('))).toEqual([]);
     // Otherwise nginx and the service would use different ids.
-    const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/server/request-headers.ts')) ?? [];
+    const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/request/request-headers.ts')) ?? [];
     expect(expressions.join('\n')).toContain(`"~${ids}" $http_x_request_id;`);
   });
 

@@ -2,7 +2,7 @@
 import { get } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
-import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { itemAt, itemJson } from '../../../../src/items/item.ts';
 import { encodeCursor } from '../../../../src/items/list-cursor.ts';

@@ -1,7 +1,7 @@
 // Common behaviour of all routes: methods, unknown paths, request ids, draining, problem pages, probes and metrics.
 import { describe, expect, test } from 'vitest';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
-import { PROBLEMS } from '../../../../src/http/server/problems.ts';
+import { PROBLEMS } from '../../../../src/http/response/problems.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';

@@ -2,7 +2,7 @@
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
 import { Keyring } from '../../../../src/access/keyring.ts';
-import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { identityOf, identityOfEvent } from '../../../../src/items/content.ts';
 import { itemAt } from '../../../../src/items/item.ts';
 import { isMarkedFor, spaceOf } from '../../../../src/items/space.ts';

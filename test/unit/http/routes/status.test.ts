@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
 import { MAX_STATUS_VIEWERS } from '../../../../src/http/routes/status-routes.ts';
-import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { StatusBoard } from '../../../../src/status/board.ts';
 import { readReport, type Snapshot } from '../../../../src/status/report.ts';
 import { EventStream } from '../../../support/event-stream.ts';

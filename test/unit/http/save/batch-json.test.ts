@@ -1,6 +1,6 @@
 // POST /v1/items/batch as one JSON body: each item has its own result, in order, and is counted.
 import { describe, expect, test } from 'vitest';
-import { SMALL_BODY_BYTES } from '../../../../src/http/server/memory-share.ts';
+import { SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { type Headers, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MAX_BATCH_VALUES, readBatch } from '../../../../src/http/save/item-body.ts';
-import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
+import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { partsOf } from '../../../../src/items/json/json-scan.ts';
 import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 

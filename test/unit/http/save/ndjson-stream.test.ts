@@ -6,7 +6,7 @@ import type { BatchResult } from '../../../../src/http/save/batch-result.ts';
 import { NdjsonLines, TOO_LONG } from '../../../../src/http/save/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/save/ndjson-results.ts';
 import { NdjsonStream } from '../../../../src/http/save/ndjson-stream.ts';
-import { MAX_BODY_BYTES, STREAM_UNREAD_MS } from '../../../../src/http/server/limits.ts';
+import { MAX_BODY_BYTES, STREAM_UNREAD_MS } from '../../../../src/http/limits/limits.ts';
 
 const RESULT: BatchResult = { status: 201, id: 'x'.repeat(50_000) };
 

@@ -1,6 +1,6 @@
 // A stream whose key is revoked saves nothing more.
 import { beforeEach, expect, test } from 'vitest';
-import { RateLimit } from '../../../../src/http/server/rate-limit.ts';
+import { RateLimit } from '../../../../src/http/limits/rate-limit.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 import { itemAt } from '../../../../src/items/item.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
+import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 import { settle } from '../../../support/virtual-clock.ts';

@@ -38,18 +38,18 @@ describe('an error', () => {
 });
 
 describe('the location of a content', () => {
-  const space = { prefix: '', partitions: 16, buckets: 4_096 };
+  const keyspace = { prefix: '', partitions: 16, buckets: 4_096 };
 
   test('is within the configured ranges, and lock and index of a content share a slot', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         const key = identityOfContent(text);
-        const { partition, bucket } = placeOf(space, key);
+        const { partition, bucket } = placeOf(keyspace, key);
         expect(partition).toBeLessThan(16);
         expect(bucket).toBeLessThan(4_096);
         const tag = `{${partition}}`;
-        expect(contentLockKey(space, key)).toContain(tag);
-        expect(indexKey(space, partition, bucket)).toContain(tag);
+        expect(contentLockKey(keyspace, key)).toContain(tag);
+        expect(indexKey(keyspace, partition, bucket)).toContain(tag);
       }),
     );
   });

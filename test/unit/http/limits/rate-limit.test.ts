@@ -1,6 +1,6 @@
 // Rate limits: clients, responses and headers.
 import { afterEach, expect, test, vi } from 'vitest';
-import { networkOf, RateLimit } from '../../../../src/http/server/rate-limit.ts';
+import { networkOf, RateLimit } from '../../../../src/http/limits/rate-limit.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor, PROXY_ADDRESS, type TestApp } from '../../../support/test-app.ts';
 

@@ -1,6 +1,6 @@
 // The trusted proxies: addresses, ranges and words in TRUST_PROXY.
 import { expect, test } from 'vitest';
-import { trustedProxies } from '../../../../src/http/server/trusted-proxy.ts';
+import { trustedProxies } from '../../../../src/http/access/trusted-proxy.ts';
 
 test.each<[entries: string[], trusted: string, others: string]>([
   [[], '', '127.0.0.1 10.0.0.1 ::1 0.0.0.0'],

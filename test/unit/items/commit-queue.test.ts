@@ -1,6 +1,6 @@
 // Group commit: when a commit leaves, and how long a new save is expected to wait.
 import { expect, test } from 'vitest';
-import { Lane } from '../../../src/items/lane.ts';
+import { CommitQueue } from '../../../src/items/commit-queue.ts';
 import { PendingSave } from '../../../src/items/pending-save.ts';
 import type { Verdict } from '../../../src/items/ports.ts';
 import { setUp } from '../../support/save-queue.ts';
@@ -8,8 +8,8 @@ import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 
 const MEBIBYTE = 1_048_576;
 
-/** A lane whose commits end when the test says so. */
-function openLane() {
+/** A queue whose commits end when the test says so. */
+function openQueue() {
   const clock = new VirtualClock();
   const { request } = setUp({ clock });
   const sizes: number[] = [];
@@ -20,7 +20,7 @@ function openLane() {
       sizes.push(commands.length);
       running.push(() => resolve(commands.map(() => ({ kind: 'busy' }))));
     });
-  const lane = new Lane({
+  const queue = new CommitQueue({
     store: { commit },
     clock,
     committed() {},
@@ -29,7 +29,7 @@ function openLane() {
   });
   async function add(count: number, text = 'x', deadlineMs = 60_000): Promise<void> {
     for (let i = 0; i < count; i++)
-      lane.add(
+      queue.add(
         new PendingSave(
           request(text, { deadlineMs }),
           () => {},
@@ -44,11 +44,11 @@ function openLane() {
     running.shift()?.();
     await settle();
   }
-  return { lane, clock, sizes, expired, add, finish };
+  return { queue, clock, sizes, expired, add, finish };
 }
 
 test('a second commit leaves early if twelve saves wait, and a third one never', async () => {
-  const { add, finish, sizes } = openLane();
+  const { add, finish, sizes } = openQueue();
   await add(1);
   await add(11);
   expect(sizes).toEqual([1]);
@@ -60,14 +60,14 @@ test('a second commit leaves early if twelve saves wait, and a third one never',
 });
 
 test('a content that is larger than a commit leaves alone', async () => {
-  const { add, finish, sizes } = openLane();
+  const { add, finish, sizes } = openQueue();
   await add(2, 'x'.repeat(MEBIBYTE + 1));
   await finish();
   expect(sizes).toEqual([1, 1]);
 });
 
 test('a save whose deadline passed in the queue is reported and not sent', async () => {
-  const { add, finish, sizes, expired } = openLane();
+  const { add, finish, sizes, expired } = openQueue();
   await add(1);
   await add(1, 'late', 100);
   await finish(100);
@@ -75,33 +75,33 @@ test('a save whose deadline passed in the queue is reported and not sent', async
 });
 
 test('the expected wait follows the duration of commits, and ends with the backlog', async () => {
-  const { lane, add, finish } = openLane();
+  const { queue, add, finish } = openQueue();
   await add(5, 'x'.repeat(MEBIBYTE));
   await finish(100);
-  expect(lane.waitMs).toBe(3 * 100);
+  expect(queue.waitMs).toBe(3 * 100);
   // The newest commit counts for a quarter.
   await finish(500);
-  expect(lane.waitMs).toBe(2 * 200);
+  expect(queue.waitMs).toBe(2 * 200);
   for (let i = 0; i < 3; i++) await finish(200);
-  expect(lane.waitMs).toBe(0);
+  expect(queue.waitMs).toBe(0);
 });
 
 test('the time that a commit waited behind another does not count as its duration', async () => {
-  const { lane, add, finish } = openLane();
+  const { queue, add, finish } = openQueue();
   await add(1);
   await add(12);
   await finish(100);
   await finish(100);
   await add(2, 'x'.repeat(MEBIBYTE));
-  expect(lane.waitMs).toBe(100);
+  expect(queue.waitMs).toBe(100);
 });
 
 test('it is idle only without saves, and since its last commit ended', async () => {
-  const { lane, add, finish } = openLane();
+  const { queue, add, finish } = openQueue();
   const adding = add(1);
-  expect(lane.isIdleSince(1_000)).toBe(false);
+  expect(queue.isIdleSince(1_000)).toBe(false);
   await adding;
-  expect(lane.isIdleSince(1_000)).toBe(false);
+  expect(queue.isIdleSince(1_000)).toBe(false);
   await finish(100);
-  expect([99, 100].map((ms) => lane.isIdleSince(ms))).toEqual([false, true]);
+  expect([99, 100].map((ms) => queue.isIdleSince(ms))).toEqual([false, true]);
 });

@@ -16,19 +16,19 @@ const MAX_COMMITS = 2;
 /** The weight of the newest commit in the average, so that one slow commit rejects no saves. */
 const NEWEST_WEIGHT = 0.25;
 
-type LaneDeps = {
+type CommitQueueDeps = {
   readonly store: Pick<SaveStore, 'commit'>;
   readonly clock: Clock;
   /** A commit is over. */
   readonly committed: (batchSize: number, durationMs: number) => void;
-  /** The save left the lane: with the result of a commit that began at `sentMs`. */
+  /** The save left the queue: with the result of a commit that began at `sentMs`. */
   readonly settled: (save: PendingSave, result: Verdict | Error, sentMs: number) => void;
-  /** The save left the lane: no request waits for it any more. */
+  /** The save left the queue: no request waits for it any more. */
   readonly expired: (save: PendingSave) => void;
 };
 
-export class Lane {
-  readonly #deps: LaneDeps;
+export class CommitQueue {
+  readonly #deps: CommitQueueDeps;
   /** With the size of their contents when they were added. */
   readonly #saves: { readonly save: PendingSave; readonly length: number }[] = [];
   #length = 0;
@@ -39,7 +39,7 @@ export class Lane {
   #commitMs: number | null = null;
   #lastCommitEndedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: LaneDeps) {
+  constructor(deps: CommitQueueDeps) {
     this.#deps = deps;
   }
 

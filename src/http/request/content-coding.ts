@@ -2,7 +2,7 @@
 import { finished, type Readable } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
-import { ProblemError } from './problems.ts';
+import { ProblemError } from '../response/problems.ts';
 
 type Decoder = Readable & NodeJS.WritableStream & { readonly bytesWritten: number };
 

@@ -1,8 +1,8 @@
 // Converts every error into a problem, and decides its status.
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
-import type { Check } from './checks.ts';
-import { MAX_BODY_BYTES } from './limits.ts';
+import type { Check } from '../server/checks.ts';
+import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { ProblemError, sendProblem } from './problems.ts';
 
 export function installErrorHandler(app: FastifyInstance): void {

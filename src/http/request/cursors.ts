@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { decodeCursor, encodeCursor } from '../../items/list-cursor.ts';
 import type { ListCursor, StreamPosition } from '../../items/ports.ts';
-import { ProblemError } from './problems.ts';
+import { ProblemError } from '../response/problems.ts';
 
 export type Cursors = {
   readonly encode: (cursor: ListCursor) => string;

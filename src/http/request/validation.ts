@@ -1,6 +1,6 @@
 // Validates input with zod, and reports errors in terms of the request: 422, because it was readable. What is not gets 400.
 import type { z } from 'zod';
-import { type ProblemDetail, ProblemError } from './problems.ts';
+import { type ProblemDetail, ProblemError } from '../response/problems.ts';
 
 /** Validates the body, or its part at the pointer `at`. Throws a `validation-failed` problem with JSON pointers. */
 export function parseBody<T extends z.ZodType>(schema: T, body: unknown, at = ''): z.output<T> {

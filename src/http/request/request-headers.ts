@@ -1,7 +1,7 @@
 // Parses the headers that identify a request.
 import { randomUUID } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { ProblemError } from './problems.ts';
+import { ProblemError } from '../response/problems.ts';
 
 // Safe to repeat in headers, JSON and log lines.
 const REQUEST_ID = /^[A-Za-z0-9._:+/=@-]{1,128}$/;

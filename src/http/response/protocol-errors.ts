@@ -3,10 +3,10 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { Logger } from '../../observability/logger.ts';
-import type { Check } from './checks.ts';
-import { LINGER_MS } from './limits.ts';
+import type { Check } from '../server/checks.ts';
+import { LINGER_MS } from '../limits/limits.ts';
 import { type ProblemCode, PROBLEMS, problemBody, ProblemError } from './problems.ts';
-import { requestIdOf } from './request-headers.ts';
+import { requestIdOf } from '../request/request-headers.ts';
 
 type ParseError = Error & { readonly code?: string };
 

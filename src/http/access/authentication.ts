@@ -6,11 +6,11 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { audit } from './audit.ts';
-import type { Check } from './checks.ts';
-import { MAX_TRACKED_CLIENTS } from './limits.ts';
-import { ProblemError } from './problems.ts';
-import { networkOf, tooMany } from './rate-limit.ts';
-import { TokenBuckets } from './token-buckets.ts';
+import type { Check } from '../server/checks.ts';
+import { MAX_TRACKED_CLIENTS } from '../limits/limits.ts';
+import { ProblemError } from '../response/problems.ts';
+import { networkOf, tooMany } from '../limits/rate-limit.ts';
+import { TokenBuckets } from '../limits/token-buckets.ts';
 
 /** Wrong keys, passwords and tokens from one address that get 401. Further ones get 429. */
 const FAILURES_PER_SECOND = 5;
