@@ -1,12 +1,12 @@
 // npm run chaos: tests the whole system under load and faults, and checks that no item is lost or saved twice.
 import { missingPrograms } from '../stack/local-launcher.ts';
-import { Campaign } from './campaign.ts';
-import { planOf } from './controls.ts';
-import { Dice } from './dice.ts';
-import { CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './flags.ts';
-import { endWithParent, isInNamespace, rerunInNamespace } from './namespace.ts';
-import { renderTable, renderTotals, tableRows } from './report.ts';
+import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
+import { Campaign } from './suite/campaign.ts';
+import { planOf } from './suite/control-plans.ts';
+import { CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './suite/flags.ts';
+import { renderTable, renderTotals, tableRows } from './suite/report.ts';
+import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
 
 const startedAtMs = performance.now();
 const stop = new AbortController();

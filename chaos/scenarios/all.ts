@@ -1,6 +1,5 @@
 // Every scenario in the order of the runs.
-import type { Scenario } from '../scenario.ts';
-import { isInNamespace } from '../namespace.ts';
+import { isInNamespace } from '../system/namespace.ts';
 import { CUTS } from './cuts.ts';
 import { INSTANCES } from './instances.ts';
 import { MANAGED } from './managed.ts';
@@ -10,6 +9,7 @@ import { POWER } from './power.ts';
 import { PUSHES } from './pushes.ts';
 import { REPLICAS } from './replicas.ts';
 import { ROLLING } from './rolling.ts';
+import type { Scenario } from './scenario.ts';
 import { SENTINELS } from './sentinels.ts';
 import { SHARDS } from './shards.ts';
 import { STORES } from './stores.ts';

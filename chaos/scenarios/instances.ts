@@ -3,9 +3,9 @@ import { readFileSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Instance } from '../../stack/instance.ts';
 import { waitFor } from '../../stack/wait.ts';
-import type { Chaos } from '../chaos.ts';
-import { LockThief, heldLocks } from '../locks.ts';
-import { fact, lostLock, type Scenario } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { LockThief, heldLocks } from '../faults/locks.ts';
+import { fact, lostLock, type Scenario } from './scenario.ts';
 
 /** Three times the lifetime of a lock. */
 const PAUSED_MS = 4_500;

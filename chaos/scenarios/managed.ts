@@ -1,7 +1,7 @@
 // Failovers at an imitated provider of managed Redis. It always promotes the replica that has the least.
 import type { RedisNode } from '../../stack/redis-node.ts';
-import type { Chaos } from '../chaos.ts';
-import { failover, noFailover, reconnect, type Scenario, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { failover, noFailover, reconnect, type Scenario, unconfirmed } from './scenario.ts';
 
 const TWO_REPLICAS = { replicas: 2 };
 /** Long enough for many saves, if the service did not wait. */

@@ -4,9 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { secretsOf } from '../../stack/secrets.ts';
-import type { Chaos } from '../chaos.ts';
-import { cutPower } from '../power.ts';
-import { fact, failover, type Scenario, twoFailovers, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { cutPower } from '../faults/power.ts';
+import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 const runFile = promisify(execFile);
 const SWITCHOVER = fileURLToPath(new URL('../../ops/redis/switchover.sh', import.meta.url));

@@ -1,8 +1,8 @@
 // Random faults in sequence, without recovery in between.
 import type { Part } from '../../stack/part.ts';
-import type { Chaos } from '../chaos.ts';
-import type { Host } from '../network.ts';
-import { type Scenario, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import type { Host } from '../system/network.ts';
+import { type Scenario, unconfirmed } from './scenario.ts';
 
 const TROUBLE_MS = 60_000;
 

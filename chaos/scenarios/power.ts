@@ -1,7 +1,7 @@
 // Power cuts of one machine, of one while another is off, and of most masters.
-import type { Chaos } from '../chaos.ts';
-import { cutPower, neighboursOf } from '../power.ts';
-import { fact, failover, type Scenario, twoFailovers, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { cutPower, neighboursOf } from '../faults/power.ts';
+import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 /** A machine boots for longer than nodes wait for anything. */
 const OFF_MS = 40_000;

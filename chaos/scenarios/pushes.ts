@@ -1,7 +1,7 @@
 // Faults of push workers and receivers. Items are pushed during all other scenarios, too.
 import { waitFor } from '../../stack/wait.ts';
-import { fact, type Scenario } from '../scenario.ts';
-import { type Manner, MANNERS } from '../receiver.ts';
+import { type Manner, MANNERS } from '../load/receiver.ts';
+import { fact, type Scenario } from './scenario.ts';
 
 const REPEATED = 'an item that was pushed again';
 const MISBEHAVED = 'a receiver that misbehaved in every way';

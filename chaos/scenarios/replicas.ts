@@ -1,9 +1,9 @@
 // Faults of replicas: alone, all of them, and together with the master.
-import { waitFor } from '../../stack/wait.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import type { Chaos } from '../chaos.ts';
-import { LateLink } from '../late-link.ts';
-import { fact, failover, type Scenario, unconfirmed } from '../scenario.ts';
+import { waitFor } from '../../stack/wait.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { LateLink } from '../faults/late-link.ts';
+import { fact, failover, type Scenario, unconfirmed } from './scenario.ts';
 
 const FULL_COPY = 'a full copy to a replica';
 const LATE = 'a replica that lags';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import type { Part } from '../../stack/part.ts';
 import { waitFor } from '../../stack/wait.ts';
-import { fact, type Scenario } from '../scenario.ts';
+import { fact, type Scenario } from './scenario.ts';
 
 const NEW_WORKERS = 'new workers of nginx';
 const ALL_REPLACED = 'every instance replaced';

@@ -1,6 +1,6 @@
 // Faults of Sentinels and the keeper.
-import type { Chaos } from '../chaos.ts';
-import { fact, failover, type Scenario, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { fact, failover, type Scenario, unconfirmed } from './scenario.ts';
 
 const NOBODY_PROMOTED = 'a dead master without a failover';
 

@@ -1,5 +1,5 @@
 // Faults of several masters of a Redis Cluster.
-import { fact, type Scenario, twoFailovers, unconfirmed } from '../scenario.ts';
+import { fact, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 const NOBODY_PROMOTED = 'two dead masters without a failover';
 const OTHERS_SAVED = 'saves of another shard before the failover';

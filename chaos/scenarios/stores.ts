@@ -3,10 +3,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { waitFor } from '../../stack/wait.ts';
-import type { Chaos } from '../chaos.ts';
-import { fillDisk } from '../full-disk.ts';
-import { fact, failover, reason, type Scenario, unconfirmed } from '../scenario.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import { fillDisk } from '../faults/full-disk.ts';
 import { failOverByHand } from './masters.ts';
+import { fact, failover, reason, type Scenario, unconfirmed } from './scenario.ts';
 
 const LOADED_AGAIN = 'a script that had to be loaded again';
 const LOADING = 'a master that answered LOADING';

@@ -1,11 +1,11 @@
 // One real failover under load, judged by the checker of the chaos suite. `npm run chaos` has all other faults.
 import { expect, test } from 'vitest';
-import { newDeliveryJournal, subscriptionsOf } from '../../chaos/delivery-journal.ts';
-import { renderFindings } from '../../chaos/findings.ts';
-import { Journal } from '../../chaos/journal.ts';
-import { failover, type Scenario } from '../../chaos/scenario.ts';
-import { System } from '../../chaos/system.ts';
-import { runTrial } from '../../chaos/trial.ts';
+import { newDeliveryJournal, subscriptionsOf } from '../../chaos/journal/delivery-journal.ts';
+import { renderFindings } from '../../chaos/check/findings.ts';
+import { Journal } from '../../chaos/journal/journal.ts';
+import { failover, type Scenario } from '../../chaos/scenarios/scenario.ts';
+import { System } from '../../chaos/system/system.ts';
+import { runTrial } from '../../chaos/suite/trial.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';

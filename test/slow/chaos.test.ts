@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { canCutNetworks } from '../../chaos/namespace.ts';
-import { CONTROLS, type Control } from '../../chaos/controls.ts';
+import { canCutNetworks } from '../../chaos/system/namespace.ts';
+import { CONTROLS, type Control } from '../../chaos/controls/controls.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NEED_CUTS: readonly Control[] = ['acks-0', 'acks-1', 'no-replay', 'acks-0-deliveries'];

@@ -1,11 +1,11 @@
 // The checker finds every kind of error, and none in histories of a correct service.
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Attempt } from '../../../chaos/attempt.ts';
-import { check } from '../../../chaos/checker.ts';
-import { type Copy, joinShards } from '../../../chaos/copy.ts';
-import { type Findings, type FindingKind, renderFindings } from '../../../chaos/findings.ts';
-import { asWebhook, digestOfBody, webhookOf } from '../../../chaos/webhooks.ts';
+import type { Attempt } from '../../../chaos/journal/attempt.ts';
+import { check } from '../../../chaos/check/checker.ts';
+import { type Copy, joinShards } from '../../../chaos/check/copy.ts';
+import { type Findings, type FindingKind, renderFindings } from '../../../chaos/check/findings.ts';
+import { asWebhook, digestOfBody, webhookOf } from '../../../chaos/journal/webhooks.ts';
 
 const digestHex = (content: string): string =>
   createHash('sha256').update('string\n').update(content).digest('hex').slice(0, 40);

@@ -1,8 +1,15 @@
 // The checker finds every kind of wrong delivery, and none in a correct run.
 import { expect, test } from 'vitest';
-import { checkDeliveries } from '../../../chaos/check-deliveries.ts';
-import { newDeliveryJournal, ORDERED, PLAIN, PUSHED, type Seen, seenOf } from '../../../chaos/delivery-journal.ts';
-import { type FindingKind, FindingList } from '../../../chaos/findings.ts';
+import { checkDeliveries } from '../../../chaos/check/check-deliveries.ts';
+import {
+  newDeliveryJournal,
+  ORDERED,
+  PLAIN,
+  PUSHED,
+  type Seen,
+  seenOf,
+} from '../../../chaos/journal/delivery-journal.ts';
+import { type FindingKind, FindingList } from '../../../chaos/check/findings.ts';
 
 const IDS = ['1-0-0', '1-1-3', '1-2-0'];
 

@@ -1,10 +1,10 @@
 // Runs without an effect are void.
 import { expect, test } from 'vitest';
-import { Dice } from '../../../chaos/dice.ts';
-import type { Evidence } from '../../../chaos/evidence.ts';
-import { parseChaosFlags } from '../../../chaos/flags.ts';
-import { renderTable, tableRows } from '../../../chaos/report.ts';
-import { missingSigns } from '../../../chaos/scenario.ts';
+import { Dice } from '../../../chaos/load/dice.ts';
+import type { Evidence } from '../../../chaos/faults/evidence.ts';
+import { parseChaosFlags } from '../../../chaos/suite/flags.ts';
+import { renderTable, tableRows } from '../../../chaos/suite/report.ts';
+import { missingSigns } from '../../../chaos/scenarios/scenario.ts';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
 
 const NOTHING: Evidence = {

@@ -1,0 +1,173 @@
+// The tools of a scenario: the running system, its network, and faults.
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Instance } from '../../stack/instance.ts';
+import { ManagedRedis } from '../../stack/managed-redis.ts';
+import type { Part } from '../../stack/part.ts';
+import { RedisCluster } from '../../stack/redis-cluster.ts';
+import type { RedisNode } from '../../stack/redis-node.ts';
+import type { Dice } from '../load/dice.ts';
+import type { Receiver } from '../load/receiver.ts';
+import type { Host, Network } from '../system/network.ts';
+import type { ChaosStack } from '../system/servers.ts';
+import { Deaths } from './deaths.ts';
+import type { Witness } from './evidence.ts';
+import { Subject } from './subject.ts';
+
+/** Evidence that a network cut stopped packets. */
+export const PACKETS_LOST = 'dropped packets';
+
+export type ChaosOptions = {
+  readonly stack: ChaosStack;
+  /** Null without a network namespace. */
+  readonly network: Network | null;
+  readonly dice: Dice;
+  readonly witness: Witness;
+  readonly receiver: Receiver;
+  /** The files with the clock shifts of the instances. */
+  readonly clockDir: string;
+  /** See `Subject`. */
+  readonly saved: (shard?: number) => number;
+  readonly say: (line: string) => void;
+};
+
+export class Chaos extends Subject {
+  readonly #options: ChaosOptions;
+  readonly #deaths: Deaths;
+  #faults = 0;
+  #hasLostDisk = false;
+
+  constructor(options: ChaosOptions) {
+    super(options.stack, options.dice, options.saved);
+    this.#options = options;
+    this.#deaths = new Deaths(this.stack.parts);
+  }
+
+  /** Parts that crashed. */
+  get endedByThemselves(): readonly string[] {
+    return this.#deaths.unexpected;
+  }
+
+  get faults(): number {
+    return this.#faults;
+  }
+
+  /** The number of failovers since the scenario began. */
+  get failovers(): number {
+    return this.#options.witness.evidence.failovers;
+  }
+
+  /** Throws without one. Scenarios declare that they need it. */
+  get network(): Network {
+    if (this.#options.network === null) throw new Error('There is no network namespace.');
+    return this.#options.network;
+  }
+
+  /** Of pushed items. */
+  get receiver(): Receiver {
+    return this.#options.receiver;
+  }
+
+  /** Records a fault. */
+  fault(what: string): void {
+    this.#faults++;
+    this.#options.say(what);
+  }
+
+  /** Records evidence. */
+  fact(what: string): void {
+    this.#options.witness.facts.add(what);
+  }
+
+  say(line: string): void {
+    this.#options.say(line);
+  }
+
+  async kill(...parts: readonly Part[]): Promise<void> {
+    this.fault(`kill -9 ${names(parts)}`);
+    await this.#deaths.kill(parts);
+  }
+
+  pause(...parts: readonly Part[]): void {
+    this.fault(`pause ${names(parts)}`);
+    for (const part of parts) part.pause();
+  }
+
+  resume(...parts: readonly Part[]): void {
+    this.#options.say(`resume ${names(parts)}`);
+    for (const part of parts) part.resume();
+  }
+
+  async start(...parts: readonly Part[]): Promise<void> {
+    this.#options.say(`start ${names(parts)}`);
+    for (const part of parts) if (!part.running) await part.start();
+    await this.#rejoin();
+  }
+
+  /** Deletes all files of a killed node. */
+  loseDisk(node: RedisNode): void {
+    this.fault(`empty the directory of ${node.name}`);
+    // The contents only, because the directory can be a mount point.
+    for (const name of readdirSync(node.dir)) rmSync(join(node.dir, name), { recursive: true });
+    this.#hasLostDisk = true;
+  }
+
+  /** Cuts the connections between two sides for a while. */
+  async cut(a: readonly Host[], b: readonly Host[], ms: number): Promise<void> {
+    this.fault(`cut ${hosts(a)} from ${hosts(b)} for ${ms / 1000} s`);
+    await this.network.cut(a, b);
+    await this.rest(ms);
+    await this.heal();
+  }
+
+  /** Cuts these off from all others for a while. */
+  async cutOff(some: readonly Host[], ms: number): Promise<void> {
+    const others = this.hosts.filter((host) => !some.includes(host));
+    await this.cut(some, others, ms);
+  }
+
+  /** Removes all cuts. Records evidence if one stopped packets. */
+  async heal(): Promise<void> {
+    if ((await this.network.heal()) > 0) this.fact(PACKETS_LOST);
+    this.#options.say('heal the network');
+  }
+
+  /** Shifts the wall clock of an instance. */
+  shiftClock(instance: Instance, offsetMs: number): void {
+    this.fault(`clock of ${instance.name} ${offsetMs / 1000} s off`);
+    writeFileSync(this.#clockOf(instance), `${offsetMs}`);
+  }
+
+  /** Ends all faults: cuts, pauses, killed parts and shifted clocks. */
+  async recover(): Promise<void> {
+    await this.#options.network?.heal();
+    this.receiver.manner = 'honest';
+    for (const instance of this.instances) writeFileSync(this.#clockOf(instance), '0');
+    for (const part of this.stack.parts) {
+      if (part.running) part.resume();
+      else await part.start();
+    }
+    await this.#rejoin();
+    // Its nodes come back empty, and know no master.
+    if (this.stack.redis instanceof ManagedRedis) await this.stack.redis.settled();
+  }
+
+  /** A cluster does not know a node that lost its disk. */
+  async #rejoin(): Promise<void> {
+    const { redis } = this.stack;
+    if (this.#hasLostDisk && redis instanceof RedisCluster) await redis.join();
+    this.#hasLostDisk = false;
+  }
+
+  #clockOf({ host, port }: Instance): string {
+    return join(this.#options.clockDir, `${host}:${port}`);
+  }
+}
+
+function hosts(list: readonly Host[]): string {
+  return list.map(({ host }) => host).join(', ');
+}
+
+function names(parts: readonly Part[]): string {
+  return parts.map(({ name }) => name).join(', ');
+}

@@ -1,0 +1,129 @@
+// Consumers of the subscriptions: they pull, acknowledge, fail, forget and are late.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../../stack/wait.ts';
+import { nowMs } from '../journal/attempt.ts';
+import { type DeliveryJournal, type Seen, seenOf } from '../journal/delivery-journal.ts';
+import { seededRandom } from './random.ts';
+
+const WORKERS = 4;
+const LEASE_SECONDS = 2;
+/** Longer than all deadlines of the service. */
+const TIMEOUT_MS = 30_000;
+/** A worker that repeats a result gives up after this time, as a restarted one would. */
+const GIVE_UP_MS = 15_000;
+
+type Delivery = { readonly receipt: string; readonly item: { readonly id: string } };
+type PullAnswer = { readonly deliveries: readonly Delivery[] };
+type HistoryAnswer = { readonly deliveries: readonly { readonly subscription: string; readonly state: string }[] };
+type SettleAnswer = { readonly results: readonly { readonly receipt: string; readonly outcome: string }[] };
+
+export class Consumers {
+  readonly #url: string;
+  readonly #journal: DeliveryJournal;
+  readonly #random: () => number;
+  readonly #giveUpMs: number;
+  /** Items that are done, and no response said so. */
+  readonly #unconfirmed: { readonly name: string; readonly id: string; readonly seen: Seen }[] = [];
+  readonly #workers: readonly Promise<void>[];
+  /** Workers make mistakes until the end of the load. */
+  #isCareful = false;
+  #isStopping = false;
+
+  /** Starts at once. */
+  constructor(url: string, journal: DeliveryJournal, seed: number, giveUpMs = GIVE_UP_MS) {
+    this.#url = url;
+    this.#journal = journal;
+    this.#random = seededRandom(seed + 2);
+    this.#giveUpMs = giveUpMs;
+    this.#workers = [...journal.seen].flatMap(([name, items]) =>
+      Array.from({ length: WORKERS }, () => this.#work(name, items)),
+    );
+  }
+
+  /** Waits until each subscription has acknowledged these items, but not for ever. Then stops. */
+  async finish(saved: ReadonlySet<string>, timeoutMs: number): Promise<void> {
+    this.#isCareful = true;
+    const isDone = async (): Promise<boolean> => {
+      await this.#findFinished();
+      return [...this.#journal.seen.values()].every((items) =>
+        [...saved].every((id) => (items.get(id)?.doneAtMs ?? Infinity) < Infinity),
+      );
+    };
+    await waitFor(isDone, { timeoutMs, everyMs: 500, what: 'not all items were delivered' }).catch(() => {});
+    this.#isStopping = true;
+    await Promise.all(this.#workers);
+  }
+
+  /** If only the response was lost, the item never comes again, and nobody else learns that it is finished. */
+  async #findFinished(): Promise<void> {
+    for (const { name, id, seen } of this.#unconfirmed) {
+      if (seen.doneAtMs < Infinity) continue;
+      const answer = await this.#ask<HistoryAnswer>(`items/${id}/deliveries`);
+      const isFinished = answer?.deliveries.some((one) => one.subscription === name && one.state === 'finished');
+      if (isFinished === true) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
+    }
+  }
+
+  async #work(name: string, items: Map<string, Seen>): Promise<void> {
+    while (!this.#isStopping) {
+      const askedAtMs = nowMs();
+      const pull = { max: 1 + this.#below(50), waitSeconds: 1, leaseSeconds: LEASE_SECONDS };
+      const answer = await this.#ask<PullAnswer>(`subscriptions/${name}/pull`, pull);
+      if (answer === null) {
+        await sleep(50 + this.#below(150));
+        continue;
+      }
+      const atMs = nowMs();
+      for (const { item } of answer.deliveries) seenOf(items, item.id).deliveries.push({ askedAtMs, atMs });
+      await this.#handle(name, items, answer.deliveries);
+    }
+  }
+
+  async #handle(name: string, items: Map<string, Seen>, deliveries: readonly Delivery[]): Promise<void> {
+    const dice = this.#isCareful ? 100 : this.#below(100);
+    // A crash, or work that takes longer than the lease.
+    if (dice < 4) return;
+    if (dice < 8) await sleep(LEASE_SECONDS * 1_300);
+    const failed = this.#isCareful ? [] : deliveries.filter(() => this.#below(100) < 4);
+    const done = deliveries.filter((one) => !failed.includes(one));
+    const retry = failed.map(({ receipt }) => ({ receipt, afterSeconds: this.#below(2), error: 'failed on purpose' }));
+    const idOf = new Map(done.map(({ receipt, item }) => [receipt, item.id]));
+    if (deliveries.length === 0) return;
+    const untilMs = nowMs() + this.#giveUpMs;
+    let answer: SettleAnswer | null;
+    do {
+      for (const id of idOf.values()) {
+        const seen = seenOf(items, id);
+        seen.toldAtMs = Math.min(seen.toldAtMs, nowMs());
+      }
+      answer = await this.#ask<SettleAnswer>(`subscriptions/${name}/settle`, { done: [...idOf.keys()], retry });
+      if (answer === null) await sleep(50 + this.#below(150));
+    } while (answer === null && nowMs() < untilMs);
+    if (answer === null) for (const id of idOf.values()) this.#unconfirmed.push({ name, id, seen: seenOf(items, id) });
+    for (const { receipt, outcome } of answer?.results ?? []) {
+      const id = idOf.get(receipt);
+      if (id === undefined || outcome !== 'settled') continue;
+      const seen = seenOf(items, id);
+      seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
+    }
+  }
+
+  /** Null unless the response is a success. */
+  async #ask<T>(path: string, body?: object): Promise<T | null> {
+    try {
+      const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+      const answer = await fetch(`${this.#url}/v1/${path}`, {
+        ...(body === undefined ? {} : post),
+        signal: AbortSignal.timeout(TIMEOUT_MS),
+      });
+      const text = await answer.text();
+      return answer.ok ? (JSON.parse(text) as T) : null;
+    } catch {
+      return null;
+    }
+  }
+
+  #below(limit: number): number {
+    return Math.floor(this.#random() * limit);
+  }
+}

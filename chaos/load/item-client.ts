@@ -1,0 +1,91 @@
+// A client that posts items over persistent connections.
+import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import type { Outcome } from '../journal/attempt.ts';
+import { bodyOf } from '../journal/content-form.ts';
+import { isWebhook, WEBHOOK_SOURCE, webhookOf } from '../journal/webhooks.ts';
+
+export class ItemClient {
+  readonly #agent: Agent;
+  readonly #url: URL;
+  #posts = 0;
+
+  /** `url` is `http://host:port`; `ca` is the PEM of the authority for `https:`. */
+  constructor(url: string, maxConnections: number, ca?: string) {
+    this.#url = new URL(url);
+    const options = { keepAlive: true, maxSockets: maxConnections, scheduling: 'lifo' } as const;
+    this.#agent = ca === undefined ? new http.Agent(options) : new https.Agent({ ...options, ca });
+  }
+
+  /**
+   * Posts a content. `done` is called exactly once. Destroying the returned request with an error makes its outcome
+   * unknown.
+   */
+  post(content: string, idempotencyKey: string | null, done: (outcome: Outcome) => void): ClientRequest {
+    this.#posts++;
+    const webhook = isWebhook(content) ? webhookOf(content) : null;
+    const body = webhook?.body ?? Buffer.from(bodyOf(content, this.#posts % 2 === 0));
+    const path = webhook === null ? '/v1/items' : `/v1/sources/${WEBHOOK_SOURCE}`;
+    const { protocol, hostname, port } = this.#url;
+    const { request } = protocol === 'https:' ? https : http;
+    const headers = {
+      'content-type': 'application/json',
+      'content-length': body.length,
+      ...webhook?.headers,
+      ...(idempotencyKey === null ? {} : { 'idempotency-key': idempotencyKey }),
+    };
+    let isDone = false;
+    const end = (outcome: Outcome): void => {
+      if (isDone) return;
+      isDone = true;
+      done(outcome);
+    };
+    const fail = (error: NodeJS.ErrnoException): void => end({ kind: 'unknown', why: error.code ?? error.message });
+    const sent = request({ agent: this.#agent, host: hostname, port, path, method: 'POST', headers }, (answer) => {
+      const chunks: Buffer[] = [];
+      answer.on('data', (chunk: Buffer) => chunks.push(chunk));
+      answer.once('end', () => end(read(answer, Buffer.concat(chunks).toString())));
+      answer.once('error', fail);
+    });
+    sent.once('error', fail);
+    // For responses that end without these events.
+    sent.once('close', () => end({ kind: 'unknown', why: 'closed' }));
+    sent.end(body);
+    return sent;
+  }
+
+  /** Closes the connections. */
+  close(): void {
+    this.#agent.destroy();
+  }
+}
+
+type Body = {
+  readonly id?: unknown;
+  readonly isDuplicate?: unknown;
+  readonly code?: unknown;
+  readonly item?: { readonly id?: unknown };
+};
+
+function read({ statusCode: status = 0, headers }: IncomingMessage, text: string): Outcome {
+  // The proxy does not know the outcome either.
+  if (status === 502 || status === 504) return { kind: 'unknown', why: `${status}` };
+  let body: Body;
+  try {
+    body = JSON.parse(text) as Body;
+  } catch {
+    return { kind: 'unknown', why: `${status} with a body that is not JSON` };
+  }
+  if (status === 201) {
+    if (typeof body.id !== 'string') return { kind: 'unknown', why: '201 without an id' };
+    return { kind: 'saved', id: body.id, replayed: headers['idempotent-replayed'] === 'true' };
+  }
+  // A webhook never gets a 409.
+  if (status === 200 && body.isDuplicate === true && typeof body.id === 'string')
+    return { kind: 'duplicate', id: body.id };
+  if (status === 409 && body.code === 'duplicate-item') {
+    if (typeof body.item?.id !== 'string') return { kind: 'unknown', why: '409 without the original' };
+    return { kind: 'duplicate', id: body.item.id };
+  }
+  return { kind: 'refused', status, code: typeof body.code === 'string' ? body.code : 'without a code' };
+}

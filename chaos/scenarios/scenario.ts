@@ -1,0 +1,48 @@
+// Defines a scenario: a fault, the required evidence, and the requirements of the machine.
+import type { Plan } from '../../stack/managed-redis.ts';
+import type { Chaos } from '../faults/chaos.ts';
+import type { Evidence } from '../faults/evidence.ts';
+
+/** A requirement: network cuts, a Sentinel set, or a cluster of three masters with data. */
+export type Need = 'namespace' | 'sentinels' | 'shards';
+
+/** Required evidence. Without it, the fault had no effect and the run is void. */
+export type Sign = { readonly what: string; readonly seen: (evidence: Evidence) => boolean };
+
+export type Scenario = {
+  readonly name: string;
+  readonly what: string;
+  readonly needs?: readonly Need[];
+  /** It runs at an imitated provider of managed Redis, with this plan. */
+  readonly plan?: Plan;
+  /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */
+  readonly direct?: boolean;
+  /** Clients may only notice a delay: no 5xx and no missing response. */
+  readonly unnoticed?: boolean;
+  readonly mustSee: readonly Sign[];
+  /** Causes the fault and ends it. Afterwards, everything is healed and restarted anyway. */
+  readonly run: (chaos: Chaos) => Promise<void>;
+};
+
+export const failover: Sign = { what: 'a failover', seen: ({ failovers }) => failovers > 0 };
+export const twoFailovers: Sign = { what: 'two failovers', seen: ({ failovers }) => failovers > 1 };
+export const noFailover: Sign = { what: 'no failover', seen: ({ failovers }) => failovers === 0 };
+export const unconfirmed: Sign = { what: 'an unconfirmed commit', seen: (evidence) => evidence.unconfirmed > 0 };
+export const lostLock: Sign = { what: 'a lost lock', seen: ({ locksLost }) => locksLost > 0 };
+export const replay: Sign = { what: 'a replayed save', seen: ({ replayed }) => replayed > 0 };
+export const reconnect: Sign = { what: 'a reconnect', seen: ({ reconnects }) => reconnects > 0 };
+
+/** Commits that were not confirmed for this reason, as the instances name it. */
+export function reason(name: string): Sign {
+  return { what: `an unconfirmed commit (${name})`, seen: ({ reasons }) => (reasons[name] ?? 0) > 0 };
+}
+
+/** Evidence that the scenario reports with `chaos.fact`. */
+export function fact(name: string): Sign {
+  return { what: name, seen: ({ facts }) => facts.has(name) };
+}
+
+/** The signs that are missing. */
+export function missingSigns({ mustSee }: Scenario, evidence: Evidence): string[] {
+  return mustSee.filter((sign) => !sign.seen(evidence)).map(({ what }) => what);
+}

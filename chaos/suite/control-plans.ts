@@ -1,0 +1,85 @@
+// For each red control, the scenario that must fail without the protection, and how.
+import type { FindingKind } from '../check/findings.ts';
+import type { Control } from '../controls/controls.ts';
+import { SCENARIOS } from '../scenarios/all.ts';
+import { LOCKS_STOLEN } from '../scenarios/instances.ts';
+import { POWER_CUT_EVERYWHERE } from '../scenarios/power.ts';
+import type { Scenario } from '../scenarios/scenario.ts';
+import type { TrialResult } from './trial.ts';
+
+export type ControlPlan = {
+  readonly scenario: Scenario;
+  /** The evidence of the failure. Null means that the suite missed it. */
+  readonly red: (result: TrialResult) => string | null;
+};
+
+const quiet: Scenario = {
+  name: 'no-fault',
+  what: 'no fault at all',
+  mustSee: [],
+  run: (chaos) => chaos.rest(3_000),
+};
+
+/** The scenario that must fail. */
+export function planOf(control: Control): ControlPlan {
+  switch (control) {
+    case 'acks-0':
+    case 'acks-1':
+      return { scenario: named('minority'), red: (result) => counted(result, 'lost', 'acknowledged contents lost') };
+    case 'acks-0-deliveries':
+      return {
+        scenario: named('minority'),
+        red: (result) => counted(result, 'redelivered', 'finished items came again'),
+      };
+    case 'acks-1-managed':
+      return {
+        scenario: named('managed-lagging'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'no-marks':
+      return {
+        scenario: named('stale-survivor'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'no-guard':
+      return {
+        scenario: named('master-back-older'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'no-disk':
+      return {
+        scenario: POWER_CUT_EVERYWHERE,
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'no-index':
+      return {
+        scenario: quiet,
+        red: (result) => counted(result, 'duplicate', 'contents stored or acknowledged twice'),
+      };
+    case 'no-token':
+      // The index alone prevents duplicates. The token check only reports a lost lock.
+      return {
+        scenario: named('lock-stolen'),
+        red: ({ evidence, why }) =>
+          evidence.locksLost === 0 && evidence.facts.has(LOCKS_STOLEN)
+            ? `stolen locks that no save noticed (${why.join('; ')})`
+            : null,
+      };
+    case 'no-replay':
+      return {
+        scenario: named('reply-lost'),
+        red: (result) => counted(result, 'selfDuplicate', 'saves answered as duplicates of themselves'),
+      };
+  }
+}
+
+function counted({ findings }: TrialResult, kind: FindingKind, what: string): string | null {
+  const count = findings?.counts[kind] ?? 0;
+  return count > 0 ? `${count} ${what}` : null;
+}
+
+function named(name: string): Scenario {
+  const scenario = SCENARIOS.find((one) => one.name === name);
+  if (scenario === undefined) throw new Error(`There is no scenario "${name}".`);
+  return scenario;
+}

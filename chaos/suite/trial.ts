@@ -1,0 +1,162 @@
+// Runs one scenario: load, fault, recovery and check.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../../stack/wait.ts';
+import { check, savedIds } from '../check/checker.ts';
+import type { Findings } from '../check/findings.ts';
+import { readQuietly } from '../check/quiet.ts';
+import { readStack } from '../check/read-back.ts';
+import { Chaos } from '../faults/chaos.ts';
+import { type Evidence, Witness } from '../faults/evidence.ts';
+import { type DeliveryJournal, delaysOf } from '../journal/delivery-journal.ts';
+import type { Journal } from '../journal/journal.ts';
+import { Consumers } from '../load/consumers.ts';
+import { Dice } from '../load/dice.ts';
+import { finishPushes } from '../load/finish-pushes.ts';
+import { type Load, startLoad } from '../load/load.ts';
+import type { LoadStats } from '../load/load-stats.ts';
+import { Orders } from '../load/orders.ts';
+import { missingSigns, type Scenario } from '../scenarios/scenario.ts';
+import { epochsOf, shardsOf } from '../system/servers.ts';
+import type { System } from '../system/system.ts';
+
+/** For each step of the recovery: every instance and shard saves again, consumers have everything, the set has settled. */
+const RECOVERY_MS = 60_000;
+const WARM_UP_SAVES = 100;
+const CLIENTS = 32;
+
+/** red: wrong data or responses; void: the fault had no effect; dead: no recovery. */
+export type Verdict = 'green' | 'red' | 'void' | 'dead';
+
+export type TrialResult = {
+  readonly scenario: Scenario;
+  readonly seed: number;
+  readonly verdict: Verdict;
+  /** The reasons why it is not green, one sentence each. */
+  readonly why: readonly string[];
+  readonly faults: number;
+  readonly load: LoadStats;
+  readonly evidence: Evidence;
+  readonly findings: Findings | null;
+};
+
+export type TrialOptions = {
+  readonly system: System;
+  /** The journal of all trials on this system, because they share the stored data. */
+  readonly journal: Journal;
+  readonly deliveries: DeliveryJournal;
+  readonly seed: number;
+  readonly rate: number;
+  /** Replaces `RECOVERY_MS`, where a slow machine must not fail the trial. */
+  readonly recoveryMs?: number;
+  readonly say: (line: string) => void;
+};
+
+export async function runTrial(scenario: Scenario, options: TrialOptions): Promise<TrialResult> {
+  const { system, journal, deliveries, seed, rate, say, recoveryMs = RECOVERY_MS } = options;
+  const { stack } = system;
+  const why: string[] = [];
+  let verdict: Verdict = 'green';
+  const worse = (to: Verdict, reason: string): void => {
+    why.push(reason);
+    // `red` outweighs all others.
+    if (verdict !== 'red') verdict = to;
+  };
+  const shards = shardsOf(stack.redis).length;
+  await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });
+  const urls = [stack.url, ...(scenario.direct === true ? stack.instances.map(({ url }) => url) : [])];
+  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards, webhooks: true });
+  const orders = new Orders(stack.url, journal, deliveries.orders, seed);
+  const consumers = new Consumers(stack.url, deliveries, seed);
+  const stopSaying = sayEverySecond(scenario, load, say);
+  const { network, clockDir, receiver } = system;
+  const dice = new Dice(seed);
+  const saved = (shard?: number): number => {
+    const stats = load.stats();
+    return shard === undefined ? stats.saved : (stats.savedIn[shard] ?? 0);
+  };
+  const chaos = new Chaos({ stack, network, dice, witness, receiver, clockDir, saved, say });
+  try {
+    await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
+    await scenario.run(chaos);
+  } catch (error) {
+    worse('void', (error as Error).message);
+  }
+  try {
+    await chaos.recover();
+    const healedAtMs = performance.now();
+    await Promise.all([
+      everybodySaves(stack.instances, witness, recoveryMs),
+      ...chaos.shards.map((shard) => chaos.savedMore(1, recoveryMs, shard)),
+    ]);
+    say(`every instance saves again ${((performance.now() - healedAtMs) / 1_000).toFixed(1)} s after healing`);
+    // Items saved during the recovery must survive, too.
+    await sleep(1_000);
+  } catch (error) {
+    worse('dead', (error as Error).message);
+  }
+  stopSaying();
+  await Promise.all([load.stop(), orders.stop()]);
+  await Promise.all([consumers.finish(savedIds(journal), recoveryMs), finishPushes(stack.url, deliveries, recoveryMs)]);
+  const { median, longest } = delaysOf(deliveries, journal);
+  say(
+    `delivered ${median.toFixed(0)} ms after the response to the save, at the latest ${(longest / 1_000).toFixed(1)} s`,
+  );
+  say(`checking ${journal.length} requests`);
+  // A wrong view of the master loses no data, but the next fault could.
+  await stack.redis.settled(recoveryMs).catch((error: Error) => worse('dead', error.message));
+  const findings = await readBack(system, journal, deliveries).catch((error: Error) => {
+    worse('red', error.message);
+    return null;
+  });
+  if (findings !== null && !findings.clean) worse('red', describe(findings));
+  const stats = load.stats();
+  const noticed = errorsOf(stats) + stats.unknown;
+  if (scenario.unnoticed === true && noticed > 0) worse('red', `${noticed} requests failed, and none should have`);
+  for (const ended of chaos.endedByThemselves) worse('red', ended);
+  // The permissions of each role must be enough during faults.
+  for (const refused of await stack.redis.refused()) worse('red', `refused by ${refused}`);
+  const { evidence } = witness;
+  for (const sign of missingSigns(scenario, evidence)) worse('void', `not seen: ${sign}`);
+  return { scenario, seed, verdict, why, faults: chaos.faults, load: stats, evidence, findings };
+}
+
+async function everybodySaves(
+  instances: System['stack']['instances'],
+  witness: Witness,
+  timeoutMs: number,
+): Promise<void> {
+  const before = new Map(instances.map((instance) => [instance, witness.savedBy(instance)]));
+  const haveSaved = (): boolean => instances.every((one) => witness.savedBy(one) > (before.get(one) ?? 0));
+  await waitFor(haveSaved, { timeoutMs, what: 'not every instance saved something after healing' });
+}
+
+async function readBack({ stack }: System, journal: Journal, deliveries: DeliveryJournal): Promise<Findings> {
+  // They write even if there is nothing to push.
+  await Promise.all(stack.push.map((part) => part.stop()));
+  const copies = await readQuietly(stack, () => readStack(stack));
+  await Promise.all(stack.push.map((part) => part.start()));
+  return check({ attempts: journal, deliveries, ...copies });
+}
+
+function describe({ counts }: Findings): string {
+  const found = Object.entries(counts).filter(([, count]) => count > 0);
+  return found.map(([kind, count]) => `${count} × ${kind}`).join(', ');
+}
+
+function sayEverySecond({ name }: Scenario, load: Load, say: (line: string) => void): () => void {
+  let before = 0;
+  const timer = setInterval(() => {
+    const stats = load.stats();
+    const { saved, unknown, longestGapMs } = stats;
+    const gap = (longestGapMs / 1_000).toFixed(1);
+    say(`  ${name}: ${saved - before} saves/s, longest gap ${gap} s, ${errorsOf(stats)} × 5xx, ${unknown} unknown`);
+    before = saved;
+  }, 1_000);
+  return () => clearInterval(timer);
+}
+
+/** The 5xx responses to clients. */
+export function errorsOf({ refused }: Pick<LoadStats, 'refused'>): number {
+  const errors = Object.entries(refused).filter(([status]) => Number.parseInt(status, 10) >= 500);
+  return errors.reduce((sum, [, count]) => sum + count, 0);
+}

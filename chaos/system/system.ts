@@ -1,0 +1,173 @@
+// The stack for chaos runs. In a namespace, each part has its own address and a small disk.
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Plan } from '../../stack/managed-redis.ts';
+import { startClusterStack, startManagedStack, type StackOptions, startStack } from '../../stack/stack.ts';
+import { LONGEST_MS } from '../../stack/wait.ts';
+import { type Control, OF_INSTANCES } from '../controls/controls.ts';
+import { UnguardedLauncher } from '../controls/unguarded.ts';
+import { ORDERED, PUSHED, subscriptionsOf } from '../journal/delivery-journal.ts';
+import { writeSources } from '../journal/webhooks.ts';
+import { IS_ORDER } from '../load/orders.ts';
+import { Receiver, TIMEOUT_SECONDS } from '../load/receiver.ts';
+import { isInNamespace } from './namespace.ts';
+import { Network } from './network.ts';
+import type { ChaosStack } from './servers.ts';
+
+export type SystemOptions = {
+  readonly dir: string;
+  readonly control?: Control | undefined;
+  readonly shards: number;
+  /** Starts an imitated provider instead of our own Redis. */
+  readonly plan?: Plan | undefined;
+  /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
+  readonly downAfterMs?: number;
+  readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
+};
+
+const DISK = '256m';
+const NETWORKS: Readonly<Record<string, string>> = {
+  redis: '127.0.1',
+  voter: '127.0.5',
+  sentinel: '127.0.2',
+  keeper: '127.0.3',
+  instance: '127.0.4',
+};
+const PRELOADED = ['source-address.ts', 'shifted-clock.ts'];
+
+export class System implements AsyncDisposable {
+  readonly stack: ChaosStack;
+  /** Null without a namespace, where no connection can be cut. */
+  readonly network: Network | null;
+  /** Of pushed items. */
+  readonly receiver: Receiver;
+  readonly clockDir: string;
+  readonly logDir: string;
+  readonly #dir: string;
+  readonly #cleanup: AsyncDisposableStack;
+
+  private constructor(stack: ChaosStack, receiver: Receiver, dir: string, cleanup: AsyncDisposableStack) {
+    this.stack = stack;
+    this.receiver = receiver;
+    this.network = isInNamespace() ? new Network() : null;
+    this.clockDir = clockDirOf(dir);
+    this.logDir = join(dir, 'logs');
+    this.#dir = dir;
+    this.#cleanup = cleanup;
+  }
+
+  /** Starts the system in a new directory. Stops everything if that fails. */
+  static async start({ dir, control, shards, plan, say, signal, ...given }: SystemOptions): Promise<System> {
+    await using cleanup = new AsyncDisposableStack();
+    mkdirSync(clockDirOf(dir), { recursive: true });
+    const receiver = cleanup.use(await Receiver.start());
+    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, shards, receiver);
+    // The faults of a provider need neither addresses nor disks.
+    const isolated = isInNamespace() && plan === undefined;
+    if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
+    const options: StackOptions = {
+      dir,
+      instances: 3,
+      push: true,
+      keepers: control === 'no-marks' ? 0 : 2,
+      downAfterMs: given.downAfterMs ?? downAfterMs(control, shards),
+      // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
+      redisArgs: ['--enable-debug-command', 'local'],
+      env: {
+        ...preloads(dir),
+        SHUTDOWN_GRACE_MS: '5000',
+        SUBSCRIPTIONS_FILE,
+        SOURCES_FILE: writeSources(dir),
+        ...controlled(control),
+      },
+      keeperEnv: preloads(dir),
+      ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
+      ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),
+      ...(isolated ? { hostOf } : {}),
+      say,
+      signal,
+    };
+    const stack = cleanup.use(await startStackOf(options, shards, plan));
+    // It accepts requests earlier, but without a promotable replica.
+    await stack.redis.settled(LONGEST_MS, signal);
+    return new System(stack, receiver, dir, cleanup.move());
+  }
+
+  /** Copies data and logs to a permanent directory. */
+  keep(to: string): void {
+    cpSync(this.#dir, to, { recursive: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#cleanup.disposeAsync();
+  }
+}
+
+function startStackOf(options: StackOptions, shards: number, plan: Plan | undefined): Promise<ChaosStack> {
+  if (plan !== undefined) return startManagedStack({ ...options, ...plan });
+  return shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
+}
+
+function writeSubscriptions(dir: string, shards: number, { url, secret }: Receiver): string {
+  const inOrder = { orderKey: '/order' };
+  const pulled = subscriptionsOf(shards).map((name) => [
+    name,
+    { from: 'beginning', ...(name === ORDERED ? inOrder : {}) },
+  ]);
+  writeFileSync(join(dir, 'pushed.secret'), secret.toString('base64'));
+  const pushed = {
+    from: 'beginning',
+    where: IS_ORDER,
+    ...(shards === 1 ? inOrder : {}),
+    retryAfter: ['1s'],
+    push: { url, secretFile: 'pushed.secret', allow: ['127.0.0.1'], timeoutSeconds: TIMEOUT_SECONDS },
+  };
+  const subscriptions = [...pulled, [PUSHED, pushed]];
+  const path = join(dir, 'subscriptions.json');
+  writeFileSync(path, JSON.stringify({ subscriptions: Object.fromEntries(subscriptions) }));
+  return path;
+}
+
+function downAfterMs(control: Control | undefined, shards: number): number {
+  // The master must be back before its failure is detected.
+  if (control === 'no-guard') return 10_000;
+  // With 1 s, a busy machine makes a cluster fail over.
+  return shards === 1 ? 1_000 : 2_000;
+}
+
+/** Makes a program send from its own address and use a shifted clock. */
+function preloads(dir: string): Record<string, string> {
+  const imports = PRELOADED.map((file) => `--import=${new URL(file, import.meta.url).href}`);
+  return { NODE_OPTIONS: imports.join(' '), CHAOS_CLOCKS: clockDirOf(dir) };
+}
+
+function controlled(control: Control | undefined): Record<string, string> {
+  return control !== undefined && OF_INSTANCES.includes(control) ? { CHAOS_CONTROL: control } : {};
+}
+
+function clockDirOf(dir: string): string {
+  return join(dir, 'clocks');
+}
+
+/** "redis-2" has 127.0.1.2, "redis-3-1" has 127.0.1.31, and so on. Without a namespace, all have 127.0.0.1. */
+function hostOf(name: string): string {
+  const [kind = '', ...numbers] = name.split('-');
+  const network = NETWORKS[kind];
+  return network === undefined ? '127.0.0.1' : `${network}.${numbers.join('')}`;
+}
+
+/** The names of the nodes with data, as `stack/` gives them. */
+function nodeNames(shards: number): string[] {
+  const prefixes = shards === 1 ? ['redis'] : Array.from({ length: shards }, (_, i) => `redis-${i + 1}`);
+  return prefixes.flatMap((prefix) => [1, 2, 3].map((number) => `${prefix}-${number}`));
+}
+
+/** A small disk for a node, so that it can be filled. */
+function mountDisk(dir: string, cleanup: AsyncDisposableStack): void {
+  mkdirSync(dir, { recursive: true });
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK}`, 'tmpfs', dir]);
+  // Lazily, because a dying node may still use it.
+  cleanup.defer(() => void execFileSync('umount', ['-l', dir]));
+}
