@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { WRITTEN_FORMS } from '../access/json-file.ts';
 import { keyFile } from '../access/key-file.ts';
 import { membersOf } from '../access/schema-messages.ts';
-import { sourceFile } from '../sources/source-file.ts';
+import { sourceFile } from '../sources/source-schema.ts';
 import { subscriptionFile } from '../subscriptions/subscription-file.ts';
 
 type JsonSchema = z.core.JSONSchema.BaseSchema;

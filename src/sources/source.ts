@@ -16,7 +16,7 @@ import {
   USUAL_TOLERANCE_MS,
   type Way,
 } from './signing/way.ts';
-import type { SourceEntry, Verify } from './source-file.ts';
+import type { SourceEntry, Verify } from './source-schema.ts';
 import { spellingsOf } from './webhook.ts';
 
 /** Which items a webhook has, and when two are the same. */
