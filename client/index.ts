@@ -2,6 +2,19 @@
 export type * from './contract.ts';
 export type { Delivery } from './delivery.ts';
 export { ProblemError, UnreachableError } from './errors.ts';
+export type {
+  EventDelivery,
+  EventFilter,
+  EventPage,
+  EventsCall,
+  EventState,
+  EventSummary,
+  FoundEvent,
+  SearchCall,
+  SearchMatch,
+  SearchPage,
+  Unreadable,
+} from './events.ts';
 export type { FeedOptions } from './feed.ts';
 export {
   type BatchCall,

@@ -16,6 +16,15 @@ import type {
   SubscriptionState,
 } from './contract.ts';
 import { ProblemError } from './errors.ts';
+import {
+  type EventPage,
+  type EventsCall,
+  type EventSummary,
+  listEvents,
+  type SearchCall,
+  searchEvents,
+  type SearchPage,
+} from './events.ts';
 import { type Connection, type Exchange, exchange } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import { type LineResult, sendLines } from './line-stream.ts';
@@ -271,6 +280,22 @@ export class ItemsClient {
   /** Finds items by their id, deduplication key or content, from any sender, and shows what became of them. */
   async search(text: string, call: Call = {}): Promise<ItemHistory[]> {
     return await searchItems(this.#connection, text, call);
+  }
+
+  /** One page of events, newest first: items with their type and their state in each subscription. */
+  async events(call: EventsCall = {}): Promise<EventPage> {
+    return await listEvents(this.#connection, call);
+  }
+
+  /** One event as `events` lists it. Null if there is none, or if its content has expired. */
+  async event(id: string, { signal }: Call = {}): Promise<EventSummary | null> {
+    const asked = { method: 'GET', path: `/v1/events/${encodeURIComponent(id)}`, expected: [200] } as const;
+    return (await this.#unlessGone(asked, signal, () => null)) as EventSummary | null;
+  }
+
+  /** Finds any text in any event, newest first. Yields a page about every second. To stop, leave the loop. */
+  searchEvents(text: string, call: SearchCall = {}): AsyncGenerator<SearchPage, void, undefined> {
+    return searchEvents(this.#connection, text, call);
   }
 
   /** `whenGone` gets the problem, which has an `item` if only the content is gone. */

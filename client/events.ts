@@ -1,0 +1,135 @@
+// Lists and searches events: items with their type and what became of them, newest first.
+import { type Connection, exchange } from './exchange.ts';
+
+/** What became of an event in a subscription. */
+export type EventDelivery = {
+  readonly subscription: string;
+  /** `unread`, `leased`, `waiting`, `parked` or `finished`. */
+  readonly state: string;
+  /** As in `ItemDelivery`. Also `filtered` for an unread event that the subscription does not want. */
+  readonly outcome: string | null;
+  /** An attempt has failed, and more will follow. */
+  readonly isFailing: boolean;
+};
+
+export type EventSummary = {
+  /** Of the item. */
+  readonly id: string;
+  readonly createdAt: string;
+  readonly source: string;
+  /** As its sender names it, such as `orders/paid`. Null if it has none. */
+  readonly type: string | null;
+  readonly dedupKey: string | null;
+  /** Of the content, in UTF-8. */
+  readonly sizeBytes: number;
+  /** One line from the content. */
+  readonly preview: string;
+  /** For each subscription that your API key can use. */
+  readonly deliveries: readonly EventDelivery[];
+};
+
+/** `failing` and `parked` are found at once. For the others, the service reads one event after the other. */
+export type EventState =
+  | 'failing'
+  | 'parked'
+  | 'unread'
+  | 'leased'
+  | 'waiting'
+  | 'done'
+  | 'filtered'
+  | 'dropped'
+  | 'skipped';
+
+export type EventFilter = {
+  readonly source?: string | undefined;
+  /** Saved at this time or later, in ISO 8601. */
+  readonly since?: string | undefined;
+  /** Saved before this time. */
+  readonly until?: string | undefined;
+  /** In any subscription, or in the one that `subscription` names. */
+  readonly state?: EventState | undefined;
+  /** Without `state`: the events that this subscription wants. */
+  readonly subscription?: string | undefined;
+};
+
+type PageCall = EventFilter & {
+  /** Events per page, 1 to 200 (50). */
+  readonly limit?: number | undefined;
+  /** The `nextCursor` of a page. Repeat everything else. */
+  readonly cursor?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+};
+
+export type EventsCall = PageCall & {
+  /** The `newerCursor` of a page: only events that were saved since. */
+  readonly after?: string | undefined;
+};
+
+/** Events that a page lacks, because a file of the archive cannot be read. */
+export type Unreadable = { readonly since: string | null; readonly until: string; readonly detail: string };
+
+/** A request does limited work, so a page can have fewer events than `limit`, or none, and still a next one. */
+type Page = {
+  /** Continues with older events. Null on the last page. */
+  readonly nextCursor: string | null;
+  /** All events after this time have been looked at. Null on the last page. */
+  readonly reachedAt: string | null;
+  readonly unreadable: readonly Unreadable[];
+};
+
+export type EventPage = Page & {
+  readonly events: readonly EventSummary[];
+  /** For `after`. Null if the request had a `cursor`. */
+  readonly newerCursor: string | null;
+};
+
+/**
+ * - `whole`: a short number or code is not found inside a longer one, so 4711 finds `ORD-4711` but not `147110`. This is
+ *   quick in the archive.
+ * - `anywhere`: every occurrence.
+ */
+export type SearchMatch = 'whole' | 'anywhere';
+
+export type SearchCall = PageCall & {
+  /** By default `whole`, and then `anywhere` if that has found nothing. */
+  readonly match?: SearchMatch | undefined;
+};
+
+export type FoundEvent = EventSummary & {
+  /** The text as the event has it, and its surroundings. `place` is `content`, `key`, `request` or `id`. */
+  readonly snippet: { readonly place: string; readonly before: string; readonly text: string; readonly after: string };
+};
+
+export type SearchPage = Page & {
+  readonly events: readonly FoundEvent[];
+  /** How this page was searched. After `whole`, a search with `anywhere` can find more. */
+  readonly match: SearchMatch;
+  /** An estimate from 0 to 1. It begins again when `match` changes. */
+  readonly progress: number;
+  /** What this page has read of the archive. Null for API keys in a space. */
+  readonly archiveBytes: number | null;
+  /** On the last page, if contents have expired and could not be searched: when the newest of them was saved. */
+  readonly expiredUntil: string | null;
+};
+
+export async function listEvents(connection: Connection, { signal, ...call }: EventsCall): Promise<EventPage> {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(call)) if (value !== undefined) query.set(name, String(value));
+  const asked = { method: 'GET', path: `/v1/events?${query.toString()}`, expected: [200] } as const;
+  return (await exchange(connection, asked, signal)).body as EventPage;
+}
+
+export async function* searchEvents(
+  connection: Connection,
+  text: string,
+  { signal, ...call }: SearchCall,
+): AsyncGenerator<SearchPage, void, undefined> {
+  const headers = { 'content-type': 'application/json' };
+  for (let cursor: string | null | undefined = call.cursor; cursor !== null;) {
+    const body = JSON.stringify({ ...call, text, cursor });
+    const asked = { method: 'POST', path: '/v1/events/search', headers, body, expected: [200] } as const;
+    const page = (await exchange(connection, asked, signal)).body as SearchPage;
+    yield page;
+    cursor = page.nextCursor;
+  }
+}
