@@ -102,7 +102,10 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   },
   jira: { wants200: true },
   // https://linear.app/developers/webhooks: the signature does not cover Linear-Delivery, so only the time stops a replay.
-  linear: { signature: { timeAt: inBody('webhookTimestamp'), timeFormat: 'ms' }, wants200: true },
+  linear: {
+    signature: { timeAt: inBody('webhookTimestamp'), timeCopyAt: inHeader('linear-timestamp'), timeFormat: 'ms' },
+    wants200: true,
+  },
   // https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/securing-webhooks: events of a subaccount are also
   // signed with the key of its parent. Inbound mail is a form.
   mailgun: {

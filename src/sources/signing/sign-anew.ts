@@ -85,7 +85,8 @@ function prove(way: Way, secret: string, outgoing: Outgoing, proof: Proof, nowMs
 }
 
 function addSignature(way: Signature, secret: string, outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
-  for (const slot of timesOf(way)) setSlot(slot, timeLike(slotText(slot, way, outgoing), way, nowMs), way, outgoing);
+  const times = way.timeCopyAt === undefined ? timesOf(way) : [...timesOf(way), way.timeCopyAt];
+  for (const slot of times) setSlot(slot, timeLike(slotText(slot, way, outgoing), way, nowMs), way, outgoing);
   for (const slot of way.signs) {
     // An imported event has no id in a header. This one is the same in each attempt.
     const isMissing = slot.place === 'header' && slotText(slot, way, outgoing) === undefined;

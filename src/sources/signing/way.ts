@@ -22,6 +22,8 @@ export type Signature = {
   // The others are habits of single senders.
   /** A time in the signed body. */
   readonly timeAt?: Place;
+  /** A copy of the time that is not signed. It is only renewed, for handlers that check it. */
+  readonly timeCopyAt?: Place;
   /** How times are written where no earlier one shows it; by default in seconds. */
   readonly timeFormat?: 'ms' | 'iso';
   /** Between the parts of the field, where no earlier one shows it; by default a comma. */

@@ -10,10 +10,13 @@ const read = (path: string): string => readFileSync(join(import.meta.dirname, '.
 const COMPOSE = read('docker-compose.yml') + read('docker-compose.override.yml');
 const { services } = parse(COMPOSE, { merge: true }) as { services: { api: { environment: Record<string, string> } } };
 
+/** Variables that a service gets as they are, by a name without a value. */
+const passedOn = [...COMPOSE.matchAll(/^ +([A-Z_]+):$/gm)].map(([, name = '']) => [name, ''] as const);
 /** Name and default of all variables in the file, except those that people need not know. */
 const taken = new Map(
   [...(COMPOSE + read('ops/compose/shards-1-managed.yml')).matchAll(/(?<!\$)\$\{(\w+):-([^}]*)\}/g)]
     .map(([, name = '', value = '']) => [name, value] as const)
+    .concat(passedOn)
     .filter(([name]) => !UNLISTED.includes(name)),
 );
 const listed = new Map(

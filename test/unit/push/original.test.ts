@@ -2,14 +2,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { verify as verifyGitHub } from '@octokit/webhooks-methods';
-import { ApiVersion, LogSeverity, shopifyApi } from '@shopify/shopify-api';
-// oxlint-disable-next-line import/no-unassigned-import
-import '@shopify/shopify-api/adapters/node';
-import { isValidSlackRequest } from '@slack/bolt';
 import { Webhook } from 'standardwebhooks';
-import { Stripe } from 'stripe';
-import twilio from 'twilio';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
 import type { Item } from '../../../src/items/item.ts';
@@ -17,54 +10,23 @@ import { readSubscriptions } from '../../../src/subscriptions/subscription-file.
 import { spawnForTest } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../../support/push.ts';
-import { requestTo, SECRET, SECRETS, sentBy } from '../../support/senders.ts';
+import { accepts as handlerAccepts, eventOf, WITH_HANDLERS } from '../../support/sender-handlers.ts';
+import { requestTo, SECRET, SECRETS } from '../../support/senders.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
-/** Whether a handler with this secret accepts the request. It may also throw. */
-type Handler = (request: Received, secret: string) => unknown;
 const header = ({ headers }: Received, name: string): string => String(headers[name]);
-const HANDLERS: Readonly<Record<string, Handler>> = {
-  stripe: (request, secret) =>
-    Stripe.webhooks.constructEvent(request.body, header(request, 'stripe-signature'), secret),
-  github: (request, secret) => verifyGitHub(secret, String(request.body), header(request, 'x-hub-signature-256')),
-  async shopify({ method, url, headers, body }, apiSecretKey) {
-    const config = { apiKey: 'key', apiSecretKey, hostName: 'shop.example', isEmbeddedApp: false };
-    const { webhooks } = shopifyApi({
-      ...config,
-      apiVersion: ApiVersion.Unstable,
-      logger: { level: LogSeverity.Error },
-    });
-    return (await webhooks.validate({ rawBody: String(body), rawRequest: { method, url, headers } })).valid;
-  },
-  slack: (request, signingSecret) =>
-    isValidSlackRequest({
-      signingSecret,
-      body: String(request.body),
-      headers: {
-        'x-slack-signature': header(request, 'x-slack-signature'),
-        'x-slack-request-timestamp': Number(header(request, 'x-slack-request-timestamp')),
-      },
-    }),
-  twilio: (request, secret) =>
-    twilio.validateRequest(
-      secret,
-      header(request, 'x-twilio-signature'),
-      `http://${header(request, 'host')}${request.url}`,
-      Object.fromEntries(new URLSearchParams(String(request.body))),
-    ),
-  'standard-webhooks': ({ body, headers }, secret) =>
-    new Webhook(secret).verify(body, headers as Record<string, string>),
-};
-const SENDERS = Object.keys(HANDLERS);
+// Only SendGrid has its private key.
+const SENDERS = WITH_HANDLERS.filter((sender) => sender !== 'sendgrid');
 const secretOf = (sender: string): string => SECRETS[sender] ?? SECRET;
 
-async function accepts(sender: string, request: Received, secret: string): Promise<boolean> {
-  try {
-    return Boolean(await HANDLERS[sender]?.(request, secret));
-  } catch {
-    return false;
-  }
+function accepts(sender: string, request: Received, secret: string): Promise<boolean> {
+  const url = `http://${header(request, 'host')}${request.url}`;
+  const headers = request.headers as Record<string, string>;
+  // Paddle allows five seconds, which a busy machine can need between the request and this check.
+  vi.setSystemTime(Number(header(request, 'webhook-timestamp')) * 1_000);
+  const accepted = handlerAccepts(sender, { method: request.method, url, headers, body: String(request.body) }, secret);
+  return accepted.finally(() => vi.useRealTimers());
 }
 
 const entries = Object.fromEntries(SENDERS.map((name) => [name, { verify: { scheme: name, secretFile: name } }]));
@@ -97,18 +59,18 @@ async function handOverNewest(): Promise<Item> {
   return item!;
 }
 
-const OF_SHOPIFY = { 'x-shopify-topic': 'orders/paid', 'x-shopify-shop-domain': 'a', 'x-shopify-api-version': '1' };
-
 /** Saves a webhook that came three days ago. */
 async function receive(sender: string): Promise<{ readonly body: string; readonly item: Item }> {
   vi.setSystemTime(Date.now() - 3 * 86_400_000);
-  const sent = sentBy(sender, sender === 'twilio' ? undefined : '{ "id": "evt_1",\n "name": "Jürgen 😀", "n": 1.0 }');
-  const headers = { ...sent.headers, ...(sender === 'shopify' && OF_SHOPIFY) };
-  const { statusCode } = await service.app.inject(requestTo(sender, { ...sent, headers }));
+  const sent = eventOf(sender);
+  const { statusCode } = await service.app.inject(requestTo(sender, sent));
   vi.useRealTimers();
   expect(statusCode).toBeLessThan(300);
   return { body: sent.body, item: await handOverNewest() };
 }
+
+/** Linear has its time in the body. */
+const withoutTime = (body: string): string => body.replace(/("webhookTimestamp": )\d+/, '$1');
 
 describe('a push of the original request', () => {
   test.each(SENDERS)('is accepted by a handler for %s, and has our signature too', async (sender) => {
@@ -117,10 +79,15 @@ describe('a push of the original request', () => {
     await using _ = push(`${to.url}?shop=1`);
     await expect.poll(done).toBe(1);
     const request = to.received[0] as Received;
-    expect([String(request.body), header(request, 'item-integration-id')]).toEqual([body, item.id]);
+    expect([withoutTime(String(request.body)), header(request, 'item-integration-id')]).toEqual([
+      withoutTime(body),
+      item.id,
+    ]);
+    expect(Number(header(request, 'webhook-timestamp'))).toBeGreaterThan(Date.now() / 1_000 - 3_600);
     expect(await accepts(sender, request, secretOf(sender))).toBe(true);
     expect(await accepts(sender, request, btoa('another secret'))).toBe(false);
-    const ours = () => new Webhook(OURS).verify(body, request.headers as Record<string, string>, { jsonParse: false });
+    const ours = () =>
+      new Webhook(OURS).verify(request.body, request.headers as Record<string, string>, { jsonParse: false });
     expect(ours).not.toThrow();
   });
 
