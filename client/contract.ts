@@ -168,6 +168,10 @@ export type SubscriptionState = {
   readonly pausedUntil?: string | null;
   /** Filters, keys and sources that seem never to match. */
   readonly warnings?: readonly string[];
+  /** `push` or `pull`. Null if it is not in the subscriptions file. */
+  readonly kind?: string | null;
+  /** The only sources that it takes; null for all. */
+  readonly sources?: readonly string[] | null;
 };
 
 export type ParkedItem = {

@@ -46,6 +46,11 @@ export async function exchange(connection: Connection, asked: Exchange, signal?:
   });
 }
 
+/** The body of a GET that must succeed. */
+export async function read<T>(connection: Connection, path: string, signal?: AbortSignal): Promise<T> {
+  return (await exchange(connection, { method: 'GET', path, expected: [200] }, signal)).body as T;
+}
+
 async function attempt(
   { fetch, baseUrl }: Connection,
   signal: AbortSignal | undefined,

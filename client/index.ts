@@ -15,6 +15,7 @@ export type {
   SearchPage,
   Unreadable,
 } from './events.ts';
+export type * from './evidence-types.ts';
 export type { FeedOptions } from './feed.ts';
 export {
   type BatchCall,
@@ -27,4 +28,5 @@ export {
 } from './items-client.ts';
 export { RECORDS_TABLE, recordOnce } from './record-once.ts';
 export type { RetryOptions } from './retry.ts';
+export type { Source } from './source.ts';
 export type { HandlerOptions, Subscription, WorkOptions } from './subscription.ts';

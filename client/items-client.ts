@@ -25,11 +25,13 @@ import {
   searchEvents,
   type SearchPage,
 } from './events.ts';
-import { type Connection, type Exchange, exchange } from './exchange.ts';
+import type { Access, ServiceStatus, SourceState, Timeline } from './evidence-types.ts';
+import { type Connection, type Exchange, exchange, read } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import { type LineResult, sendLines } from './line-stream.ts';
 import type { OutLine } from './read-ahead.ts';
 import { DEFAULT_RETRY, passesByItself, pause, pauseMs, type RetryOptions } from './retry.ts';
+import { Source } from './source.ts';
 import { listSubscriptions, searchItems, Subscription } from './subscription.ts';
 
 export type ItemsClientOptions = {
@@ -199,11 +201,11 @@ export class ItemsClient {
 
   /** The request that the item came with. Null if there is no such item, or if its content has expired. */
   async original(id: string, { signal }: Call = {}): Promise<Original | null> {
-    const read = (part: string, isBinary = false): Promise<unknown> => {
+    const readPart = (part: string, isBinary = false): Promise<unknown> => {
       const path = `/v1/items/${encodeURIComponent(id)}/${part}`;
       return this.#unlessGone({ method: 'GET', path, expected: [200], isBinary }, signal, () => null);
     };
-    const [request, body] = await Promise.all([read('request'), read('original', true)]);
+    const [request, body] = await Promise.all([readPart('request'), readPart('original', true)]);
     return request === null || body === null ? null : ({ ...(request as object), body } as Original);
   }
 
@@ -296,6 +298,31 @@ export class ItemsClient {
   /** Finds any text in any event, newest first. Yields a page about every second. To stop, leave the loop. */
   searchEvents(text: string, call: SearchCall = {}): AsyncGenerator<SearchPage, void, undefined> {
     return searchEvents(this.#connection, text, call);
+  }
+
+  /** What happened to an item: when it came and came again, each attempt to deliver it, and what people did. Or null. */
+  async timeline(id: string, { signal }: Call = {}): Promise<Timeline | null> {
+    const path = `/v1/items/${encodeURIComponent(id)}/timeline`;
+    return (await this.#unlessGone({ method: 'GET', path, expected: [200] }, signal, () => null)) as Timeline | null;
+  }
+
+  /** The webhook sources of your space. */
+  async sources({ signal }: Call = {}): Promise<SourceState[]> {
+    return (await read<{ sources: SourceState[] }>(this.#connection, '/v1/sources', signal)).sources;
+  }
+
+  source(name: string): Source {
+    return new Source(name, this.#connection);
+  }
+
+  /** What your API key is and may do. Rejects with `unauthorized` if the service needs a key, and yours is missing or wrong. */
+  async access({ signal }: Call = {}): Promise<Access> {
+    return await read(this.#connection, '/v1/access', signal);
+  }
+
+  /** What the status page shows. An API key needs `subscriptions:manage` for all subscriptions, and no space. */
+  async status({ signal }: Call = {}): Promise<ServiceStatus> {
+    return await read(this.#connection, '/v1/status', signal);
   }
 
   /** `whenGone` gets the problem, which has an `item` if only the content is gone. */

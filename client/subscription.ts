@@ -1,13 +1,14 @@
 // A subscription: works through saved items, and shows what failed.
 import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } from './contract.ts';
 import type { Delivery } from './delivery.ts';
+import type { ActionResult, ErrorGroups, SubscriptionTraffic, TrafficRange } from './evidence-types.ts';
 import { type Connection, type Exchange, exchange } from './exchange.ts';
 import { type Channel, Leases } from './leases.ts';
 import { DEFAULT_RETRY } from './retry.ts';
 import { Worker } from './worker.ts';
 
 /** The service takes no more ids in one request. */
-const MAX_RESENT = 100;
+const MAX_IDS = 100;
 
 export type WorkOptions = {
   /** Ends the work: the current item is finished and confirmed, others are given back. */
@@ -97,14 +98,34 @@ export class Subscription implements AsyncIterable<Delivery> {
 
   /** Delivers items again now, whether they wait, are parked or are finished. They keep their ids. */
   async resend(ids: string | readonly string[], { signal }: Call = {}): Promise<ResendResult[]> {
-    const all = [ids].flat();
-    const results: ResendResult[] = [];
-    for (let from = 0; from < all.length; from += MAX_RESENT) {
-      const asked = postOf('/resend', { ids: all.slice(from, from + MAX_RESENT) });
-      const answer = await this.#ask({ ...asked, expected: [200] }, signal);
-      results.push(...(answer as { readonly results: ResendResult[] }).results);
-    }
-    return results;
+    return await this.#actOn('/resend', ids, signal);
+  }
+
+  /** Sets items aside that wait for an attempt, until somebody sends them again or drops them. */
+  async park(ids: string | readonly string[], { signal }: Call = {}): Promise<ActionResult[]> {
+    return await this.#actOn('/park', ids, signal);
+  }
+
+  /** Gives up items that wait or are parked. `resend` can still deliver them. */
+  async drop(ids: string | readonly string[], { signal }: Call = {}): Promise<ActionResult[]> {
+    return await this.#actOn('/drop', ids, signal);
+  }
+
+  /** Its failing and parked items, grouped by their last error. */
+  async errors({ signal }: Call = {}): Promise<ErrorGroups> {
+    return (await this.#ask({ method: 'GET', path: '/errors', expected: [200] }, signal)) as ErrorGroups;
+  }
+
+  /** Delivers all items of a group of `errors` now. Returns how many. */
+  async resendGroup(id: string, { signal }: Call = {}): Promise<number> {
+    const answer = await this.#ask({ ...postOf('/resend', { group: id }), expected: [200] }, signal);
+    return (answer as { readonly resent: number }).resent;
+  }
+
+  /** Its successful and failed attempts over time. */
+  async traffic(range: TrafficRange = 'hour', { signal }: Call = {}): Promise<SubscriptionTraffic> {
+    const path = `/traffic?range=${range}`;
+    return (await this.#ask({ method: 'GET', path, expected: [200] }, signal)) as SubscriptionTraffic;
   }
 
   /** Delivers all items now that wait for a retry, and ends a pause. Returns how many. Parked items stay parked. */
@@ -157,6 +178,17 @@ export class Subscription implements AsyncIterable<Delivery> {
         return (await exchange(connection, { ...asked, expected: [200] }, signal)).body;
       },
     };
+  }
+
+  async #actOn(path: string, ids: string | readonly string[], signal?: AbortSignal): Promise<ActionResult[]> {
+    const all = [ids].flat();
+    const results: ActionResult[] = [];
+    for (let from = 0; from < all.length; from += MAX_IDS) {
+      const asked = postOf(path, { ids: all.slice(from, from + MAX_IDS) });
+      const answer = await this.#ask({ ...asked, expected: [200] }, signal);
+      results.push(...(answer as { readonly results: ActionResult[] }).results);
+    }
+    return results;
   }
 
   async #ask(asked: Exchange, signal?: AbortSignal): Promise<unknown> {

@@ -1,0 +1,182 @@
+// The types of timelines, error groups, traffic and sources. Times are ISO 8601 in UTC. More values may follow in each list.
+import type { EventDelivery } from './events.ts';
+
+/** What an API key is and may do. */
+export type Access = {
+  /** False if the service has no API keys: everybody may do everything. */
+  readonly needsKey: boolean;
+  /** The client of the key, without its space. Null without keys. */
+  readonly client: string | null;
+  readonly keyId: string | null;
+  readonly space: string | null;
+  readonly scopes: readonly string[];
+  /** The only subscriptions that it may use; null for all of its space. */
+  readonly subscriptions: readonly string[] | null;
+  /** `read`: items, timelines, sources and errors. `manage`: send again, park, drop and replay. `watch`: `status`. */
+  readonly may: Readonly<Record<'save' | 'read' | 'erase' | 'deliver' | 'manage' | 'watch', boolean>>;
+};
+
+/** The state of the whole service. The OpenAPI document describes the other members. */
+export type ServiceStatus = {
+  /** What needs a person, one sentence each. */
+  readonly problems: readonly {
+    /** `setup`, `source`, `subscription` or `parked`. */
+    readonly kind: string;
+    readonly text: string;
+    /** Of the source or subscription. */
+    readonly name: string | null;
+  }[];
+  readonly [member: string]: unknown;
+};
+
+export type ItemAction = 'resend' | 'park' | 'drop';
+
+export type TimelineDelivery = EventDelivery & {
+  /** When the lease ends, or the next attempt begins. */
+  readonly dueAt: string | null;
+  /** What your key can do with it now. */
+  readonly actions: readonly ItemAction[];
+};
+
+/** One difference between a repeated request and the saved item. */
+export type Change = {
+  readonly in: 'body' | 'query';
+  /** A JSON pointer for JSON, the name of a field for a form or query, and empty for other text. */
+  readonly path: string;
+  /** Only for other text: how many characters before the difference are equal. */
+  readonly offset?: number;
+  /** JSON for a JSON body, else text. Null if it is missing there. A long one is cut, and ends with `…`. */
+  readonly saved: string | null;
+  readonly repeated: string | null;
+};
+
+export type ReceivedEntry = { readonly kind: 'received'; readonly at: string };
+
+/** The sender sent the item again, and nothing was saved. */
+export type RepeatedEntry = {
+  readonly kind: 'repeated';
+  readonly at: string;
+  /** Requests within about a second. */
+  readonly count: number;
+  readonly differs: boolean;
+  /** Empty unless it differs. Null if it differs, but the differences were not kept. */
+  readonly changes: readonly Change[] | null;
+  /** There were more differences than `changes` has. */
+  readonly hasMoreChanges: boolean;
+};
+
+export type AttemptEntry = {
+  readonly kind: 'attempt';
+  /** When it ended. */
+  readonly at: string;
+  readonly subscription: string;
+  readonly attempt: number;
+  /** `postponed`: it failed, but does not count, because the receiver was down or asked for a pause. */
+  readonly result: 'delivered' | 'failed' | 'parked' | 'postponed';
+  readonly error: string | null;
+  /** These three are null if the worker did not report them, or if they are no longer kept. */
+  readonly durationMs: number | null;
+  readonly status: number | null;
+  /** The beginning of the body that the receiver sent. A long one is cut, and ends with `…`. */
+  readonly answer: string | null;
+};
+
+/** Somebody sent the item again, parked it or dropped it. */
+export type ActionEntry = {
+  readonly kind: 'action';
+  readonly at: string;
+  readonly subscription: string;
+  readonly action: ItemAction;
+  /** The client of the API key; null without keys. */
+  readonly by: string | null;
+};
+
+export type TimelineEntry = ReceivedEntry | RepeatedEntry | AttemptEntry | ActionEntry;
+
+export type Timeline = {
+  readonly id: string;
+  readonly deliveries: readonly TimelineDelivery[];
+  /** Oldest first. */
+  readonly entries: readonly TimelineEntry[];
+  /** A sentence if entries or their details may be missing, else null. `deliveries` is true either way. */
+  readonly gap: string | null;
+};
+
+/** What became of a request to park or drop an item. */
+export type ActionResult = {
+  readonly id: string;
+  /**
+   * `parked` or `dropped` if it is so now. Else why not: `leased` (a worker has it), `unread` (nobody has taken it yet),
+   * `queued` (it waits for its order key), `finished`, `too-many-parked` or `not-found`.
+   */
+  readonly outcome: string;
+};
+
+/** Failing and parked items whose last errors are equal but for ids, numbers and times. */
+export type ErrorGroup = {
+  readonly id: string;
+  /** These three are those of the latest failure. */
+  readonly error: string;
+  readonly status: number | null;
+  readonly answer: string | null;
+  readonly failing: number;
+  readonly parked: number;
+  readonly lastAt: string | null;
+  /** Up to 100, newest first. */
+  readonly items: readonly { readonly id: string; readonly state: 'failing' | 'parked' }[];
+};
+
+export type ErrorGroups = {
+  /** The largest first. */
+  readonly groups: readonly ErrorGroup[];
+  /** False if there are too many items or groups to show all. Others appear when these are dealt with. */
+  readonly isComplete: boolean;
+};
+
+/** An hour in steps of a minute, a day in steps of 15 minutes, a week in steps of two hours. */
+export type TrafficRange = 'hour' | 'day' | 'week';
+
+export type Traffic<Count extends string> = {
+  readonly stepSeconds: number;
+  /** Oldest first, without gaps. `at` is the start of a step; the last one is not over yet. */
+  readonly points: readonly ({ readonly at: string } & Readonly<Record<Count, number>>)[];
+};
+/** Attempts. */
+export type SubscriptionTraffic = Traffic<'delivered' | 'failed'>;
+/** Webhooks. */
+export type SourceTraffic = Traffic<'saved' | 'duplicate' | 'rejected'>;
+
+export type SourceState = {
+  readonly name: string;
+  /** Its address after the base URL, such as `/v1/sources/stripe`. */
+  readonly path: string;
+  /** `signature` (also a password or token), `api-key` or `nothing`. */
+  readonly asksFor: string;
+  /** How it checks that: `hmac`, `public-key`, `basic`, `token` or `client-state`. */
+  readonly checks: readonly string[];
+  /** The last accepted webhook, to within a few seconds. Null if none is known. */
+  readonly lastEventAt: string | null;
+  readonly expectEverySeconds: number | null;
+  readonly lastHour: Readonly<Record<'saved' | 'duplicate' | 'rejected', number>>;
+  readonly lastRejection: Rejection | null;
+};
+
+/** A webhook that was not accepted. Its body, its query and the values of other headers are not kept. */
+export type Rejection = {
+  readonly at: string;
+  /** `signature-missing`, `signature-wrong`, `signature-stale`, or the code of a problem, such as `payload-too-large`. */
+  readonly reason: string;
+  /** For people. */
+  readonly detail: string;
+  /** Of our response. */
+  readonly status: number;
+  /** Requests with this reason within about a second. The other members are those of the first one. */
+  readonly count: number;
+  readonly requestId: string;
+  readonly method: string;
+  readonly address: string;
+  readonly userAgent: string | null;
+  readonly contentType: string | null;
+  readonly bodyBytes: number | null;
+  readonly headerNames: readonly string[];
+};
