@@ -1,5 +1,5 @@
 // What subscriptions need from the store. `src/redis/deliver` implements it.
-import type { Item, ItemPosition } from '../items/item.ts';
+import type { ExpiredItem, Item, ItemPosition } from '../items/item.ts';
 import type { Condition } from './item-filter.ts';
 
 /** What the store must know of a subscription. It keeps a position and the unfinished items under the name. */
@@ -177,6 +177,34 @@ export type ItemDelivery = {
   readonly attempts: readonly { readonly atMs: number; readonly attemptNumber: number; readonly outcome: string }[];
 };
 
+/** The same without its attempts, which are expensive to find. */
+export type ItemState = Omit<ItemDelivery, 'attempts'> & {
+  /** An attempt has failed or was put off, and more will follow. */
+  readonly isFailing: boolean;
+  /** It waits for an earlier item with its order key. */
+  readonly isQueued: boolean;
+};
+
+/** An item that is failing or parked. `failure` is its last one; null if that is forgotten, or was not counted. */
+export type Trouble = {
+  readonly position: ItemPosition;
+  readonly state: 'failing' | 'parked';
+  readonly failure: { readonly atMs: number; readonly reason: string } | null;
+};
+
+/** `parked` and `dropped`: it is so now. The others say why an item was left as it is, see `RESEND_OUTCOMES`. */
+export const SET_ASIDE_OUTCOMES = [
+  'parked',
+  'dropped',
+  'leased',
+  'unread',
+  'queued',
+  'finished',
+  'too-many-parked',
+  'not-found',
+] as const;
+export type SetAsideOutcome = (typeof SET_ASIDE_OUTCOMES)[number];
+
 /**
  * Hands out items, and keeps what became of them. Each result is on all required replicas, like a save. All methods retry
  * until the deadline of the store, then throw `ServiceFailure`. Then the call may have had an effect; repeating it is safe.
@@ -216,6 +244,12 @@ export interface Deliveries {
   dropParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number>;
   /** Makes an item due now, whether it waits, is parked or is finished. A finished one waits for no order key. */
   resend(subscription: Subscription, position: ItemPosition): Promise<ResendOutcome>;
+  /** Makes those of the items due now that wait or are parked. Returns them. Reads no content. */
+  resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]>;
+  /** Parks an item that waits for its next attempt. */
+  park(subscription: Pick<Subscription, 'name' | 'whenParked'>, position: ItemPosition): Promise<SetAsideOutcome>;
+  /** Finishes an item that waits or is parked, without delivering it. */
+  drop(name: string, position: ItemPosition): Promise<SetAsideOutcome>;
   /** Makes all items due now that wait for a retry, and ends a pause. Returns how many. */
   resendWaiting(name: string): Promise<number>;
   /**
@@ -229,4 +263,14 @@ export interface Deliveries {
   repeatsOf(position: ItemPosition): Promise<readonly ItemRepeat[]>;
   /** What became of an item in each subscription that the store knows. */
   historyOf(position: ItemPosition): Promise<readonly ItemDelivery[]>;
+  /** For each item, its state in those of the subscriptions that the store knows. */
+  statesOf(names: readonly string[], items: readonly (Item | ExpiredItem)[]): Promise<ItemState[][]>;
+  /** Items of a partition that are older than `before`, newest first. Fewer than `limit` only at the end. */
+  newestIn(
+    name: string,
+    state: Trouble['state'],
+    partition: number,
+    before: Pick<ItemPosition, 'ms' | 'seq'> | null,
+    limit: number,
+  ): Promise<Trouble[]>;
 }

@@ -157,6 +157,34 @@ export class MemoryDeliveries implements Deliveries {
     return refusal === 'not-found' ? refusal : this.#change(subscription.name, () => known.resend(item, refusal));
   }
 
+  async resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]> {
+    return this.#change(name, (known) =>
+      positions.filter((position) => {
+        const entry = known?.entries.get(formatItemId(position));
+        return entry !== undefined && known?.resend(entry.item, 'not-wanted') === 'resent';
+      }),
+    );
+  }
+
+  async park({ name, whenParked }: Pick<Subscription, 'name' | 'whenParked'>, position: ItemPosition) {
+    return this.#change(name, (known) => known?.park(formatItemId(position), whenParked) ?? 'unread');
+  }
+
+  async drop(name: string, position: ItemPosition) {
+    return this.#change(name, (known) => known?.drop(formatItemId(position)) ?? 'unread');
+  }
+
+  async statesOf(...[names, items]: Parameters<Deliveries['statesOf']>) {
+    const known = [...this.known].filter(([name]) => names.includes(name));
+    return items.map(({ id }) => known.map(([subscription, one]) => ({ subscription, ...one.stateOf(id) })));
+  }
+
+  async newestIn(...[name, state, partition, before, limit]: Parameters<Deliveries['newestIn']>) {
+    const isMeant = (position: ItemPosition): boolean =>
+      position.partition === partition && (before === null || comparePositions(position, { ...before, partition }) < 0);
+    return (this.known.get(name)?.troubles(state) ?? []).filter(({ position }) => isMeant(position)).slice(0, limit);
+  }
+
   async resendWaiting(name: string): Promise<number> {
     return this.#change(name, (known) => known?.resendWaiting() ?? 0);
   }

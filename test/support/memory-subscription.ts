@@ -4,14 +4,17 @@ import type {
   Blockage,
   Delivery,
   ItemDelivery,
+  ItemState,
   Outcome,
   ParkedItem,
   ResendOutcome,
+  SetAsideOutcome,
   Settlement,
   SettleOutcome,
   Subscription,
   SubscriptionState,
   TakeOptions,
+  Trouble,
 } from '../../src/subscriptions/deliveries.ts';
 import { decide } from '../../src/subscriptions/selection.ts';
 
@@ -149,6 +152,44 @@ export class MemorySubscription {
     if (entry.state === 'parked') this.#reopen(entry);
     if (entry.state === 'waiting') entry.dueMs = 0;
     return 'resent';
+  }
+
+  park(id: string, whenParked: Subscription['whenParked']): SetAsideOutcome {
+    const entry = this.entries.get(id);
+    const { state, isQueued } = this.stateOf(id);
+    if (entry === undefined || state !== 'waiting' || isQueued) return isQueued ? 'queued' : (state as SetAsideOutcome);
+    if (this.#in('parked').length >= this.#store.maxWaiting) return 'too-many-parked';
+    if (entry.state === 'leased') this.#loseLease(entry);
+    if (whenParked === 'continue') this.#leaveQueue(entry);
+    Object.assign(entry, { state: 'parked', dueMs: this.#store.nowMs, reason: 'parked by an operator' });
+    return 'parked';
+  }
+
+  drop(id: string): SetAsideOutcome {
+    const entry = this.entries.get(id);
+    if (entry !== undefined && !this.#leased().includes(entry)) this.#finish(entry, 'dropped');
+    const { state, outcome } = this.stateOf(id);
+    return outcome === 'dropped' ? outcome : (state as SetAsideOutcome);
+  }
+
+  stateOf(id: string): Omit<ItemState, 'subscription'> {
+    const { attempts: _attempts, ...history } = this.historyOf(id);
+    const entry = this.entries.get(id);
+    const isOpen = entry?.state === 'leased' || entry?.state === 'waiting';
+    const isFailing = isOpen && (entry.failingSinceMs !== null || (history.state === 'waiting' && entry.dueMs > 0));
+    return { ...history, isFailing, isQueued: entry?.state === 'queued' };
+  }
+
+  /** Newest first. */
+  troubles(state: Trouble['state']): Trouble[] {
+    const entries = state === 'parked' ? this.#in(state) : this.#in('leased', 'waiting');
+    return entries.toReversed().flatMap(({ item: { id }, dueMs, reason }): Trouble[] => {
+      const position = parseItemId(id) as ItemPosition;
+      if (state === 'parked') return [{ position, state, failure: { atMs: dueMs, reason } }];
+      const last = this.#attempts.findLast((attempt) => attempt.id === id && attempt.outcome !== 'done');
+      const failure = last === undefined ? null : { atMs: last.atMs, reason: last.outcome };
+      return this.stateOf(id).isFailing ? [{ position, state, failure }] : [];
+    });
   }
 
   resendWaiting(): number {

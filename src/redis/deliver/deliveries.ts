@@ -1,6 +1,6 @@
 // Delivers items to subscriptions. Only the script changes anything; the files of this folder prepare its calls.
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { ItemPosition } from '../../items/item.ts';
+import type { ExpiredItem, Item, ItemPosition } from '../../items/item.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import {
   type Deliveries,
@@ -8,14 +8,17 @@ import {
   type DeliveryStart,
   type ItemDelivery,
   type ItemRepeat,
+  type ItemState,
   MAX_WAITING,
   type ParkedPage,
   type ResendOutcome,
+  type SetAsideOutcome,
   type SettleOutcome,
   type Settlement,
   type Subscription,
   type SubscriptionState,
   type TakeOptions,
+  type Trouble,
 } from '../../subscriptions/deliveries.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
@@ -26,6 +29,7 @@ import { parseAttempt } from './attempt.ts';
 import type { ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';
 import { startAt } from './delivery-start.ts';
+import { ItemStates } from './item-states.ts';
 import { parkedPage, unpark } from './parked-items.ts';
 import { Pulls } from './pulls.ts';
 import { SingleItems, sweep } from './single-items.ts';
@@ -57,6 +61,7 @@ export class RedisDeliveries implements Deliveries {
   readonly #deps: Required<Deps> & { readonly masters: DeliveryMasters };
   readonly #masters: DeliveryMasters;
   readonly #items: SingleItems;
+  readonly #states: ItemStates;
   readonly #pulls = new Map<string, Pulls>();
   #secret: Promise<Buffer> | null = null;
 
@@ -66,6 +71,8 @@ export class RedisDeliveries implements Deliveries {
     this.#masters = new DeliveryMasters({ ...deps, onNews: (name, news) => this.#pulls.get(name)?.tell(news) });
     this.#deps = { ...deps, masters: this.#masters };
     this.#items = new SingleItems(this.#deps);
+    const makeFindable = (name: string, partition: number) => this.#items.makeFindable(name, partition);
+    this.#states = new ItemStates({ masters: this.#masters, makeFindable });
   }
 
   get supportsOrderKeys(): boolean {
@@ -156,6 +163,22 @@ export class RedisDeliveries implements Deliveries {
     return this.#exists(position) ? this.#items.resend(subscription, position) : 'not-found';
   }
 
+  resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]> {
+    return this.#items.resendUnfinished(name, positions);
+  }
+
+  async park(
+    subscription: Pick<Subscription, 'name' | 'whenParked'>,
+    position: ItemPosition,
+  ): Promise<SetAsideOutcome> {
+    const { name, whenParked } = subscription;
+    return this.#exists(position) ? this.#items.park(name, whenParked !== 'continue', position) : 'not-found';
+  }
+
+  async drop(name: string, position: ItemPosition): Promise<SetAsideOutcome> {
+    return this.#exists(position) ? this.#items.drop(name, position) : 'not-found';
+  }
+
   async resendWaiting(name: string): Promise<number> {
     const resendIn = async (partition: number): Promise<number> => {
       let total = 0;
@@ -186,6 +209,14 @@ export class RedisDeliveries implements Deliveries {
 
   async historyOf(position: ItemPosition): Promise<readonly ItemDelivery[]> {
     return this.#exists(position) ? this.#items.historyOf(position) : [];
+  }
+
+  statesOf(names: readonly string[], items: readonly (Item | ExpiredItem)[]): Promise<ItemState[][]> {
+    return this.#states.statesOf(names, items);
+  }
+
+  newestIn(...asked: Parameters<Deliveries['newestIn']>): Promise<Trouble[]> {
+    return this.#states.newestIn(...asked);
   }
 
   /** Removes what subscriptions know of an erased item. `wasErased` is false if it was gone before. */

@@ -1,4 +1,5 @@
 // The calls of the delivery script, and their replies. The script has a function of the same name for each.
+import type { SetAsideOutcome } from '../../subscriptions/deliveries.ts';
 import type { Attempt } from './attempt.ts';
 
 /** `filtered` and `gone` are for items that no worker gets, see settle.lua. */
@@ -56,6 +57,7 @@ type Start = { name: string; from: string; passed: readonly number[] };
 type OfPart = { name: string; partition: number };
 type OfItem = OfPart & { id: string };
 export type ItemState = 'unread' | 'queued' | 'leased' | 'waiting' | 'parked' | 'finished';
+export type ScriptState = [state: ItemState, dueMs: number, outcomeOrFilter: string, isFailing: 0 | 1];
 export type History = [
   state: ItemState,
   dueMs: number,
@@ -79,6 +81,8 @@ export type DeliveryCalls = {
     reply: [count: number, last?: string];
   };
   resend: { args: OfItem & { mayReopen: boolean }; reply: ItemState };
+  park: { args: OfItem & { holdsKey: boolean }; reply: SetAsideOutcome };
+  drop: { args: OfItem; reply: SetAsideOutcome };
   resendWaiting: { args: OfPart & { most: number }; reply: [count: number, left: number] };
   forget: { args: OfItem & { wasErased: boolean }; reply: 1 };
   secret: { args: { meta: string; secret: string }; reply: string };
@@ -96,6 +100,15 @@ export type DeliveryCalls = {
     reply: [id: string, atMs: number, attempts: number, reason: string][];
   };
   history: { args: OfItem; reply: History | [] };
+  states: { args: OfPart & { ids: readonly string[] }; reply: ScriptState[] };
+  newestParked: {
+    args: OfPart & { before: string | undefined; limit: number };
+    reply: [id: string, atMs: number, reason: string][];
+  };
+  /** Some of the open items, as with ZSCAN. */
+  open: { args: OfPart & { cursor: string }; reply: [cursor: string, ids: string[]] };
+  /** The noted attempts that failed, oldest first. */
+  failures: { args: OfPart; reply: [id: string, atMs: number, reason: string][] };
   repeats: {
     args: { partition: number; id: string; after: string };
     reply: [found: [atMs: number, count: number, differing: number][], last?: string];

@@ -141,6 +141,32 @@ function run.resend(call)
   return state
 end
 
+-- Parks an item that waits for its next attempt. Returns its state after that.
+function run.park(call)
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  if not part.pos then return STATE.unread end
+  local state, item = find(part, call.id)
+  if state ~= STATE.waiting then return state end
+  if command('ZCARD', part.parked) >= maxWaiting then return 'too-many-parked' end
+  local tries = triesOf(part, call.id)
+  if hasLease(item) then loseLease(item, tries) end
+  if item.score == READY then tries.uncounted = tries.serial end
+  park(item, tries, 'parked by an operator', call.holdsKey)
+  return STATE.parked
+end
+
+-- Finishes an item that no worker has. Returns 'dropped', also to a repetition of this call, or else its state.
+function run.drop(call)
+  local part = adopt(partOf(logAt(call.partition), call.name))
+  if not part.pos then return STATE.unread end
+  local state, item = find(part, call.id)
+  if item and state ~= STATE.leased then
+    finish(item, 'dropped')
+    return 'dropped'
+  end
+  return state == STATE.finished and outcomeOf(part, call.id) == 'dropped' and 'dropped' or state
+end
+
 -- Makes some of the items due that wait for a retry, and ends a pause. Returns how many, and how many are left.
 function run.resendWaiting(call)
   local part = adopt(partOf(logAt(call.partition), call.name))

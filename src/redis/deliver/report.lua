@@ -1,6 +1,9 @@
 -- Reads the state of subscriptions and of their items. Writes nothing. delivery-calls.ts describes the replies.
 
-local reports = { names = true, space = true, state = true, parked = true, history = true, repeats = true, indexed = true }
+local reports = {}
+for name in ('names space indexed state parked newestParked open failures repeats states history'):gmatch('%a+') do
+  reports[name] = true
+end
 
 function run.names(call) return list('SMEMBERS', logAt(call.partition).subs) end
 
@@ -100,15 +103,60 @@ function run.repeats(call)
   return { found, #notes == REPEATS_AT_ONCE and notes[#notes][1] or nil }
 end
 
+function run.newestParked(call)
+  local part, page = partOf(logAt(call.partition), call.name), {}
+  local from = call.before and '(' .. placeOf(call.before) or '+'
+  for i, record in ipairs(list('ZRANGE', part.parked, from, '-', 'BYLEX', 'REV', 'LIMIT', 0, call.limit)) do
+    local at, reason = record:match('^%S+ (%d+) %S* (.*)$')
+    page[i] = { idAt(record), tonumber(at), reason }
+  end
+  return page
+end
+
+function run.open(call)
+  local cursor, found = unpack(command('ZSCAN', partOf(logAt(call.partition), call.name).open, call.cursor, 'COUNT', 1000))
+  local ids = {}
+  for i = 1, #found, 2 do ids[#ids + 1] = found[i]:match('^%S+') end
+  spend(#ids)
+  return { cursor, ids }
+end
+
+function run.failures(call)
+  local failures = {}
+  for _, attempt in ipairs(list('XRANGE', partOf(logAt(call.partition), call.name).failures, '-', '+')) do
+    if attempt[2][6] ~= 'done' then failures[#failures + 1] = { attempt[2][2], numbersOf(attempt[1]), attempt[2][6] } end
+  end
+  return failures
+end
+
+-- Also if its lease has ended without a response, or if a worker has put it off, as push does while a receiver is down.
+local function isFailing(item)
+  if not item or not item.score or item.score == READY then return false end
+  local tries = triesOf(item.part, item.id)
+  return tries.since ~= 0 or tries.isSeen and item.score < -AT_ONCE or hasLease(item) and not isLeased(item)
+end
+
+local function stateOfItem(part, id)
+  local state, item = find(part, id)
+  local dueMs = item and item.score and dueMsOf(item) or 0
+  local outcome = state == STATE.finished and (isAfter(id, part.pos) and 'expired' or outcomeOf(part, id))
+  return { state, dueMs > AT_ONCE and dueMs or 0, outcome or 'unknown', isFailing(item) and 1 or 0 }
+end
+
+function run.states(call)
+  local part, states = partOf(logAt(call.partition), call.name), {}
+  if not part.pos then return states end
+  for i, id in ipairs(call.ids) do states[i] = stateOfItem(part, id) end
+  return states
+end
+
 function run.history(call)
   local part = partOf(logAt(call.partition), call.name)
   if not part.pos then return {} end
-  local state, item = find(part, call.id)
-  local dueMs = item and item.score and dueMsOf(item) or 0
-  local outcome = state == STATE.finished and (isAfter(call.id, part.pos) and 'expired' or outcomeOf(part, call.id))
+  local state, dueMs, outcome = unpack(stateOfItem(part, call.id))
   local attempts = {}
   for i, attempt in ipairs(attemptsOf(part, call.id)) do
     attempts[i] = { numbersOf(attempt[1]), tonumber(attempt[2][4]), attempt[2][6] }
   end
-  return { state, dueMs > AT_ONCE and dueMs or 0, outcome or 'unknown', attempts }
+  return { state, dueMs, outcome, attempts }
 end

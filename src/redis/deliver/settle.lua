@@ -13,9 +13,12 @@ end
 
 function verdicts.park(item, tries, one, holdsKey)
   if one.isUntried then tries.uncounted = tries.uncounted + 1 end
-  if command('ZCARD', item.part.parked) < maxWaiting then return park(item, tries, one.reason, holdsKey) end
-  fail(item, tries, now + PARK_LATER_MS, one.reason)
-  return TOO_MANY
+  if command('ZCARD', item.part.parked) >= maxWaiting then
+    fail(item, tries, now + PARK_LATER_MS, one.reason)
+    return TOO_MANY
+  end
+  noteAttempt(item.part, item.id, tries, one.reason)
+  park(item, tries, one.reason, holdsKey)
 end
 
 -- Without a lease, the call is a repetition, and the item waits already.

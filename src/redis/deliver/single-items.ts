@@ -1,23 +1,24 @@
-// One item in its subscriptions: what became of it, sending it again, and forgetting it.
+// One item in its subscriptions: what became of it, what operators do with it, and forgetting it.
 import type { ExpiredItem, Item, ItemPosition } from '../../items/item.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import {
   type ItemDelivery,
   type ItemRepeat,
-  type Outcome,
-  OUTCOMES,
   type ResendOutcome,
+  type SetAsideOutcome,
   type Subscription,
 } from '../../subscriptions/deliveries.ts';
 import { outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
 import type { DeliveryCalls } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 import { idBefore } from './delivery-start.ts';
+import { idOf, outcomeNamed } from './item-states.ts';
 
 type Deps = { readonly masters: DeliveryMasters; readonly items: Pick<ItemStore, 'find'> };
 type Found = Item | ExpiredItem | null;
 
-const idOf = ({ ms, seq }: ItemPosition): string => `${ms}-${seq}`;
+/** Calls that are queued before a delivery. */
+const RESENT_AT_ONCE = 100;
 
 /** Finishes the sweep of a subscription, see sweep.lua. With `isNew`, it begins one first. */
 export async function sweep(masters: DeliveryMasters, name: string, isNew: boolean): Promise<void> {
@@ -67,10 +68,36 @@ export class SingleItems {
     return state === 'waiting' || state === 'parked' ? 'resent' : state;
   }
 
+  async resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]> {
+    const resendOne = async (position: ItemPosition): Promise<ItemPosition[]> => {
+      const { partition } = position;
+      const args = { name, partition, id: idOf(position), mayReopen: false };
+      const state = await this.#deps.masters.at(partition, 'resend', args);
+      return state === 'waiting' || state === 'parked' ? [position] : [];
+    };
+    for (const partition of new Set(positions.map((one) => one.partition))) await this.makeFindable(name, partition);
+    const resent: ItemPosition[] = [];
+    for (let from = 0; from < positions.length; from += RESENT_AT_ONCE)
+      resent.push(...(await Promise.all(positions.slice(from, from + RESENT_AT_ONCE).map(resendOne))).flat());
+    return resent;
+  }
+
+  async park(name: string, holdsKey: boolean, position: ItemPosition): Promise<SetAsideOutcome> {
+    const { partition } = position;
+    await this.makeFindable(name, partition);
+    return this.#deps.masters.at(partition, 'park', { name, partition, id: idOf(position), holdsKey });
+  }
+
+  async drop(name: string, position: ItemPosition): Promise<SetAsideOutcome> {
+    const { partition } = position;
+    await this.makeFindable(name, partition);
+    return this.#deps.masters.at(partition, 'drop', { name, partition, id: idOf(position) });
+  }
+
   async forget(position: ItemPosition, wasErased: boolean): Promise<void> {
     const { partition } = position;
     const forgetIn = async (name: string): Promise<void> => {
-      await this.#makeFindable(name, partition);
+      await this.makeFindable(name, partition);
       await this.#deps.masters.at(partition, 'forget', { name, partition, id: idOf(position), wasErased });
     };
     await Promise.all((await this.#namesAt(position)).map(forgetIn));
@@ -80,7 +107,8 @@ export class SingleItems {
     return this.#deps.masters.at(partition, 'names', { partition });
   }
 
-  async #makeFindable(name: string, partition: number): Promise<void> {
+  /** Version 0.3.0 keeps no order keys by id. A sweep adds them. */
+  async makeFindable(name: string, partition: number): Promise<void> {
     const { masters } = this.#deps;
     if ((await masters.at(partition, 'indexed', { name, partition })) === 1) return;
     const sweeping = this.#sweeps.get(name) ?? sweep(masters, name, true).finally(() => this.#sweeps.delete(name));
@@ -90,7 +118,7 @@ export class SingleItems {
 
   async #historyIn(name: string, position: ItemPosition, find: () => Promise<Found>): Promise<ItemDelivery | null> {
     const { partition } = position;
-    await this.#makeFindable(name, partition);
+    await this.makeFindable(name, partition);
     const history = await this.#deps.masters.at(partition, 'history', { name, partition, id: idOf(position) });
     if (history.length === 0) return null;
     const [state, dueMs, ending, attempts] = history;
@@ -103,5 +131,3 @@ export class SingleItems {
     };
   }
 }
-
-const outcomeNamed = (name: string): Outcome | null => OUTCOMES.find((outcome) => outcome === name) ?? null;

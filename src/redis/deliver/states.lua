@@ -221,10 +221,9 @@ local function release(item, tries, untilMs)
   tell(item.part.name, DUE)
 end
 
--- leased, waiting -> parked. Unless it holds its key, the next item of that key begins.
+-- ready, leased, waiting -> parked. Unless it holds its key, the next item of that key begins.
 local function park(item, tries, reason, holdsKey)
   local part, key = item.part, holdsKey and item.key or ''
-  noteAttempt(part, item.id, tries, reason)
   storeTries(part, item.id, tries)
   command('ZREM', part.open, memberOf(item))
   command('ZADD', part.parked, 0, string.format('%s %.0f %s ', placeOf(item.id), now, key) .. reason)

@@ -1,0 +1,128 @@
+// Many items of a subscription at once: their states, and which are failing or parked.
+import { comparePositions, type ExpiredItem, type Item, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { type ItemState, type Outcome, OUTCOMES, type Trouble } from '../../subscriptions/deliveries.ts';
+import { outcomeUnder } from '../../subscriptions/selection.ts';
+import { positionOf } from '../data/stream-entry.ts';
+import type { ScriptState } from './delivery-calls.ts';
+import type { DeliveryMasters } from './delivery-masters.ts';
+
+type Deps = {
+  readonly masters: DeliveryMasters;
+  /** See `SingleItems`. */
+  readonly makeFindable: (name: string, partition: number) => Promise<void>;
+};
+type StreamPosition = Pick<ItemPosition, 'ms' | 'seq'>;
+
+/** Each costs the script about six commands. */
+const ITEMS_AT_ONCE = 100;
+
+export const idOf = ({ ms, seq }: StreamPosition): string => `${ms}-${seq}`;
+export const outcomeNamed = (name: string): Outcome | null => OUTCOMES.find((outcome) => outcome === name) ?? null;
+
+export class ItemStates {
+  readonly #deps: Deps;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** See `Deliveries.statesOf`. */
+  async statesOf(names: readonly string[], items: readonly (Item | ExpiredItem)[]): Promise<ItemState[][]> {
+    const placed = items.map((item, index) => ({ item, index, position: parseItemId(item.id) as ItemPosition }));
+    const partitions = [...Map.groupBy(placed, ({ position }) => position.partition)];
+    const inSubscription = async (name: string): Promise<ItemState[]> => {
+      const states: ItemState[] = [];
+      const reads = partitions.map(async ([partition, some]) => {
+        const positions = some.map(({ position }) => position);
+        const found = await this.#read(name, partition, positions);
+        some.forEach(({ item, index }, i) => {
+          const state = found[i];
+          if (state !== undefined) states[index] = stateFrom(name, state, item);
+        });
+      });
+      await Promise.all(reads);
+      return states;
+    };
+    const all = await Promise.all(names.map(inSubscription));
+    return items.map((_item, index) => all.flatMap((states) => states[index] ?? []));
+  }
+
+  /** See `Deliveries.newestIn`. */
+  newestIn(
+    name: string,
+    state: Trouble['state'],
+    partition: number,
+    before: StreamPosition | null,
+    limit: number,
+  ): Promise<Trouble[]> {
+    return state === 'parked'
+      ? this.#parked(name, partition, before, limit)
+      : this.#failing(name, partition, before, limit);
+  }
+
+  async #parked(name: string, partition: number, before: StreamPosition | null, limit: number): Promise<Trouble[]> {
+    const found: Trouble[] = [];
+    while (found.length < limit) {
+      const last = found.at(-1)?.position ?? before;
+      const most = Math.min(ITEMS_AT_ONCE, limit - found.length);
+      const args = { name, partition, before: last === null ? undefined : idOf(last), limit: most };
+      const records = await this.#deps.masters.at(partition, 'newestParked', args);
+      for (const [id, atMs, reason] of records)
+        found.push({ position: positionOf(id, partition), state: 'parked', failure: { atMs, reason } });
+      if (records.length < most) break;
+    }
+    return found;
+  }
+
+  async #failing(name: string, partition: number, before: StreamPosition | null, limit: number): Promise<Trouble[]> {
+    const candidates = (await this.#openIn(name, partition))
+      .filter((position) => before === null || comparePositions(position, { ...before, partition }) < 0)
+      .toSorted((a, b) => comparePositions(b, a));
+    const failing: ItemPosition[] = [];
+    for (let from = 0; from < candidates.length && failing.length < limit; from += ITEMS_AT_ONCE) {
+      const some = candidates.slice(from, from + ITEMS_AT_ONCE);
+      const states = await this.#read(name, partition, some);
+      failing.push(...some.filter((_position, i) => states[i]?.[3] === 1));
+    }
+    if (failing.length === 0) return [];
+    const noted = await this.#deps.masters.at(partition, 'failures', { name, partition });
+    const failures = new Map(noted.map(([id, atMs, reason]) => [id, { atMs, reason }]));
+    return failing
+      .slice(0, limit)
+      .map((position) => ({ position, state: 'failing', failure: failures.get(idOf(position)) ?? null }));
+  }
+
+  async #openIn(name: string, partition: number): Promise<ItemPosition[]> {
+    const ids = new Set<string>();
+    let cursor = '0';
+    do {
+      const [next, some] = await this.#deps.masters.at(partition, 'open', { name, partition, cursor });
+      for (const id of some) ids.add(id);
+      cursor = next;
+    } while (cursor !== '0');
+    return [...ids].map((id) => positionOf(id, partition));
+  }
+
+  /** Empty if the store does not know the subscription. */
+  async #read(name: string, partition: number, positions: readonly ItemPosition[]): Promise<ScriptState[]> {
+    await this.#deps.makeFindable(name, partition);
+    const states: ScriptState[] = [];
+    for (let from = 0; from < positions.length; from += ITEMS_AT_ONCE) {
+      const ids = positions.slice(from, from + ITEMS_AT_ONCE).map(idOf);
+      states.push(...(await this.#deps.masters.at(partition, 'states', { name, partition, ids })));
+    }
+    return states;
+  }
+}
+
+function stateFrom(subscription: string, found: ScriptState, item: Item | ExpiredItem): ItemState {
+  const [state, dueMs, ending, isFailing] = found;
+  return {
+    subscription,
+    state: state === 'queued' ? 'waiting' : state,
+    outcome: ending.startsWith('{') ? outcomeUnder(ending, item) : outcomeNamed(ending),
+    dueMs: dueMs === 0 ? null : dueMs,
+    isFailing: isFailing === 1,
+    isQueued: state === 'queued',
+  };
+}
