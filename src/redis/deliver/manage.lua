@@ -160,11 +160,10 @@ function run.drop(call)
   local part = adopt(partOf(logAt(call.partition), call.name))
   if not part.pos then return STATE.unread end
   local state, item = find(part, call.id)
-  if item and state ~= STATE.leased then
-    finish(item, 'dropped')
-    return 'dropped'
-  end
-  return state == STATE.finished and outcomeOf(part, call.id) == 'dropped' and 'dropped' or state
+  local mayDrop = item and state ~= STATE.leased
+  if mayDrop then finish(item, 'dropped') end
+  local isDropped = mayDrop or state == STATE.finished and outcomeOf(part, call.id) == 'dropped'
+  return isDropped and 'dropped' or state
 end
 
 -- Makes some of the items due that wait for a retry, and ends a pause. Returns how many, and how many are left.
