@@ -19,6 +19,11 @@ export type NodeState = {
   readonly isRewriting: boolean;
 };
 
+/** The replication backlog counts as used memory, so the 64 MB of redis.conf alone would fill a small node. */
+const SMALL_NODE_BYTES = 1024 * 1024 * 1024;
+const BACKLOG_SHARE = 1 / 16;
+const MIN_BACKLOG_BYTES = 1024 * 1024;
+
 /** Connections to all nodes, opened on first use. Nodes are `host:port`, as Sentinel and Redis Cluster write them. */
 export class SetNodes {
   readonly #access: StoreAccess;
@@ -46,9 +51,11 @@ export class SetNodes {
     try {
       const queries = this.#client(node).pipeline();
       queries.call('ROLE').call('CONFIG', 'GET', this.#setting).call('INFO', 'persistence');
+      queries.call('CONFIG', 'GET', 'maxmemory').call('CONFIG', 'GET', 'repl-backlog-size');
       // At each read, because a restart resets it. No save is confirmed until it is set again.
       if (this.#isOnDisk) queries.call('CONFIG', 'SET', 'appendfsync', 'always');
-      const [role, priority, persistence] = await repliesOf(queries);
+      const [role, priority, persistence, memory, backlog] = await repliesOf(queries);
+      this.#shrinkBacklog(node, numberIn(memory), numberIn(backlog));
       const [kind, host, port] = role as [string, string, number];
       const [, value = ''] = priority as string[];
       if (kind !== 'master' && kind !== 'slave') return null;
@@ -101,6 +108,16 @@ export class SetNodes {
     await leave([...this.#clients.values()], 100);
   }
 
+  /** Here and not in the start scripts, because CONFIG SET can lower `maxmemory` at any time. The next read repeats a failure. */
+  #shrinkBacklog(node: string, memoryBytes: number, backlogBytes: number): void {
+    const fittingBytes = Math.max(MIN_BACKLOG_BYTES, Math.floor(memoryBytes * BACKLOG_SHARE));
+    const isSmall = memoryBytes > 0 && memoryBytes < SMALL_NODE_BYTES;
+    if (!isSmall || backlogBytes <= fittingBytes) return;
+    this.#client(node)
+      .call('CONFIG', 'SET', 'repl-backlog-size', fittingBytes)
+      .catch(() => {});
+  }
+
   #client(node: string): Redis {
     const client = this.#clients.get(node) ?? this.#connect(node);
     this.#clients.set(node, client);
@@ -121,3 +138,6 @@ export class SetNodes {
     return client.on('error', () => {});
   }
 }
+
+/** In the reply to CONFIG GET for one setting. */
+const numberIn = (reply: unknown): number => Number((reply as string[])[1]);

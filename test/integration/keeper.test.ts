@@ -18,6 +18,9 @@ const own = await ownRedisSet({ downAfterMs: 5_000 });
 const priorityOf = async (node: RedisNode) =>
   Number(fields(await askRedis(node, ['CONFIG', 'GET', 'replica-priority']))['replica-priority']);
 
+const backlogMiBOf = async (node: RedisNode) =>
+  Number(fields(await askRedis(node, ['CONFIG', 'GET', 'repl-backlog-size']))['repl-backlog-size']) / 2 ** 20;
+
 const metric = (name: string) => sampleOf(keeper.url, name);
 
 /** How often a replica got priority 100. If the reply was lost, it counts as a failure. */
@@ -55,6 +58,14 @@ describe('the keeper', () => {
     await expect.poll(() => metric('keeper_nodes{state="master"}')).toBe(1);
     await expect.poll(() => metric('keeper_nodes{state="promotable"}')).toBe(2);
     await expect.poll(raises).toBeGreaterThanOrEqual(2);
+  });
+
+  test('lowers the replication backlog of a small node, because it counts as used memory', async () => {
+    const [small, other] = await replicas();
+    await askRedis(small, ['CONFIG', 'SET', 'maxmemory', '64mb']);
+    await expect.poll(() => backlogMiBOf(small)).toBe(4);
+    expect(await backlogMiBOf(other)).toBe(64);
+    await askRedis(small, ['CONFIG', 'SET', 'maxmemory', '1gb', 'repl-backlog-size', '64mb']);
   });
 
   test('marks a returning replica only after it has caught up', async () => {
