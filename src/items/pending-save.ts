@@ -28,6 +28,8 @@ export class PendingSave {
   #busySinceMs: number | null = null;
   /** The last commit without a result. If the store has one of our tokens, such a commit saved the item. */
   #unknown: Unknown | null = null;
+  /** The last commit found the store full. */
+  #lacksRoom = false;
   /** In the last command. */
   #claims: readonly Claim[] = [];
   /** A request got `saved`. Later requests with the same token get `replayed`. */
@@ -85,6 +87,7 @@ export class PendingSave {
    */
   settle(result: Verdict | Error, sentMs: number, nowMs: number, maxBusyMs: number): SaveStep | null {
     if (result instanceof Error) return this.#answerAll(result);
+    this.#lacksRoom = result.kind === 'making_room';
     switch (result.kind) {
       case 'saved':
       case 'duplicate':
@@ -96,6 +99,8 @@ export class PendingSave {
         return sentMs - this.#busySinceMs < maxBusyMs ? this.#pause('busy', nowMs) : this.#giveUp();
       case 'unknown':
         this.#unknown = result;
+        return this.#pause('retry', nowMs);
+      case 'making_room':
         return this.#pause('retry', nowMs);
       case 'full':
         return this.#answerAll(this.#fullFailure);
@@ -113,7 +118,9 @@ export class PendingSave {
       const { failure, detail } = this.#unknown ?? NOT_SENT;
       const expired = this.#waiting.filter(isExpired);
       this.#waiting = this.#waiting.filter((one) => !isExpired(one));
-      for (const { waiter } of expired) this.#respond(waiter, new ServiceFailure(failure, detail));
+      for (const { waiter } of expired) {
+        this.#respond(waiter, this.#lacksRoom ? this.#fullFailure : new ServiceFailure(failure, detail));
+      }
     }
     return this.#waiting.length === 0;
   }

@@ -48,8 +48,10 @@ export type Verdict =
   | { readonly kind: 'busy' }
   /** The index refers to a missing log entry, because the data was changed by hand. */
   | { readonly kind: 'damaged'; readonly position: ItemPosition }
-  /** A new item, and the store is full. Nothing was saved. */
-  | { readonly kind: 'full' }
+  /** A new item, and the store is full. Nothing was saved. `later` is as above. */
+  | { readonly kind: 'full'; readonly later?: Promise<Verdict> }
+  /** The same, but the store is making room. Retry it. */
+  | { readonly kind: 'making_room' }
   /** Not confirmed: the item may or may not be saved. Retry it with the same tokens. */
   | { readonly kind: 'unknown'; readonly failure: FailureCode; readonly detail: string };
 

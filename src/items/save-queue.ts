@@ -8,6 +8,7 @@
 //           … for longer than LOCK_WAIT_MS                             409 save in progress
 //           it is not confirmed, so it may be saved or not    retry
 //           the store is full                                          507; after a retry 503
+//           … but it is making room                           retry    the same at the deadline
 //   busy    25 to 100 ms have passed                          queue
 //   retry   the same                                          queue
 //

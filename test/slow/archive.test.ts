@@ -7,6 +7,7 @@ import pLimit from 'p-limit';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
 import { event, SOURCES } from '../../stack/events.ts';
+import { pour } from '../../stack/pour.ts';
 import { ROOT } from '../../stack/root.ts';
 import type { Stack, StackOptions } from '../../stack/stack.ts';
 import type { RedisServers } from '../../stack/redis-servers.ts';
@@ -25,7 +26,7 @@ function smallStack(maxmemory: string, subscriptions: object): StackOptions {
   const env = { SOURCES_FILE: join(dir, 'sources.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
   writeFileSync(env.SOURCES_FILE, JSON.stringify({ sources: SOURCES }));
   writeFileSync(env.SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
-  const redisArgs = ['--maxmemory', maxmemory, '--repl-backlog-size', '1mb'];
+  const redisArgs = ['--maxmemory', maxmemory];
   return { dir, env, redisArgs, instances: 1, archivers: 1, restart: true };
 }
 
@@ -83,6 +84,17 @@ async function archiveCommand({ archivers }: Stack<RedisServers>, ...args: strin
   const options = { cwd: ROOT, env: archivers[0]!.settings };
   return (await promisify(execFile)(process.execPath, ['src/archiver/command.ts', ...args], options)).stdout;
 }
+
+test('a burst flows through a Redis of 64 MB without a 507, and is rejected at once without an archiver', async () => {
+  const stack = await openStack({ ...smallStack('64mb', {}), instances: 2, restart: false });
+  const { ids, statuses } = await pour(stack.url, { count: 20_000, connections: 128 });
+  expect(statuses).toEqual({ 201: 20_000 });
+  expect(await pour(stack.url, { count: 2_000 })).toEqual({ ids: ids.slice(0, 2_000), statuses: { 200: 2_000 } });
+
+  await stack.archivers[0]!.stop();
+  const rest = await pour(stack.url, { first: 20_000, count: 10_000 });
+  expect(Object.keys(rest.statuses)).toEqual(['201', '507']);
+});
 
 test('a Sentinel set keeps all events although archiver and master are killed, and is rebuilt from the files', async () => {
   const subscriptions = {

@@ -9,6 +9,7 @@ import { ArchiveWatch } from './archive-watch.ts';
 import { ArchivedItems, type ArchiveObserver } from './archived-items.ts';
 import { ArchivedOriginals } from './archived-originals.ts';
 import { ReadThrough } from './read-through.ts';
+import { RoomWait } from './room-wait.ts';
 
 export function openArchive(shards: Shards, files: FileStore | null, observer: ArchiveObserver) {
   const { keyspace } = shards;
@@ -19,6 +20,7 @@ export function openArchive(shards: Shards, files: FileStore | null, observer: A
     logs: through.logs(redisLogs(keyspace)),
     logReader: through.reader(redisLogReader(shards)),
     trimmedKeys: through.keys.bind(through),
-    withOriginals: (saves: SaveStore): SaveStore => new ArchivedOriginals(saves, shards, items),
+    withOriginals: (saves: SaveStore): SaveStore =>
+      new ArchivedOriginals(files === null ? saves : new RoomWait(saves, shards), shards, items),
   };
 }

@@ -67,12 +67,15 @@ function steps.journaled(keys, call)
   return 1
 end
 
+local function noteRelief(keys) setCount(keys, 'relieved', nowMs()) end
+
 -- Of two segments that begin at the same id, only one gets into the catalog. So archivers need no lease.
 function steps.seal(keys, call)
   if markOf(keys, 'sealed') ~= call.after then return 0 end
   redis.call('ZADD', keys.catalog, 0, call.member)
   redis.call('HSET', keys.counts, 'sealed', call.last)
   setCount(keys, 'sealedItems', call.sealedItems)
+  noteRelief(keys)
   return 1
 end
 
@@ -85,6 +88,7 @@ end
 function steps.raiseVersion(keys)
   redis.call('HSET', keys.meta, 'version', TRIMMED_VERSION)
   redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', nowMs()))
+  noteRelief(keys)
   return 1
 end
 
@@ -97,6 +101,7 @@ function steps.trim(keys, call)
   removeUpTo(keys, markOf(keys, 'expired'))
   redis.call('HINCRBY', keys.counts, 'archived', removeUpTo(keys, call.last))
   advance(keys, 'trimmed', call.last)
+  noteRelief(keys)
   return 1
 end
 

@@ -8,6 +8,27 @@ const LOST = { when: 'before', result: UNREPLICATED } as const;
 const lost = (commits: number) => Array.from({ length: commits }, () => LOST);
 const LOST_REPLY = { when: 'after', result: UNREPLICATED } as const;
 
+const makingRoom = (commits: number) =>
+  Array.from({ length: commits }, () => ({ when: 'before', result: [{ kind: 'making_room' }] }) as const);
+
+describe('a full store that is making room', () => {
+  test('gets the save again', async () => {
+    const { save, store, clock } = setUp();
+    store.faults.push(...makingRoom(3));
+    const saving = save('a');
+    await clock.advance(1_000);
+    expect(await saving).toBe('saved');
+  });
+
+  test('counts as full at the deadline', async () => {
+    const { save, store, clock } = setUp();
+    store.faults.push(...makingRoom(1_000));
+    const saving = save('a');
+    await clock.advance(DEADLINE_MS + 500);
+    expect(await saving).toBe('storage-full');
+  });
+});
+
 describe('an unknown result', () => {
   test('is retried with the same token, and its request gets `saved`', async () => {
     const { save, store, clock } = setUp();
