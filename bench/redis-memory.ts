@@ -1,5 +1,6 @@
 // The memory use of a Redis node.
 import { Redis } from 'ioredis';
+import { clientOptions } from '../stack/ask-redis.ts';
 import { loginAs } from '../stack/secrets.ts';
 import type { RedisNode } from '../stack/redis-node.ts';
 
@@ -11,6 +12,23 @@ export async function memoryOf({ host, port }: RedisNode, secrets: string): Prom
     const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1] ?? 0);
     const buffers = field('mem_total_replication_buffers') + field('mem_clients_normal') + field('mem_clients_slaves');
     return field('used_memory') - buffers;
+  } finally {
+    redis.disconnect();
+  }
+}
+
+/** The bytes of all keys but the logs, which have the contents. */
+export async function memoryWithoutLogs(node: RedisNode): Promise<number> {
+  const redis = new Redis({ ...clientOptions(node), maxRetriesPerRequest: 0 });
+  try {
+    let bytes = 0;
+    for await (const keys of redis.scanStream({ count: 1_000 }) as AsyncIterable<string[]>) {
+      const others = keys.filter((key) => !key.startsWith('items:'));
+      for (const usage of await Promise.all(others.map((key) => redis.memory('USAGE', key, 'SAMPLES', 0)))) {
+        bytes += usage ?? 0;
+      }
+    }
+    return bytes;
   } finally {
     redis.disconnect();
   }

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { wholeNumber } from '../stack/up-flags.ts';
 import { tableOf } from './report.ts';
 import type { Scenario } from './scenario.ts';
+import { archive } from './scenarios/archive.ts';
 import { failover } from './scenarios/failover.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { shards } from './scenarios/shards.ts';
@@ -12,7 +13,7 @@ import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, failover];
+const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, archive, failover];
 
 const HELP = `npm run bench -- [options]
 
@@ -20,7 +21,7 @@ const HELP = `npm run bench -- [options]
   --list          all scenarios
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
-  --items N       the largest number of items in "stored", 10000 to 100000000 (10000000, which takes 7 GB of memory)`;
+  --items N       the most items in "stored" and "archive", 10000 to 100000000 (10000000, which takes 7 GB of memory)`;
 
 const startedAtMs = performance.now();
 const { values } = parseArgs({
