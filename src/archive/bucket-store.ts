@@ -5,6 +5,7 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
+  S3ServiceException,
 } from '@aws-sdk/client-s3';
 import { hash } from 'node:crypto';
 import { ArchiveError, missing } from './errors.ts';
@@ -58,19 +59,12 @@ export class BucketStore implements FileStore {
     }
   }
 
-  async *list(folder: string, after?: string): AsyncGenerator<StoredFile> {
-    const { name: Bucket, prefix } = this.#bucket;
-    const query = { Bucket, Prefix: `${prefix}${folder}/`, StartAfter: after && prefix + after };
-    let token: string | undefined;
-    do {
-      const command = new ListObjectsV2Command({ ...query, ContinuationToken: token });
-      const page = await this.#client.send(command, inTime()).catch((error: unknown) => {
-        throw unavailable(`list ${folder}`, error);
-      });
-      for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { name: Key.slice(prefix.length), size: Size };
-      token = page.NextContinuationToken;
-      if (page.IsTruncated === true && !token) throw unavailable(`list ${folder}`, new Error('the listing is cut off'));
-    } while (token);
+  async *list(folder: string, after = ''): AsyncGenerator<StoredFile> {
+    const found = await this.#listAll(folder, after).catch((error: unknown) => {
+      throw unavailable(`list ${folder}`, error);
+    });
+    // Not every server keeps the order.
+    yield* found.filter(({ name }) => name > after).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async remove(name: string): Promise<void> {
@@ -87,6 +81,23 @@ export class BucketStore implements FileStore {
     this.#client.destroy();
   }
 
+  async #listAll(folder: string, after: string): Promise<StoredFile[]> {
+    const { name: Bucket, prefix } = this.#bucket;
+    const query = { Bucket, Prefix: `${prefix}${folder}/`, ...(after !== '' && { StartAfter: prefix + after }) };
+    const found: StoredFile[] = [];
+    for (let token: string | undefined; ;) {
+      const page = await this.#client.send(new ListObjectsV2Command({ ...query, ContinuationToken: token }), inTime());
+      // The SDK takes any response with the status 200 for a listing, and one without files would mean that they are lost.
+      if (page.IsTruncated === undefined) throw new Error('the response is no listing');
+      for (const { Key = '', Size = 0 } of page.Contents ?? [])
+        found.push({ name: Key.slice(prefix.length), size: Size });
+      if (!page.IsTruncated) return found;
+      const next = page.NextContinuationToken;
+      if (!next || next === token) throw new Error('the listing is cut off');
+      token = next;
+    }
+  }
+
   #at(name: string) {
     return { Bucket: this.#bucket.name, Key: this.#bucket.prefix + name };
   }
@@ -94,8 +105,10 @@ export class BucketStore implements FileStore {
 
 const inTime = () => ({ abortSignal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
 
-const unavailable = (action: string, cause: unknown): ArchiveError =>
-  new ArchiveError('unavailable', `the archive cannot ${action}`, { cause });
+function unavailable(action: string, cause: unknown): ArchiveError {
+  const code = cause instanceof S3ServiceException ? ` (${cause.$metadata.httpStatusCode} ${cause.name})` : '';
+  return new ArchiveError('unavailable', `the archive cannot ${action}${code}`, { cause });
+}
 
 async function readAtMost(body: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];

@@ -1,0 +1,169 @@
+// The bucket store against a server that answers as the reference of Amazon S3 describes: errors, retries and paged listings.
+import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { expect, test, vi } from 'vitest';
+import { explain } from '../../src/archive/errors.ts';
+import { type BucketAccess, openFileStore, parsePlace } from '../../src/archive/place.ts';
+import { atEnd } from '../support/ending.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+type Answer = (response: ServerResponse) => void;
+type Seen = Pick<IncomingMessage, 'headers' | 'method'> & { readonly url: URL; readonly body: Buffer };
+
+const KEYS = { region: 'eu-central-1', credentials: { accessKeyId: 'id', secretAccessKey: 'secret' } };
+const BYTES = Buffer.from('some bytes');
+
+const answer =
+  (status: number, body: string | Buffer = '', headers = {}): Answer =>
+  (response) =>
+    response.writeHead(status, headers).end(body);
+const xml = (status: number, text: string): Answer =>
+  answer(status, `<?xml version="1.0" encoding="UTF-8"?>\n${text}`, { 'content-type': 'application/xml' });
+const failure = (status: number, code: string): Answer =>
+  xml(status, `<Error><Code>${code}</Code><Message>Why it failed.</Message></Error>`);
+const hangUp: Answer = (response) => response.destroy();
+
+function page(names: readonly string[], isTruncated: boolean, token = ''): Answer {
+  const contents = names.map((name) => `<Contents><Key>a b/journal/${name}</Key><Size>7</Size></Contents>`);
+  const next = token && `<NextContinuationToken>${token}</NextContinuationToken>`;
+  return xml(
+    200,
+    `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated>${contents.join('')}${next}</ListBucketResult>`,
+  );
+}
+
+/** Gives these answers in turn, and the last one from then on. */
+async function serverWith(answers: readonly Answer[]) {
+  const requests: Seen[] = [];
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const { headers, method, url = '' } = request;
+    requests.push({ headers, method, url: new URL(url, 'http://127.0.0.1'), body: await buffer(request) });
+    (answers[requests.length - 1] ?? answers.at(-1))?.(response);
+  };
+  const server = createServer((request, response) => void respond(request, response)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  atEnd(() => server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests };
+}
+
+async function bucketWith(answers: readonly Answer[], access: BucketAccess = KEYS) {
+  const { url, requests } = await serverWith(answers);
+  const files = await openFileStore(parsePlace(`${url}/events/a%20b`)!, access);
+  atEnd(() => files.close());
+  return { files, requests };
+}
+
+const UNAVAILABLE = { name: 'ArchiveError', code: 'unavailable' };
+
+test.each([
+  ['SlowDown', failure(503, 'SlowDown')],
+  ['ServiceUnavailable', failure(503, 'ServiceUnavailable')],
+  ['InternalError', failure(500, 'InternalError')],
+  ['RequestTimeout', failure(400, 'RequestTimeout')],
+  ['the error page of a proxy', answer(502, '<html>Bad Gateway')],
+  ['a closed connection', hangUp],
+])('after %s, an upload is repeated whole, with its checksum', async (_, fault) => {
+  const { files, requests } = await bucketWith([fault, fault, answer(200)]);
+  await files.write('journal/one', BYTES);
+  const sent = { method: 'PUT', body: BYTES, headers: { 'content-md5': hash('md5', BYTES, 'base64') } };
+  expect(requests).toMatchObject([sent, sent, sent]);
+  expect(requests[0]?.url.pathname).toBe('/events/a%20b/journal/one');
+});
+
+test('a server that keeps failing gets three attempts', async () => {
+  const { files, requests } = await bucketWith([failure(500, 'InternalError')]);
+  await expect(files.read('one', 0, 10)).rejects.toMatchObject(UNAVAILABLE);
+  expect(requests).toHaveLength(3);
+});
+
+test.each([
+  [403, 'AccessDenied'],
+  [403, 'InvalidAccessKeyId'],
+  [403, 'InvalidObjectState'],
+  [400, 'ExpiredToken'],
+  [400, 'AuthorizationHeaderMalformed'],
+  [404, 'NoSuchBucket'],
+  [301, 'PermanentRedirect'],
+])('%i %s is never a missing file or an empty folder, and the operator learns it', async (status, code) => {
+  const { files } = await bucketWith([failure(status, code)]);
+  const attempts = [
+    () => files.read('one', 0, 10),
+    () => Array.fromAsync(files.list('journal')),
+    () => files.write('one', BYTES),
+    () => files.remove('one'),
+  ];
+  for (const attempt of attempts) {
+    const error = (await attempt().catch((thrown: unknown) => thrown)) as Error;
+    expect(error).toMatchObject(UNAVAILABLE);
+    expect(explain(error)).toContain(code);
+    expect(explain(error)).toContain('Why it failed.');
+  }
+});
+
+test('only NoSuchKey is a missing file, and a range after the end has no bytes', async () => {
+  const noKey = failure(404, 'NoSuchKey');
+  const { files } = await bucketWith([noKey, noKey, failure(416, 'InvalidRange'), answer(404, 'no route')]);
+  await expect(files.read('one', 0, 10)).rejects.toMatchObject({ code: 'missing' });
+  await files.remove('one');
+  expect(await files.read('one', 50, 10)).toHaveLength(0);
+  await expect(files.read('one', 0, 10)).rejects.toMatchObject(UNAVAILABLE);
+});
+
+const half: Answer = (response) => response.writeHead(206, { 'content-length': 20 }).write(BYTES);
+
+test.each<[string, Answer]>([
+  ['is cut', (response) => response.writeHead(206, { 'content-length': 20 }).write(BYTES, () => response.destroy())],
+  ['stalls', half],
+  ['ignores the range', answer(200, 'x'.repeat(100))],
+])('a download that %s does not count as a damaged file', async (_, fault) => {
+  const { files, requests } = await bucketWith([fault]);
+  await expect(files.read('one', 5, 20)).rejects.toMatchObject(UNAVAILABLE);
+  expect(requests[0]?.headers.range).toBe('bytes=5-24');
+});
+
+test('a listing is in order and has all pages, also empty ones and those that fail once', async () => {
+  const pages = [page(['c', 'b'], true, '1/+='), page([], true, '2'), failure(503, 'SlowDown'), page(['d'], false)];
+  const { files, requests } = await bucketWith(pages);
+  const listed = await Array.fromAsync(files.list('journal', 'journal/a'));
+  expect(listed).toEqual(['b', 'c', 'd'].map((name) => ({ name: `journal/${name}`, size: 7 })));
+  expect(requests.map(({ url }) => url.searchParams.get('continuation-token'))).toEqual([null, '1/+=', '2', '2']);
+  const query = Object.fromEntries(requests[0]!.url.searchParams);
+  expect(query).toMatchObject({ prefix: 'a b/journal/', 'start-after': 'a b/journal/a' });
+});
+
+// "A 200 OK response can contain valid or invalid XML", says the reference of ListObjectsV2.
+test.each([
+  ['has no token for the rest', page(['a'], true)],
+  ['is empty', answer(200)],
+  ['is the page of a proxy', answer(200, '<html><body>Please log in</body></html>')],
+  ['is an error', failure(200, 'InternalError')],
+  ['ends in the middle', xml(200, '<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>a b/jou')],
+  ['repeats its token', page(['a'], true, 'same')],
+])('a listing that %s is an error', async (_, fault) => {
+  const { files } = await bucketWith([fault]);
+  await expect(Array.fromAsync(files.list('journal'))).rejects.toMatchObject(UNAVAILABLE);
+});
+
+test('without keys, it signs with those of the role of its container', async () => {
+  const Expiration = new Date(Date.now() + 3_600_000).toISOString();
+  const role = { AccessKeyId: 'OFROLE', SecretAccessKey: 'secret', Token: 'session', Expiration };
+  const agent = await serverWith([answer(200, JSON.stringify(role))]);
+  // The SDK must find nothing of this machine, and ask no other host.
+  for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
+  const none = join(temporaryFolder('aws'), 'none');
+  for (const name of ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE']) vi.stubEnv(name, none);
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+  vi.stubEnv('AWS_CONTAINER_CREDENTIALS_FULL_URI', agent.url);
+  atEnd(() => vi.unstubAllEnvs());
+
+  const { files, requests } = await bucketWith([answer(200)], { region: 'eu-central-1' });
+  await files.write('one', BYTES);
+  expect(requests[0]?.headers).toMatchObject({
+    authorization: expect.stringMatching(/Credential=OFROLE\/\d+\/eu-central-1\/s3\//),
+    'x-amz-security-token': 'session',
+  });
+});
