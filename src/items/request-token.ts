@@ -1,5 +1,5 @@
 // Tokens distinguish the retry of a save from another save of the same item.
-import { hash, randomBytes } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 
 const TOKEN_BYTES = 12;
 const TOKEN_LENGTH = 16;
@@ -33,7 +33,7 @@ export function requestToken(ids: RequestIds): RequestToken {
   const { idempotencyKey, attemptId } = ids;
   if (idempotencyKey !== undefined) return derive('key', ids.source, idempotencyKey);
   if (attemptId !== undefined) return derive('attempt', ids.source, attemptId);
-  return { token: randomToken(), tokenKind: 'random' };
+  return derive('random', ids.source, randomUUID());
 }
 
 /**
@@ -57,5 +57,3 @@ export function itemTokens(ids: RequestIds): (itemNumber: number) => RequestToke
 function derive(tokenKind: TokenKind, source: string, id: string): RequestToken {
   return { token: hash('sha256', `${tokenKind}\0${source}\0${id}`, 'base64url').slice(0, TOKEN_LENGTH), tokenKind };
 }
-
-const randomToken = (): string => randomBytes(TOKEN_BYTES).toString('base64url');

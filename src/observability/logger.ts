@@ -61,13 +61,16 @@ export function createLogger(
 
 /** Logs only known fields of errors, because objects can contain request headers or Redis arguments. */
 function withKnownFields(fields: Record<string, unknown>): Record<string, unknown> {
+  if (!Object.values(fields).some(isObject)) return fields;
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, known(value)]));
 }
 
 function known(value: unknown): unknown {
   if (value instanceof Error) return knownOfError(value);
-  return typeof value === 'object' && value !== null ? '[object]' : value;
+  return isObject(value) ? '[object]' : value;
 }
+
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null;
 
 function knownOfError(error: Error): Record<string, unknown> {
   // pino includes the causes in message and stack.

@@ -47,14 +47,16 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
     if (isCredential) withheld.add(at);
     return !isCredential;
   };
-  const headers = Object.entries(webhook.headers)
-    .map(([name, value]) => [name, String(value)] as const)
-    .filter(([name, value]) => !NOT_OF_SENDER.has(name) && isKept('header', name, value));
+  const headers: Record<string, string> = {};
+  for (const name of Object.keys(webhook.headers)) {
+    const value = String(webhook.headers[name]);
+    if (!NOT_OF_SENDER.has(name) && isKept('header', name, value)) headers[name] = value;
+  }
   const query = webhook.query && filteredQuery(webhook.query, (name, value) => isKept('query', name, value));
   return {
     method: webhook.method,
     query,
-    headers: Object.fromEntries(headers),
+    headers,
     ...(withheld.size > 0 && { withheld: [...withheld] }),
     ...(proof !== undefined && { proof }),
   };

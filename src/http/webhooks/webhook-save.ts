@@ -55,6 +55,9 @@ async function saveAll(
   request: FastifyRequest,
   deps: AppDeps,
 ): Promise<StoredOutcome[]> {
+  const [first] = items;
+  if (first !== undefined && items.length === 1) return [await saveEvent(first, 0, source, request, deps)];
+
   const stored: StoredOutcome[] = [];
   const waiting = items.entries();
   let hasFailed = false;

@@ -124,10 +124,12 @@ const patterns = new Map<string, RegExp>();
 
 function signaturesIn({ prefix, encoding, in: at }: Signature, written: string): Buffer[] {
   const pattern =
-    patterns.get(prefix) ?? new RegExp(`(?:^|[,;\\s])${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)}([^,;\\s]+)`, 'g');
+    patterns.get(prefix) ??
+    new RegExp(`(?<=(?:^|[,;\\s])${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)})[^,;\\s]+`, 'g');
   patterns.set(prefix, pattern);
   const field = at.place === 'query' && encoding === 'base64' ? written.replaceAll(' ', '+') : written;
-  return [...field.matchAll(pattern).take(MAX_SIGNATURES)].map(([, text = '']) => Buffer.from(text, encoding));
+  const found = field.match(pattern) ?? [];
+  return found.slice(0, MAX_SIGNATURES).map((text) => Buffer.from(text, encoding));
 }
 
 /** Senders sign with or without the port, and some escape the query anew. */
