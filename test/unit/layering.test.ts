@@ -24,7 +24,7 @@ test('tests from outside do not import its code', () => {
     /from '[./]+\/src\//.test(readFileSync(join(chaos, path), 'utf8')),
   );
   // It is an instance of the service without a check.
-  expect(knowing).toEqual(['instance.ts']);
+  expect(knowing).toEqual(['controls/instance.ts']);
 });
 
 /** What `items listen` shares with the push workers. */
