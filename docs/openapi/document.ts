@@ -2,6 +2,7 @@
 import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } from 'zod-openapi';
 import { batchResult, batchTotals } from './batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
+import { eventOperations } from './event-operations.ts';
 import { itemOperations } from './item-operations.ts';
 import { problemResponses, responseOf } from './problem-responses.ts';
 import { serviceOperations } from './service-operations.ts';
@@ -55,6 +56,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       { name: 'items', description: 'Save and read items.' },
       { name: 'sources', description: 'Webhooks of senders that you cannot change.' },
       { name: 'subscriptions', description: 'Deliver saved items to your own systems.' },
+      { name: 'events', description: 'Find an item, and see what became of it.' },
       { name: 'documents', description: 'Documentation.' },
       { name: 'operation', description: 'Health checks and metrics.' },
     ],
@@ -64,6 +66,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       ...batchOperations,
       ...sourceOperations,
       ...subscriptionOperations,
+      ...eventOperations,
       ...serviceOperations,
     }),
     components: {

@@ -6,7 +6,7 @@ import { splitItemId } from './ids.ts';
 import { newErasedName } from './names.ts';
 
 export async function storeErased(files: FileStore, itemIds: readonly string[]): Promise<void> {
-  const writer = new FileWriter();
+  const writer = new FileWriter({ hasFilter: false });
   for (const itemId of itemIds) {
     const line = Buffer.from(`${JSON.stringify({ id: itemId })}\n`);
     writer.addLine({ ...splitItemId(itemId), digest: '', source: '' }, line);

@@ -1,8 +1,11 @@
 // Reads the parts of a file. Each is checked before it is used, so the result is what was written, or an `ArchiveError`.
+import type { TermLists } from '../search/query.ts';
+import { TERMS_VERSION } from '../search/terms.ts';
 import { ArchiveError, damaged } from './errors.ts';
 import type { FileStore, StoredFile } from './file-store.ts';
 import { type ItemKey, keysIn, type Line, splitLines } from './line.ts';
 import { hasChecksumOf, type Segment } from './names.ts';
+import { blocksWith, PAGE_BYTES } from './search-filter.ts';
 import {
   type AboutSegment,
   type Block,
@@ -14,8 +17,8 @@ import {
 } from './table.ts';
 import { checksum, decompress, SKIPPABLE_HEADER_BYTES } from './zstd.ts';
 
-/** Most tables are within so many bytes of the end, so that one read gets them. */
-const TAIL_BYTES = 4_096;
+/** Most tables are within so many bytes of the end, so that one read gets them. A search reads them of each file. */
+const tailBytesOf = (fileSize: number): number => Math.min(4_096, 512 + Math.floor(fileSize / 512));
 const END_BYTES = SKIPPABLE_HEADER_BYTES + FOOTER_BYTES;
 /** Far more than any file that we write. */
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
@@ -41,6 +44,15 @@ export class FileReader<About = unknown> {
     for (const block of this.table.blocks) yield* await this.lines(block);
   }
 
+  /** Those of these blocks that can have an item with the terms. Without a filter that we know: all. */
+  async blocksWith(terms: TermLists, blocks: readonly Block[]): Promise<readonly Block[]> {
+    const { filter, blocks: all } = this.table;
+    if (filter?.version !== TERMS_VERSION) return blocks;
+    const read = (page: number): Promise<Buffer> => this.#read(filter.at + page * PAGE_BYTES, PAGE_BYTES);
+    const numbers = blocks.map((block) => all.indexOf(block));
+    return (await blocksWith(terms, numbers, { pages: filter.pages, read })).map((number) => all[number] as Block);
+  }
+
   /** In the order of the lines, after those of items without a line. */
   async keys(): Promise<ItemKey[]> {
     return keysIn((await this.#frame(this.table.sections.keys)).toString());
@@ -54,7 +66,11 @@ export class FileReader<About = unknown> {
 /** `whole` reads all of the file at once and checks every byte. `parts` reads only what is asked for. */
 export type ReadMode = 'whole' | 'parts';
 
-export async function openFile<About>(files: FileStore, file: StoredFile, mode: ReadMode): Promise<FileReader<About>> {
+export async function openFile<About>(
+  files: Pick<FileStore, 'read'>,
+  file: StoredFile,
+  mode: ReadMode,
+): Promise<FileReader<About>> {
   const { name } = file;
   let read: ReadPart = (at, length) => files.read(name, at, length);
   if (mode === 'whole') {
@@ -65,7 +81,7 @@ export async function openFile<About>(files: FileStore, file: StoredFile, mode: 
 }
 
 export async function openSegment(
-  files: FileStore,
+  files: Pick<FileStore, 'read'>,
   segment: Segment,
   mode: ReadMode,
 ): Promise<FileReader<AboutSegment>> {
@@ -77,7 +93,7 @@ export async function openSegment(
 }
 
 /** The bytes of a file, checked against its name. */
-export async function readWhole(files: FileStore, { name, size }: StoredFile): Promise<Buffer> {
+export async function readWhole(files: Pick<FileStore, 'read'>, { name, size }: StoredFile): Promise<Buffer> {
   if (size > MAX_FILE_BYTES) throw damaged(name);
   const bytes = await files.read(name, 0, size + 1);
   if (!hasChecksumOf(name, bytes)) throw damaged(name);
@@ -86,7 +102,7 @@ export async function readWhole(files: FileStore, { name, size }: StoredFile): P
 
 async function readTable<About>({ name, size: fileSize }: StoredFile, read: ReadPart): Promise<Table<About>> {
   if (fileSize < END_BYTES) throw damaged(name);
-  const tailAt = Math.max(0, fileSize - TAIL_BYTES);
+  const tailAt = Math.max(0, fileSize - tailBytesOf(fileSize));
   const tail = await read(tailAt, fileSize - tailAt);
   if (tail.length !== fileSize - tailAt) throw damaged(name);
   const footer = tail.subarray(-FOOTER_BYTES);

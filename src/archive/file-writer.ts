@@ -1,10 +1,13 @@
-// Builds a file: blocks of lines, then the keys and the table in frames that other readers skip.
+// Builds a file: blocks of lines, then the keys, the search filter and the table in frames that other readers skip.
+import { TERMS_VERSION } from '../search/terms.ts';
 import { type FileStore, writeVerified } from './file-store.ts';
-import { type ArchivedItem, type ItemKey, keyText, lineOf } from './line.ts';
+import { type ArchivedItem, itemIn, type ItemKey, keyText, lineOf } from './line.ts';
 import { newSegment, type Segment } from './names.ts';
+import { FilterWriter, PAGE_BYTES } from './search-filter.ts';
 import {
   type AboutSegment,
   type Block,
+  type Filter,
   FOOTER_BYTES,
   FORMAT,
   type Frame,
@@ -22,13 +25,16 @@ export class FileWriter {
   #length = 0;
   readonly #blocks: Block[] = [];
   readonly #keys: string[] = [];
+  readonly #filter: FilterWriter | null;
   /** The block that is being filled. */
   #open = { lines: [] as Buffer[], bytes: 0, last: '' };
   /** Of all lines, before compression. */
   lineBytes = 0;
 
-  constructor(blockBytes = BLOCK_BYTES) {
+  /** Only segments are searched, so other files need no filter. */
+  constructor({ blockBytes = BLOCK_BYTES, hasFilter = true } = {}) {
     this.#blockBytes = blockBytes;
+    this.#filter = hasFilter ? new FilterWriter() : null;
   }
 
   get items(): number {
@@ -36,16 +42,13 @@ export class FileWriter {
   }
 
   add(item: ArchivedItem): void {
-    this.addLine(item, lineOf(item));
+    this.#filter?.add(item);
+    this.#addToBlock(item, lineOf(item));
   }
 
   addLine(key: ItemKey, line: Buffer): void {
-    this.addKey(key);
-    this.#open.lines.push(line);
-    this.#open.bytes += line.length;
-    this.#open.last = `${key.id}-${key.partition}`;
-    this.lineBytes += line.length;
-    if (this.#open.bytes >= this.#blockBytes) this.#closeBlock();
+    this.#filter?.add(itemIn({ ...key, bytes: line }));
+    this.#addToBlock(key, line);
   }
 
   /** Adds an item without its content. */
@@ -58,14 +61,34 @@ export class FileWriter {
     // Some readers reject a file that begins with a skippable frame.
     if (this.#blocks.length === 0) this.#append(compress(Buffer.alloc(0)));
     const keys = this.#addSkipped(Buffer.from(this.#keys.join('')));
-    const table: Table = { format: FORMAT, about, blocks: this.#blocks, sections: { keys } };
+    const table: Table = { format: FORMAT, about, blocks: this.#blocks, sections: { keys }, ...this.#addFilter() };
     const { length, size, crc } = this.#addSkipped(Buffer.from(JSON.stringify(table)));
     const footer = Buffer.alloc(FOOTER_BYTES);
     [length, size, crc].forEach((number, i) => footer.writeUInt32LE(number, 4 * i));
     return Buffer.concat([...this.#parts, skippableHeader(FOOTER_BYTES), footer]);
   }
 
+  #addToBlock(key: ItemKey, line: Buffer): void {
+    this.addKey(key);
+    this.#open.lines.push(line);
+    this.#open.bytes += line.length;
+    this.#open.last = `${key.id}-${key.partition}`;
+    this.lineBytes += line.length;
+    if (this.#open.bytes >= this.#blockBytes) this.#closeBlock();
+  }
+
+  /** Not compressed: its bits are random, and a search reads single pages. */
+  #addFilter(): { readonly filter?: Filter } {
+    const bytes = this.#filter?.finish();
+    if (bytes === undefined || bytes.length === 0) return {};
+    this.#append(skippableHeader(bytes.length));
+    const filter = { version: TERMS_VERSION, at: this.#length, pages: bytes.length / PAGE_BYTES };
+    this.#append(bytes);
+    return { filter };
+  }
+
   #closeBlock(): void {
+    this.#filter?.closeBlock();
     const { lines, last } = this.#open;
     const text = Buffer.concat(lines);
     this.#blocks.push({ last, ...this.#addFrame(compress(text), text.length) });

@@ -13,13 +13,17 @@ export type Frame = { readonly at: number; readonly length: number; readonly siz
 /** Whole lines. `last` is the item id of the last one. */
 export type Block = Frame & { readonly last: string };
 
+/** Where the pages of the search filter are. `version` is that of its terms. */
+export type Filter = { readonly version: number; readonly at: number; readonly pages: number };
+
 export type Table<About = unknown> = {
   readonly format: number;
   /** What the file holds; it depends on the kind of file. */
   readonly about: About;
   readonly blocks: readonly Block[];
-  /** Readers ignore sections that they do not know, so that more can be added within a format, such as a search filter. */
+  /** Readers ignore sections that they do not know, so that more can be added within a format. */
   readonly sections: { readonly keys: Frame };
+  readonly filter?: Filter;
 };
 
 /** `expired`: the items up to this id have a key, but no line. */

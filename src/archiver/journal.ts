@@ -50,7 +50,7 @@ export class Journal {
     const { files, ledger, observer, probe } = this.#context;
     await this.#pairing.checkLabel();
     await this.#listErasures(states);
-    const writer = new FileWriter(BLOCK_BYTES);
+    const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
     for (const state of states) parts.push(await this.#addPart(writer, state));
     const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));

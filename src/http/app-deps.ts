@@ -8,6 +8,7 @@ import type { Logger } from '../observability/logger.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import type { Readiness } from '../observability/readiness.ts';
 import type { SpanTracer } from '../observability/tracing-spans.ts';
+import type { EventFinder } from '../search/event-finder.ts';
 import type { Source } from '../sources/source-file.ts';
 import type { SourceWatch } from '../sources/source-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
@@ -52,6 +53,7 @@ export type AppDeps = OpsDeps &
     readonly store: ItemStore;
     readonly erasure: ItemErasure;
     readonly feed: ItemFeed;
+    readonly events: EventFinder;
     readonly maxFeedConsumers: number;
     /** See `OpenStore`. */
     readonly partitions: () => number;

@@ -8,6 +8,7 @@ import fastify, {
   LogController,
 } from 'fastify';
 import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
+import { eventRoutes } from './events/event-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
 import { documentRoutes } from './routes/document-routes.ts';
 import { feedRoute } from './routes/feed-route.ts';
@@ -61,6 +62,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   itemRoutes(app, deps);
   originalRoutes(app, deps);
   feedRoute(app, deps);
+  eventRoutes(app, deps);
   await subscriptionRoutes(app, deps);
   documentRoutes(app);
   problemPages(app);

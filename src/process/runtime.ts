@@ -30,6 +30,7 @@ import { UNCONFIRMED_REASONS } from '../redis/connection/faults.ts';
 import type { StoreHooks } from '../redis/save/save-store.ts';
 import { CONNECTIONS, openStore, type StoreSettings } from '../redis/store.ts';
 import { SETUP_PROBLEMS } from '../redis/setup/setup-problem.ts';
+import { EventFinder } from '../search/event-finder.ts';
 import { StatusBoard } from '../status/board.ts';
 import { shutDown } from './shutdown.ts';
 import { saveTotals, sourceTotals } from './status-totals.ts';
@@ -136,6 +137,7 @@ export async function start(
     store: store.items,
     erasure: store.erasure,
     feed: store.feed,
+    events: new EventFinder(store.eventLog, store.items),
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
     submit: (request, waiter) => queue.submit(request, waiter),

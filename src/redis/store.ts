@@ -1,9 +1,11 @@
 // Opens and closes everything that uses Redis.
 import type { FileStore } from '../archive/file-store.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
+import type { EventLog } from '../search/event-log.ts';
 import type { StoreReports } from '../status/board.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { ArchiveObserver } from './archive/archived-items.ts';
+import { RedisEventLog } from './archive/event-log.ts';
 import { openArchive } from './archive/open-archive.ts';
 import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
@@ -51,6 +53,7 @@ export type StoreObservers = TopologyObserver &
 export type RedisStore = OpenStore & {
   readonly reports: StoreReports;
   readonly deliveries: Deliveries;
+  readonly eventLog: EventLog;
   readonly lastBackup: () => number;
   /** Why Redis would reject the commands of subscriptions, or null. */
   readonly subscriptionProblem: () => Promise<StoreProblem | null>;
@@ -106,6 +109,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
     items,
     deliveries,
+    eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: observers, deadlineMs }),
     erasure: {
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);

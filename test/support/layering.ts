@@ -15,19 +15,34 @@ type Rule = {
 // them but items, and imports none.
 const RULES: Readonly<Record<string, Rule>> = {
   items: { ours: [], packages: [] },
-  archive: { ours: [], packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'] },
+  search: { ours: ['items', 'subscriptions'], packages: ['p-limit'] },
+  archive: { ours: ['items', 'search'], packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'] },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
-  redis: { ours: ['archive', 'items', 'status', 'subscriptions'], packages: ['ioredis', 'p-limit', 'redlock'] },
+  redis: {
+    ours: ['archive', 'items', 'search', 'status', 'subscriptions'],
+    packages: ['ioredis', 'p-limit', 'redlock'],
+  },
   http: {
-    ours: ['access', 'items', 'observability', 'sources', 'status', 'subscriptions'],
+    ours: ['access', 'items', 'observability', 'search', 'sources', 'status', 'subscriptions'],
     packages: ['fastify', 'ipaddr.js', 'p-limit', 'zod', '@fastify/cors'],
   },
   process: {
-    ours: ['access', 'archive', 'http', 'items', 'observability', 'redis', 'sources', 'status', 'subscriptions'],
+    ours: [
+      'access',
+      'archive',
+      'http',
+      'items',
+      'observability',
+      'redis',
+      'search',
+      'sources',
+      'status',
+      'subscriptions',
+    ],
     packages: ['close-with-grace', 'zod'],
   },
   // Most of its files decide only, and import nothing but types from these folders.

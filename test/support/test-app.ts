@@ -25,8 +25,10 @@ import { createLogger } from '../../src/observability/logger.ts';
 import { watchSources } from '../../src/process/open-sources.ts';
 import { createMetrics, type Metrics } from '../../src/observability/metrics.ts';
 import { Readiness } from '../../src/observability/readiness.ts';
+import { EventFinder } from '../../src/search/event-finder.ts';
 import { holdToContract } from './checked-inject.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
+import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
 
 export const PARTITIONS = 16;
@@ -116,6 +118,11 @@ export class MemoryItems {
     },
   };
 
+  readonly eventLog = memoryEventLog(PARTITIONS, async () => {
+    await this.onRead();
+    return this.isExpired ? [] : this.#items();
+  });
+
   #decide({ identity, item: sent, source, token }: SaveRequest): SaveOutcome {
     const known = this.#byIdentity.get(identity.hex);
     if (known?.token === token) return { kind: 'replayed', item: known.item };
@@ -204,6 +211,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     submit: (request, waiter) => void items.save(request).then(waiter, waiter),
     store: items.store,
     erasure: items.erasure,
+    events: new EventFinder(items.eventLog, items.store),
     feed: new MemoryFeed(PARTITIONS),
     times: ENDLESS_TIMES,
     maxFeedConsumers: 100,

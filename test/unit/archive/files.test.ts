@@ -37,7 +37,7 @@ const eventItem = (n: number): ArchivedItem => {
 
 async function stored(items: readonly ArchivedItem[], blockBytes?: number) {
   const files = new MemoryFiles();
-  const writer = new FileWriter(blockBytes);
+  const writer = new FileWriter({ blockBytes });
   for (const item of items) writer.add(item);
   const about = { partition: 3, after: NO_ID, last: items.at(-1)?.id ?? '1-0', expired: NO_ID };
   return { files, segment: await storeSegment(files, writer, about, 0) };

@@ -1,0 +1,141 @@
+// The list of events and the search.
+import type { ZodOpenApiPathsObject } from 'zod-openapi';
+import { z } from 'zod';
+import { eventSearchBody, eventsQuery } from '../../src/http/events/event-requests.ts';
+import { CURSOR, ITEM, jsonOf } from './examples.ts';
+import { headersOf, REQUEST_HEADERS } from './headers.ts';
+import { BODY_CODES } from './item-operations.ts';
+import { itemId } from './item-schemas.ts';
+import { problemResponses } from './problem-responses.ts';
+
+const header = z.object({ 'X-Request-Id': REQUEST_HEADERS['X-Request-Id'] });
+const time = z.string().meta({ format: 'date-time' });
+const described = <T extends z.ZodType>(schema: T, description: string): T => schema.meta({ description });
+
+const delivery = z.strictObject({
+  subscription: z.string(),
+  state: described(z.string(), '`unread`, `leased`, `waiting`, `parked` or `finished`.'),
+  outcome: described(
+    z.string().nullable(),
+    'How it finished: `done`, `filtered`, `dropped`, `skipped` or `expired`. Also `filtered` for an unread event that the subscription does not want.',
+  ),
+  isFailing: described(z.boolean(), 'An attempt has failed, and more will follow.'),
+});
+
+const eventMembers = {
+  id: itemId,
+  createdAt: time,
+  source: z.string(),
+  type: described(z.string().nullable(), 'As its sender names it in a header or a member, such as `orders/paid`.'),
+  dedupKey: z.string().nullable(),
+  sizeBytes: described(z.int(), 'Of the content, in UTF-8.'),
+  preview: described(z.string(), 'One line from the content, for people. Its form can change.'),
+  deliveries: described(z.array(delivery), 'For each subscription that the API key can use.'),
+};
+const event = z.strictObject(eventMembers).meta({ id: 'Event', description: 'An item as one row of a list.' });
+
+const snippet = z.strictObject({
+  place: described(z.string(), '`content`, `key`, `request` or `id`.'),
+  before: z.string(),
+  text: z.string(),
+  after: z.string(),
+});
+const foundEvent = z
+  .strictObject({ ...eventMembers, snippet: described(snippet, 'The text as the event has it, and its surroundings.') })
+  .meta({ id: 'FoundEvent', description: 'An event that a search has found.' });
+
+const pageMembers = {
+  nextCursor: described(z.string().nullable(), 'Continues with older events. Null on the last page.'),
+  reachedAt: described(time.nullable(), 'All events after this time have been looked at. Null at the end.'),
+  unreadable: described(
+    z.array(z.strictObject({ since: time.nullable(), until: time, detail: z.string() })),
+    'Times from which events can be missing, because the archive could not be read. Check this on every page.',
+  ),
+};
+
+const eventPage = z.strictObject({
+  events: z.array(event),
+  newerCursor: described(z.string().nullable(), 'For `after`. Null if the request had a `cursor`.'),
+  ...pageMembers,
+});
+
+const searchPage = z.strictObject({
+  events: z.array(foundEvent),
+  match: described(z.string(), 'How this page was searched. After `whole`, a search with `anywhere` can find more.'),
+  progress: described(z.number(), 'An estimate from 0 to 1. It begins again when `match` changes.'),
+  archiveBytes: described(z.int().nullable(), 'What this page has read of the archive. Null for API keys in a space.'),
+  expiredUntil: described(
+    time.nullable(),
+    'On the last page, if contents have expired and could not be searched: when the newest of them was saved. Null for API keys in a space.',
+  ),
+  ...pageMembers,
+});
+
+const EVENT = {
+  id: ITEM.id,
+  createdAt: ITEM.createdAt,
+  source: 'shop',
+  type: 'orders/paid',
+  dedupKey: 'b54557e4-bdd9-4b37-8a5f-bf7d70bcd043',
+  sizeBytes: 8_872,
+  preview: 'order_number: 4711 · email: jo@example.com · total_price: 59.90',
+  deliveries: [{ subscription: 'billing', state: 'parked', outcome: null, isFailing: false }],
+};
+const FOUND = { ...EVENT, snippet: { place: 'content', before: '"name":"#', text: '4711', after: '","note":null' } };
+const PAGE = { nextCursor: CURSOR, reachedAt: ITEM.createdAt, unreadable: [] };
+const LIMITED =
+  'A request does limited work, so a page can have fewer events than `limit`, or none. Continue until `nextCursor` is null.';
+const NO_STORE = headersOf(['Cache-Control']);
+
+export const eventOperations: ZodOpenApiPathsObject = {
+  '/v1/events': {
+    get: {
+      operationId: 'listEvents',
+      tags: ['events'],
+      summary: 'List events',
+      description: `Lists items, newest first, with their type and their state in each subscription. ${LIMITED}`,
+      requestParams: { query: eventsQuery, header },
+      responses: {
+        200: {
+          description: 'A page of events.',
+          headers: NO_STORE,
+          content: jsonOf(eventPage, { first: { events: [EVENT], newerCursor: CURSOR, ...PAGE } }),
+        },
+        ...problemResponses('not-found', 'validation-failed', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/events/{id}': {
+    get: {
+      operationId: 'getEvent',
+      tags: ['events'],
+      summary: 'Get one row of the list',
+      description: 'The content is at `/v1/items/{id}`.',
+      requestParams: { path: z.object({ id: itemId }), header },
+      responses: {
+        200: { description: 'The event.', headers: NO_STORE, content: jsonOf(event, { parked: EVENT }) },
+        ...problemResponses('item-not-found', 'content-expired', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/events/search': {
+    post: {
+      operationId: 'searchEvents',
+      tags: ['events'],
+      summary: 'Find any text in any event',
+      description: `Searches contents, deduplication keys, headers and queries, newest first, also in the archive. Letter case and escapes do not matter. Of JSON, it finds the events with all its members. ${LIMITED} To stop a search, send no further request.`,
+      requestParams: { header },
+      requestBody: { required: true, content: jsonOf(eventSearchBody, { order: { text: '4711' } }) },
+      responses: {
+        200: {
+          description: 'What this part of the search has found.',
+          headers: NO_STORE,
+          content: jsonOf(searchPage, {
+            first: { events: [FOUND], match: 'whole', progress: 0.4, archiveBytes: 0, expiredUntil: null, ...PAGE },
+          }),
+        },
+        ...problemResponses(...BODY_CODES, 'not-found', 'store-unavailable'),
+      },
+    },
+  },
+};

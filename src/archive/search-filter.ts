@@ -1,0 +1,94 @@
+// The filter of a segment says which blocks can have a term, so that a search reads only those. It is a Bloom filter of pairs
+// of term and block. All pairs of a term are on one small page, so a search reads only that page of it.
+import type { ItemDetails, Original } from '../items/content.ts';
+import { spaceOf } from '../items/space.ts';
+import type { TermLists } from '../search/query.ts';
+import { searchedTexts } from '../search/searched-texts.ts';
+import { findTerms, mixed, termOfOrigin } from '../search/terms.ts';
+import type { ArchivedItem } from './line.ts';
+import { checksum } from './zstd.ts';
+
+const BITS_PER_PAGE = 4_096;
+const DATA_BYTES = BITS_PER_PAGE / 8;
+/** With the CRC-32 of its bits. */
+export const PAGE_BYTES = DATA_BYTES + 4;
+/** With these two, a block without the term is read in about 1 of 200 cases. */
+const BITS_PER_PAIR = 11;
+const PROBES = 7;
+
+const pageOf = (term: number, pages: number): number => (term >>> 0) % pages;
+const seedOf = (term: number, block: number): number => mixed(term + Math.imul(block + 1, 0x9e3779b1));
+const bitOf = (seed: number, probe: number): number => (seed + probe * ((seed >>> 16) | 1)) & (BITS_PER_PAGE - 1);
+
+export class FilterWriter {
+  readonly #blocks: Int32Array[] = [];
+  readonly #open = new Set<number>();
+  readonly #addTerm = (term: number): void => void this.#open.add(term);
+
+  add({ source, kind, content, details, original }: ArchivedItem): void {
+    const texts = searchedTexts({
+      content: { kind, text: content },
+      details: JSON.parse(details ?? '{}') as ItemDetails,
+      original: original === null ? undefined : (JSON.parse(original) as Original),
+    });
+    for (const { text } of texts) findTerms(text, this.#addTerm);
+    this.#open.add(termOfOrigin('source', source)).add(termOfOrigin('space', spaceOf(source)));
+  }
+
+  closeBlock(): void {
+    this.#blocks.push(Int32Array.from(this.#open));
+    this.#open.clear();
+  }
+
+  finish(): Buffer {
+    const pairs = this.#blocks.reduce((sum, { length }) => sum + length, 0);
+    const pages = Math.ceil((pairs * BITS_PER_PAIR) / BITS_PER_PAGE);
+    const bytes = Buffer.alloc(pages * PAGE_BYTES);
+    for (const [block, terms] of this.#blocks.entries()) {
+      for (const term of terms) {
+        const at = pageOf(term, pages) * PAGE_BYTES;
+        const seed = seedOf(term, block);
+        for (let probe = 0; probe < PROBES; probe++) {
+          const bit = bitOf(seed, probe);
+          bytes[at + (bit >> 3)] = (bytes[at + (bit >> 3)] as number) | (1 << (bit & 7));
+        }
+      }
+    }
+    for (let at = 0; at < bytes.length; at += PAGE_BYTES) {
+      bytes.writeUInt32LE(checksum(bytes.subarray(at, at + DATA_BYTES)), at + DATA_BYTES);
+    }
+    return bytes;
+  }
+}
+
+export type FilterPages = { readonly pages: number; readonly read: (page: number) => Promise<Buffer> };
+
+/** Those of these blocks, by their number, that can have all terms of one list. */
+export async function blocksWith(lists: TermLists, blocks: readonly number[], filter: FilterPages): Promise<number[]> {
+  const pages = new Map<number, Buffer>();
+  const possible = new Set<number>();
+  for (const terms of lists) {
+    let left = blocks.filter((block) => !possible.has(block));
+    for (const term of terms) {
+      if (left.length === 0) break;
+      const number = pageOf(term, filter.pages);
+      const page = pages.get(number) ?? (await filter.read(number));
+      pages.set(number, page);
+      // A damaged page rules out nothing.
+      if (isIntact(page)) left = left.filter((block) => hasPair(page, seedOf(term, block)));
+    }
+    for (const block of left) possible.add(block);
+  }
+  return blocks.filter((block) => possible.has(block));
+}
+
+const isIntact = (page: Buffer): boolean =>
+  page.length === PAGE_BYTES && page.readUInt32LE(DATA_BYTES) === checksum(page.subarray(0, DATA_BYTES));
+
+function hasPair(page: Buffer, seed: number): boolean {
+  for (let probe = 0; probe < PROBES; probe++) {
+    const bit = bitOf(seed, probe);
+    if (((page[bit >> 3] as number) & (1 << (bit & 7))) === 0) return false;
+  }
+  return true;
+}

@@ -1,0 +1,66 @@
+// The parameters of lists and searches.
+import { z } from 'zod';
+import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
+import { EVENT_STATES } from '../../search/event-states.ts';
+import { NO_CURSOR } from '../request/cursors.ts';
+
+export const DEFAULT_EVENTS = 50;
+const MAX_EVENTS = 200;
+/** Twice the largest content by default, because formatting makes a pasted one longer. */
+const MAX_TEXT_LENGTH = 2_097_152;
+const A_LIMIT = `must be a whole number from 1 to ${MAX_EVENTS}`;
+
+const time = z.iso.datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' }).optional();
+const cursor = z.string(NO_CURSOR).max(MAX_CURSOR_LENGTH, NO_CURSOR).optional();
+const limit = z.int(A_LIMIT).min(1, A_LIMIT).max(MAX_EVENTS, A_LIMIT);
+const LIMIT = { description: 'The maximum number of events on the page.' };
+
+const filters = {
+  source: z
+    .string('must be the name of a source')
+    .regex(/^[a-z0-9._-]{1,64}$/, 'is not the name of a source')
+    .optional()
+    .meta({ description: 'Only events of this source or client.' }),
+  since: time.meta({ description: 'Only events that were saved then or later.' }),
+  until: time.meta({ description: 'Only events that were saved before this time.' }),
+  state: z
+    .enum(EVENT_STATES, `must be one of ${EVENT_STATES.join(', ')}`)
+    .optional()
+    .meta({
+      description:
+        'Only events that are in this state in a subscription. `failing` and `parked` are found at once; for the others, the service reads one event after the other.',
+    }),
+  subscription: z
+    .string('must be the name of a subscription')
+    .max(64, 'is not the name of a subscription')
+    .optional()
+    .meta({ description: 'The subscription that `state` is about. Without `state`: only events that it wants.' }),
+  cursor: cursor.meta({ description: 'The `nextCursor` of the previous page. Repeat all other parameters.' }),
+};
+
+export type Filters = Omit<z.output<z.ZodObject<typeof filters>>, 'cursor'>;
+
+export const eventsQuery = z.object({
+  ...filters,
+  after: cursor.meta({ description: 'The `newerCursor` of an earlier page: only events that were saved since.' }),
+  limit: z.coerce.number(A_LIMIT).pipe(limit).default(DEFAULT_EVENTS).meta(LIMIT),
+});
+
+export const eventSearchBody = z.strictObject(
+  {
+    text: z
+      .string('must be a text')
+      .max(MAX_TEXT_LENGTH, `must have at most ${MAX_TEXT_LENGTH} characters`)
+      .regex(/\S/, 'must have more than spaces')
+      .meta({ description: 'Any part of a content, key or request, the id of an item, or JSON.', example: '4711' }),
+    match: z.enum(['whole', 'anywhere'], 'must be whole or anywhere').optional().meta({
+      description:
+        '`whole` does not find a number or short code inside a longer one, and is quick in the archive. `anywhere` finds every occurrence. By default `whole`, and then `anywhere` if that has found nothing.',
+    }),
+    ...filters,
+    limit: limit.default(DEFAULT_EVENTS).meta(LIMIT),
+  },
+  'must be an object',
+);
+
+export type EventSearch = z.output<typeof eventSearchBody>;

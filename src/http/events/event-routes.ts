@@ -1,0 +1,47 @@
+// The list of events, newest first, and one of its rows.
+import type { FastifyInstance } from 'fastify';
+import { parseItemId } from '../../items/item.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { cursorsFor } from '../request/cursors.ts';
+import { parseQuery } from '../request/validation.ts';
+import { ProblemError } from '../response/problems.ts';
+import { eventsQuery } from './event-requests.ts';
+import { extentOf, filterOf, NO_STORE, positionsIn, subscriptionsFor } from './event-view.ts';
+import { searchRoute } from './search-route.ts';
+
+const LIST = { config: { scope: 'items:read' as const, statusCodes: [200, 401, 403, 404, 422, 429, 500, 503] } };
+const ONE = { config: { scope: 'items:read' as const, statusCodes: [200, 401, 403, 404, 410, 429, 500, 503] } };
+
+export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { events: finder, store } = deps;
+
+  app.get('/v1/events', LIST, async (request, reply) => {
+    const { cursor, after, limit, ...filters } = parseQuery(eventsQuery, request.query);
+    app.responseShare.rejectWhenFull();
+    const visible = await subscriptionsFor(request, deps);
+    const filter = filterOf(request, filters, visible);
+    const cursors = await cursorsFor(filter.space, deps.partitions, deps.cursorSecret);
+    const from = after === undefined ? undefined : positionsIn(cursors, 'after', after, 'asc');
+    const before = cursor === undefined ? await finder.log.ends() : positionsIn(cursors, 'cursor', cursor, 'desc');
+    const page = await finder.page({ filter, visible, before, from, limit, isWanted: () => !reply.raw.destroyed });
+    return reply.headers(NO_STORE).send({
+      events: page.events,
+      nextCursor: page.rest && cursors.encode({ order: 'desc', positions: page.rest }),
+      newerCursor: cursor === undefined ? cursors.encode({ order: 'asc', positions: before }) : null,
+      ...extentOf(page, filter.space),
+    });
+  });
+
+  app.get<{ Params: { id: string } }>('/v1/events/:id', ONE, async (request, reply) => {
+    const position = parseItemId(request.params.id);
+    const item = position && (await store.find(position, spaceIn(request)));
+    if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
+    if ('contentExpired' in item)
+      throw new ProblemError('content-expired', 'the content of this item has expired', { item });
+    const [summary] = await finder.summariesOf([item], await subscriptionsFor(request, deps));
+    return reply.headers(NO_STORE).send(summary);
+  });
+
+  searchRoute(app, deps);
+}

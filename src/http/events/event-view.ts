@@ -1,0 +1,77 @@
+// What a client may see of events, and what pages of lists and searches have in common.
+import type { FastifyRequest } from 'fastify';
+import type { StreamPosition } from '../../items/ports.ts';
+import { inSpace } from '../../items/space.ts';
+import type { EventFilter, EventPage } from '../../search/event-finder.ts';
+import type { VisibleSubscriptions } from '../../search/event-states.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { type Cursors, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
+import { ProblemError } from '../response/problems.ts';
+import { visibleNames } from '../subscriptions/subscription-access.ts';
+import type { Filters } from './event-requests.ts';
+
+const HOUR_MS = 3_600_000;
+
+export const NO_STORE = { 'cache-control': 'no-store' };
+
+export async function subscriptionsFor(
+  request: FastifyRequest,
+  { subscriptions }: Pick<AppDeps, 'subscriptions'>,
+): Promise<VisibleSubscriptions | null> {
+  if (subscriptions === null) return null;
+  const { consumers, deliveries } = subscriptions;
+  // Without any in the file, the Redis user may lack the rights for subscriptions.
+  if (consumers().size === 0) return null;
+  return { names: [...(await visibleNames(request, subscriptions))], inFile: consumers(), deliveries };
+}
+
+const msOf = (time: string | undefined) => (time === undefined ? undefined : Math.max(0, Date.parse(time)));
+
+/** Throws a problem for a subscription that the client does not have, because no event would be a wrong answer. */
+export function filterOf(request: FastifyRequest, given: Filters, visible: VisibleSubscriptions | null): EventFilter {
+  const { source, since, until, state, subscription } = given;
+  if (subscription !== undefined && visible?.names.includes(subscription) !== true) {
+    throw new ProblemError('not-found', 'there is no subscription with this name');
+  }
+  const space = spaceIn(request);
+  return {
+    space,
+    source: source && inSpace(space, source),
+    sinceMs: msOf(since),
+    untilMs: msOf(until),
+    state,
+    subscription,
+  };
+}
+
+/** Throws a problem unless the text is a cursor in this order with all its positions. */
+export function positionsIn(
+  cursors: Cursors,
+  parameter: string,
+  text: string,
+  order: 'asc' | 'desc',
+): StreamPosition[] {
+  const cursor = cursors.decode(text);
+  if (cursor?.order !== order || cursor.positions.includes(null)) throw invalidCursor(parameter, NO_CURSOR);
+  return cursor.positions as StreamPosition[];
+}
+
+/** All events after this time have been looked at. */
+export const reachedMsOf = (rest: readonly StreamPosition[]): number => Math.max(...rest.map(({ ms }) => ms));
+
+export const timeText = (ms: number): string => new Date(ms).toISOString();
+
+/** A space gets whole hours, because the exact times would show when others saved. */
+export function extentOf({ rest, unreadable }: Pick<EventPage, 'rest' | 'unreadable'>, space: string) {
+  const rounded = (ms: number, round: (hours: number) => number): string =>
+    timeText(space === '' ? ms : round(ms / HOUR_MS) * HOUR_MS);
+  return {
+    reachedAt: rest && rounded(reachedMsOf(rest), Math.ceil),
+    unreadable: unreadable.map(({ sinceMs, untilMs, detail }) => ({
+      since: sinceMs === 0 ? null : rounded(sinceMs, Math.floor),
+      until: rounded(untilMs, Math.ceil),
+      detail,
+    })),
+  };
+}

@@ -1,0 +1,179 @@
+// Goes through the items of a partition for lists and searches, newest first: through the log, then through the segments.
+import type { Redis } from 'ioredis';
+import { ArchiveError, isLost, isMissing } from '../../archive/errors.ts';
+import type { FileStore } from '../../archive/file-store.ts';
+import { idBefore, type IdRange, isAfter, isEmpty, latest, msOf, NO_ID } from '../../archive/ids.ts';
+import type { Segment } from '../../archive/names.ts';
+import type { Item } from '../../items/item.ts';
+import type { StreamPosition } from '../../items/ports.ts';
+import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice } from '../../search/event-log.ts';
+import { countsKey } from '../data/keys.ts';
+import { allPartitions, type Shards } from '../data/shards.ts';
+import { itemOf, positionOf, readExpired } from '../data/stream-entry.ts';
+import { retryRead } from '../deliver/retry-read.ts';
+import { type Logs, redisLogs, wholeEntry } from '../read/read-log.ts';
+import { entryOf } from './archived-entry.ts';
+import type { ArchiveObserver } from './archived-items.ts';
+import { Catalog } from './catalog.ts';
+import { existing } from './index-entries.ts';
+import { scanSegment } from './segment-scan.ts';
+
+/** A page of a list needs few entries of each partition. More than the last would keep Redis from saves. */
+const ENTRIES_PER_READ = { first: 4, most: 16 };
+const BYTES_PER_READ = 256 * 1024;
+/** After a fault of the archive, items that Redis still has are read there for so long. */
+const DISTRUST_MS = 60_000;
+
+type Deps = {
+  readonly shards: Shards;
+  readonly files: FileStore | null;
+  readonly observer: ArchiveObserver;
+  /** How long to retry each read, such as during a failover. */
+  readonly deadlineMs: number;
+};
+
+/** Contents up to `expired` are gone. Segments have those up to `sealed`, and the log those after `trimmed`. */
+type Marks = { readonly expired: string; readonly trimmed: string; readonly sealed: string };
+
+/** A slice, after which the ids up to `last` are left. */
+type Step = Omit<Slice, 'before'> & { readonly last: string };
+
+const idOf = ({ ms, seq }: StreamPosition): string => `${ms}-${seq}`;
+const NOTHING = { items: [], covered: 0, archiveBytes: 0 };
+
+export class RedisEventLog implements EventLog {
+  readonly #deps: Deps;
+  readonly #inRedis: Logs;
+  #distrustedUntilMs = 0;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#inRedis = redisLogs(deps.shards.keyspace);
+  }
+
+  async ends(): Promise<StreamPosition[]> {
+    const endOf = async (partition: number): Promise<StreamPosition> => {
+      const newest = { partition, order: 'desc', first: '+', last: '-', count: 1, maxBytes: 0 } as const;
+      const { entries } = await this.#read(partition, (redis) => this.#inRedis.part(redis, newest));
+      const id = entries[0]?.[0] ?? (await this.#marks(partition)).trimmed;
+      return justAfter(positionOf(id, partition));
+    };
+    return Promise.all(allPartitions(this.#deps.shards.keyspace).map(endOf));
+  }
+
+  async expiredUntilMs(): Promise<number | null> {
+    const { shards, deadlineMs } = this.#deps;
+    const expired = await retryRead(performance.now() + deadlineMs, () => readExpired(shards));
+    return Math.max(...expired.map((newest) => newest?.ms ?? 0)) || null;
+  }
+
+  readonly scan = (range: ScanRange, options: ScanOptions): AsyncGenerator<Slice, void> => this.#scan(range, options);
+
+  async *#scan({ partition, after, before }: ScanRange, options: ScanOptions): AsyncGenerator<Slice, void> {
+    const hasTerms = options.terms.every(({ length }) => length > 0);
+    let count = ENTRIES_PER_READ.first;
+    for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
+      const { expired, trimmed, sealed } = await this.#marks(partition);
+      const left = { after: latest(idOf(after), expired), last };
+      if (isEmpty(left)) return;
+      // Filters spare Redis the reading of what is sealed, long before it is trimmed.
+      const usesFilters = hasTerms && this.#deps.files !== null && performance.now() >= this.#distrustedUntilMs;
+      const inFiles = usesFilters ? latest(sealed, trimmed) : trimmed;
+      const steps = isAfter(last, inFiles)
+        ? [await this.#stepInLog(partition, { after: latest(left.after, inFiles), last }, count, options)]
+        : this.#stepsInArchive(partition, left, trimmed, options);
+      count = Math.min(ENTRIES_PER_READ.most, 2 * count);
+      for await (const { last: rest, ...slice } of steps) {
+        last = rest;
+        // The id before one with the sequence 0 has a number that no cursor holds.
+        const { ms, seq } = positionOf(last, partition);
+        yield { ...slice, before: idBefore(`${ms + 1}-0`) === last ? { ms: ms + 1, seq: 0 } : justAfter({ ms, seq }) };
+      }
+    }
+  }
+
+  async #stepInLog(partition: number, range: IdRange, count: number, { keeps }: ScanOptions): Promise<Step> {
+    const wanted = { partition, first: range.last, last: `(${range.after}`, count, maxBytes: BYTES_PER_READ };
+    const { entries, isLast, isOvertaken } = await this.#read(partition, async (redis) => {
+      const part = await this.#inRedis.part(redis, { ...wanted, order: 'desc' });
+      const whole = await Promise.all(part.entries.map((entry) => wholeEntry(this.#inRedis, redis, partition, entry)));
+      const found = part.entries.map(([id], i) => ({ id, entry: whole[i] ?? null }));
+      // Entries that are missing may have been trimmed since the marks were read.
+      const mayLack = part.isLast || whole.includes(null);
+      const trimmed = mayLack ? (await this.#marksOn(redis, partition)).trimmed : NO_ID;
+      return { entries: found, isLast: part.isLast, isOvertaken: isAfter(trimmed, range.after) };
+    });
+    if (isOvertaken) return { ...NOTHING, last: range.last };
+    const items: Item[] = [];
+    for (const { entry } of entries) {
+      const item = entry && itemOf(entry, partition);
+      if (item !== null && (await keeps(item))) items.push(item);
+    }
+    const last = isLast ? range.after : idBefore(entries.at(-1)?.id ?? range.last);
+    return { ...NOTHING, items, covered: entries.length, last };
+  }
+
+  /** The steps through the segment with the newest items of the range. */
+  async *#stepsInArchive(
+    partition: number,
+    range: IdRange,
+    trimmed: string,
+    options: ScanOptions,
+  ): AsyncGenerator<Step> {
+    const { files, shards, observer } = this.#deps;
+    let { last } = range;
+    let segment: Segment | undefined;
+    const unreadable = (error: ArchiveError, after: string): Step => {
+      observer.archiveFailed(error);
+      if (!isAfter(last, trimmed)) {
+        const detail = isLost(error) ? 'a file of the archive is missing or damaged' : 'the archive is not available';
+        return { ...NOTHING, last: after, unreadable: { sinceMs: msOf(after), untilMs: msOf(last), detail } };
+      }
+      this.#distrustedUntilMs = performance.now() + DISTRUST_MS;
+      return { ...NOTHING, last };
+    };
+    try {
+      if (files === null) throw new ArchiveError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
+      segment = await this.#segmentWith(partition, last);
+      const keeps = (line: Parameters<typeof entryOf>[0]) => options.keeps(itemOf(entryOf(line), partition));
+      for await (const step of scanSegment(files, segment, range, options.terms, keeps)) {
+        const { kept, damage, covered, archiveBytes } = step;
+        if (damage !== undefined) return yield unreadable(damage, step.last);
+        const found = await this.#read(partition, (redis) => existing(redis, shards.keyspace, kept));
+        last = step.last;
+        yield { items: found.map((line) => itemOf(entryOf(line), partition)), covered, archiveBytes, last };
+      }
+    } catch (error) {
+      if (!(error instanceof ArchiveError)) throw error;
+      // A sweep can replace a segment at any time. The next steps then go through the new one.
+      if (isMissing(error) && (await this.#segmentWith(partition, last)).name !== segment?.name) return;
+      yield unreadable(error, isLost(error) ? latest(range.after, segment?.after ?? NO_ID) : range.after);
+    }
+  }
+
+  async #segmentWith(partition: number, id: string): Promise<Segment> {
+    const { keyspace } = this.#deps.shards;
+    const found = await this.#read(partition, (redis) =>
+      new Catalog(redis, keyspace, partition)
+        .continuing(idBefore(id))
+        .catch((error: Error) => (error instanceof ArchiveError ? error : Promise.reject(error))),
+    );
+    if (found instanceof ArchiveError) throw found;
+    return found;
+  }
+
+  #marks(partition: number): Promise<Marks> {
+    return this.#read(partition, (redis) => this.#marksOn(redis, partition));
+  }
+
+  async #marksOn(redis: Redis, partition: number): Promise<Marks> {
+    const key = countsKey(this.#deps.shards.keyspace, partition);
+    const [expired, trimmed, sealed] = await redis.hmget(key, 'expired', 'trimmed', 'sealed');
+    return { expired: expired ?? NO_ID, trimmed: trimmed ?? NO_ID, sealed: sealed ?? NO_ID };
+  }
+
+  #read<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {
+    const { shards, deadlineMs } = this.#deps;
+    return retryRead(performance.now() + deadlineMs, async () => read(shards.shardOf(partition).pages));
+  }
+}

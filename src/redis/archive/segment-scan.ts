@@ -1,0 +1,79 @@
+// Goes through the lines of a segment, newest first. It uses no cache, so that a search takes no blocks from subscriptions.
+import { ArchiveError } from '../../archive/errors.ts';
+import { openSegment } from '../../archive/file-reader.ts';
+import type { FileStore } from '../../archive/file-store.ts';
+import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../archive/ids.ts';
+import { type ArchivedItem, itemIn, type Line } from '../../archive/line.ts';
+import type { Segment } from '../../archive/names.ts';
+import { inTime } from '../../archive/segment-cache.ts';
+import type { Block } from '../../archive/table.ts';
+import type { TermLists } from '../../search/query.ts';
+
+export type SegmentStep = {
+  /** Newest first. They may be erased. */
+  readonly kept: readonly ArchivedItem[];
+  /** The ids up to this one are left. */
+  readonly last: string;
+  /** The block of this step could not be read. */
+  readonly damage?: ArchiveError;
+  readonly covered: number;
+  readonly archiveBytes: number;
+};
+
+/** Each step reads at most one block, and the last one ends the segment or the range. Throws `ArchiveError`. */
+export async function* scanSegment(
+  files: FileStore,
+  segment: Segment,
+  range: IdRange,
+  terms: TermLists,
+  keeps: (item: ArchivedItem) => Promise<boolean>,
+): AsyncGenerator<SegmentStep, void> {
+  let readBytes = 0;
+  const read: FileStore['read'] = async (name, at, length) => {
+    readBytes += length;
+    return inTime(() => files.read(name, at, length));
+  };
+  const reader = await openSegment({ read }, segment, 'parts');
+  const { blocks } = reader.table;
+  const lastIn = (block: Block | undefined): string => (block ? splitItemId(block.last).id : segment.after);
+  const inRange = blocks.filter(
+    (block, i) => isAfter(lastIn(block), range.after) && isAfter(range.last, lastIn(blocks[i - 1])),
+  );
+  const candidates = await reader.blocksWith(terms, inRange);
+
+  let last = range.last;
+  const stepTo = (id: string, kept: readonly ArchivedItem[] = []): SegmentStep => {
+    const next = latest(id, range.after);
+    const passed = { after: next, last };
+    const blocksPassed = blocks.filter((block) => isIn(lastIn(block), passed)).length;
+    const step = {
+      kept,
+      last: next,
+      covered: (segment.items * blocksPassed) / (blocks.length || 1),
+      archiveBytes: readBytes,
+    };
+    last = next;
+    readBytes = 0;
+    return step;
+  };
+
+  for (const block of candidates.toReversed()) {
+    // A step of its own, so that newer items of other partitions need not wait for this block.
+    if (isAfter(last, lastIn(block))) yield stepTo(lastIn(block));
+    const before = lastIn(blocks[blocks.indexOf(block) - 1]);
+    const lines: Line[] | ArchiveError = await reader.lines(block).catch(whenDamaged);
+    if (lines instanceof ArchiveError) return yield { ...stepTo(before), damage: lines };
+    const kept: ArchivedItem[] = [];
+    for (const line of lines.toReversed()) {
+      const item = isIn(line.id, range) ? itemIn(line) : null;
+      if (item !== null && (await keeps(item))) kept.push(item);
+    }
+    yield stepTo(before, kept);
+  }
+  if (isAfter(last, latest(segment.after, range.after))) yield stepTo(segment.after);
+}
+
+function whenDamaged(error: unknown): ArchiveError {
+  if (error instanceof ArchiveError && error.code === 'damaged') return error;
+  throw error;
+}

@@ -1,0 +1,154 @@
+// Reads pages of events for all lists and searches of an instance, in limited time, and only a few at once.
+import pLimit, { type LimitFunction } from 'p-limit';
+import { Body } from '../items/body/body.ts';
+import { ServiceFailure } from '../items/errors.ts';
+import type { Item } from '../items/item.ts';
+import type { ItemStore, StreamPosition } from '../items/ports.ts';
+import { nameIn, spaceOf } from '../items/space.ts';
+import type { ItemState } from '../subscriptions/deliveries.ts';
+import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event-log.ts';
+import { type MergedPage, mergePage } from './event-page.ts';
+import { type EventState, scanInState, scanTroubled, statesOf, type VisibleSubscriptions } from './event-states.ts';
+import { eventTypeOf } from './event-type.ts';
+import { createPace } from './pace.ts';
+import { previewOf } from './preview.ts';
+import type { Query, Snippet } from './query.ts';
+import { termOfOrigin } from './terms.ts';
+
+export type EventFilter = {
+  readonly space: string;
+  /** With its space. */
+  readonly source?: string | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+  readonly state?: EventState | undefined;
+  readonly subscription?: string | undefined;
+};
+
+export type PageRequest = {
+  readonly filter: EventFilter;
+  /** Null if subscriptions are turned off. */
+  readonly visible: VisibleSubscriptions | null;
+  readonly query?: Query;
+  /** For each partition: only items before this position, and none before that of `from`. */
+  readonly before: readonly StreamPosition[];
+  readonly from?: readonly StreamPosition[] | undefined;
+  readonly limit: number;
+  /** False once the client is gone. */
+  readonly isWanted: () => boolean;
+};
+
+export type EventSummary = Pick<Item, 'id' | 'createdAt' | 'source'> & {
+  readonly type: string | null;
+  readonly dedupKey: string | null;
+  readonly sizeBytes: number;
+  readonly preview: string;
+  readonly deliveries: readonly Pick<ItemState, 'subscription' | 'state' | 'outcome' | 'isFailing'>[];
+  readonly snippet?: Snippet | undefined;
+};
+
+export type EventPage = Omit<MergedPage, 'items'> & { readonly events: readonly EventSummary[] };
+
+/** How long a page reads on if it is empty, and if it has something to show. */
+export const PAGE_TIMES = { emptyMs: 1_000, startedMs: 400 };
+
+const LISTS = { atOnce: 4, waiting: 64 };
+const SEARCHES = { atOnce: 2, waiting: 16 };
+const MAX_SEQ = 10 ** 15 - 1;
+
+const positionBefore = ({ ms, seq }: StreamPosition): StreamPosition =>
+  seq > 0 ? { ms, seq: seq - 1 } : ms > 0 ? { ms: ms - 1, seq: MAX_SEQ } : BEGINNING;
+const inOrder = (a: StreamPosition, b: StreamPosition): readonly [StreamPosition, StreamPosition] =>
+  compareInPartition(a, b) < 0 ? [a, b] : [b, a];
+
+export class EventFinder {
+  readonly log: EventLog;
+  readonly #store: Pick<ItemStore, 'find'>;
+  readonly #times: typeof PAGE_TIMES;
+  readonly #pace = createPace();
+  readonly #lists = pLimit(LISTS.atOnce);
+  readonly #searches = pLimit(SEARCHES.atOnce);
+
+  /** Tests shorten the times. */
+  constructor(log: EventLog, store: Pick<ItemStore, 'find'>, times = PAGE_TIMES) {
+    this.log = log;
+    this.#store = store;
+    this.#times = times;
+  }
+
+  /** Throws `ServiceFailure` if too many wait, or if Redis does not respond. */
+  async page(request: PageRequest): Promise<EventPage> {
+    const [turns, { waiting }]: [LimitFunction, typeof LISTS] =
+      request.query === undefined ? [this.#lists, LISTS] : [this.#searches, SEARCHES];
+    if (turns.pendingCount >= waiting) throw new ServiceFailure('overloaded', 'too many lists or searches wait');
+    return turns(() => this.#read(request));
+  }
+
+  async summariesOf(items: readonly Item[], visible: VisibleSubscriptions | null): Promise<EventSummary[]> {
+    const states = await statesOf(visible, items);
+    const summaries: EventSummary[] = [];
+    for (const [i, item] of items.entries()) {
+      await this.#pace();
+      const body = Body.ofItem(item);
+      const type = eventTypeOf(item, body.members);
+      summaries.push({
+        id: item.id,
+        createdAt: item.createdAt,
+        source: nameIn(item.source),
+        type,
+        dedupKey: item.details.dedupKey ?? null,
+        sizeBytes: body.utf8.length,
+        preview: previewOf(item.content.text, body.members, type),
+        deliveries: (states[i] ?? []).map(({ subscription, state, outcome, isFailing }) => ({
+          subscription,
+          state,
+          outcome,
+          isFailing,
+        })),
+      });
+    }
+    return summaries;
+  }
+
+  async #read({ filter, visible, query, before, from, limit, isWanted }: PageRequest): Promise<EventPage> {
+    const { space, source, sinceMs = 0, untilMs } = filter;
+    const snippets = new Map<string, Snippet>();
+    const keeps = async (item: Item): Promise<boolean> => {
+      await this.#pace();
+      if (spaceOf(item.source) !== space || (source !== undefined && item.source !== source)) return false;
+      const snippet = await query?.findIn(item, this.#pace);
+      if (snippet) snippets.set(item.id, snippet);
+      return snippet !== null;
+    };
+    const terms = (query?.terms ?? [[]]).map((list) => [...list, ...originTermsOf(filter)]);
+    const ranges = before.map((end, partition) => ({
+      partition,
+      after: positionBefore(inOrder({ ms: sinceMs, seq: 0 }, from?.[partition] ?? BEGINNING)[1]),
+      before: untilMs === undefined ? end : inOrder(end, { ms: untilMs, seq: 0 })[0],
+    }));
+    const scan = this.#scanFor(filter, visible);
+    const startedMs = performance.now();
+    const { emptyMs, startedMs: withItemsMs } = this.#times;
+    const { items, ...page } = await mergePage(ranges, (range) => scan(range, { terms, keeps }), {
+      items: isWanted() ? limit : 0,
+      isTimeUp: (found) => !isWanted() || performance.now() - startedMs >= (found === 0 ? emptyMs : withItemsMs),
+    });
+    const summaries = await this.summariesOf(items, visible);
+    return { ...page, events: summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) })) };
+  }
+
+  #scanFor({ state, subscription }: EventFilter, visible: VisibleSubscriptions | null): Scan {
+    if (state === undefined && subscription === undefined) return this.log.scan;
+    const names = visible?.names.filter((name) => subscription === undefined || name === subscription) ?? [];
+    if (visible === null || names.length === 0) return async function* () {};
+    const chosen = { ...visible, names };
+    if (state === 'failing' || state === 'parked') return scanTroubled(this.#store, chosen, state);
+    return scanInState(this.log.scan, chosen, state);
+  }
+}
+
+/** They let the archive skip blocks of other sources and spaces. Nearly all blocks have items without a space. */
+function originTermsOf({ space, source }: EventFilter): number[] {
+  if (source !== undefined) return [termOfOrigin('source', source)];
+  return space === '' ? [] : [termOfOrigin('space', space)];
+}

@@ -1,0 +1,53 @@
+// One line that tells an event from the others: the members that people look for, or else the first ones.
+import type { JsonValue } from '../items/body/json-value.ts';
+
+/** The preview has the first member of each kind. */
+const TELLING = [
+  /^(?:order|invoice|ticket|booking)[_-]?(?:number|no|id|ref)?$|^(?:number|reference|merchantReference)$/i,
+  /e[_-]?mail(?:[_-]?address)?$|^recipient$/i,
+  /^(?:title|subject|summary|text|message)$/i,
+  /^(?:amount|amount_total|total|total_price|totalAmount)$/i,
+  /^(?:financial_|payment_)?(?:status|state)$/i,
+];
+const MIN_MEMBERS = 3;
+const MAX_LEVELS = 4;
+const MAX_LOOKED_AT = 400;
+const MAX_VALUE_LENGTH = 60;
+const MAX_LENGTH = 160;
+
+type Member = { readonly name: string; readonly value: JsonValue };
+
+/** `members` are those of the content, if it has any. `type` is shown elsewhere. */
+export function previewOf(text: string, members: JsonValue | null, type: string | null): string {
+  const scalars = members === null ? [] : scalarsIn(members);
+  const isShown = ({ value }: Member): boolean => value.scalar !== '' && value.scalar !== type;
+  const telling = TELLING.flatMap((kind) => scalars.find((member) => kind.test(member.name) && isShown(member)) ?? []);
+  const shown = new Set(telling);
+  for (const member of scalars) if (shown.size < MIN_MEMBERS && isShown(member)) shown.add(member);
+  const parts = [...shown].map(({ name, value }) => `${name}: ${shortened(textOf(value), MAX_VALUE_LENGTH)}`);
+  return shortened(parts.length === 0 ? text : parts.join(' · '), MAX_LENGTH);
+}
+
+/** A number as it was written. */
+const textOf = (value: JsonValue): string => (value.isString ? (value.scalar ?? '') : value.text.trim());
+
+/** The outer ones first. Of a list, only the first element counts. */
+function scalarsIn(outermost: JsonValue): Member[] {
+  const scalars: Member[] = [];
+  let containers = [outermost];
+  for (let level = 0; level < MAX_LEVELS && scalars.length < MAX_LOOKED_AT; level++) {
+    const objects = containers.flatMap((value) => (value.isList ? value.firstElements(1) : [value]));
+    const members = objects.flatMap((value) => value.members).slice(0, MAX_LOOKED_AT);
+    for (const [name, value] of members) if (!value.isContainer && !value.isNull) scalars.push({ name, value });
+    containers = members.map(([, value]) => value).filter(({ isContainer }) => isContainer);
+  }
+  return scalars;
+}
+
+function shortened(text: string, length: number): string {
+  const line = text
+    .slice(0, 8 * length)
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+  return (line.length > length ? `${line.slice(0, length - 1)}…` : line).toWellFormed();
+}

@@ -1,0 +1,27 @@
+// The log for lists and searches of the test application.
+import { type Item, type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import { BEGINNING, compareInPartition, type EventLog, justAfter } from '../../src/search/event-log.ts';
+
+const positionOf = ({ id }: Item): ItemPosition => parseItemId(id) as ItemPosition;
+
+/** `all` returns the items, oldest first. */
+export function memoryEventLog(partitions: number, all: () => Promise<readonly Item[]>): EventLog {
+  const itemsIn = async (partition: number) => (await all()).filter((item) => positionOf(item).partition === partition);
+  return {
+    ends: () =>
+      Promise.all(
+        Array.from({ length: partitions }, async (_, partition) => {
+          const newest = (await itemsIn(partition)).at(-1);
+          return newest === undefined ? BEGINNING : justAfter(positionOf(newest));
+        }),
+      ),
+    expiredUntilMs: async () => null,
+    async *scan({ partition, after, before }, { keeps }) {
+      for (const item of (await itemsIn(partition)).toReversed()) {
+        const at = positionOf(item);
+        if (compareInPartition(at, after) <= 0 || compareInPartition(at, before) >= 0) continue;
+        yield { items: (await keeps(item)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
+      }
+    },
+  };
+}

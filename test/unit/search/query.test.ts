@@ -1,0 +1,140 @@
+// What a typed text finds, and that the filters of the archive never rule out an item that it finds.
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { type Match, Query } from '../../../src/search/query.ts';
+import { type Searchable, searchedTexts } from '../../../src/search/searched-texts.ts';
+import { findTerms } from '../../../src/search/terms.ts';
+import { event } from '../../../stack/events.ts';
+
+const RUNS = { seed: 50, numRuns: 1_500 };
+const atOnce = async (): Promise<void> => {};
+
+const itemOf = (text: string): Searchable => ({
+  content: { kind: /^[[{]/.test(text) ? 'json' : 'string', text },
+  details: {},
+});
+const find = (typed: string, item: Searchable | string, match: Match = 'whole') =>
+  new Query(typed, match).findIn(typeof item === 'string' ? itemOf(item) : item, atOnce);
+
+function passesFilter({ terms }: Query, item: Searchable): boolean {
+  const has = new Set<number>();
+  for (const { text } of searchedTexts(item)) findTerms(text, (term) => has.add(term));
+  return terms.some((list) => list.every((term) => has.has(term)));
+}
+
+describe('what a support desk types', () => {
+  test.each([
+    ['4711', '{"order":4711}'],
+    [' 4711 ', '{"name":"#4711"}'],
+    ['4711', '{"ref":"SO4711X"}'],
+    ['4711', '{"ref":"INV-0004711"}'],
+    ['4711', '{"email":"customer4711@example.com"}'],
+    ['4711', 'note=order%204711'],
+    ['4711', String.raw`{"note":"100%4711"}`],
+    ['ord-4711', '{"ref":"ORD-4711"}'],
+    ['k7q2xz9', String.raw`{"text":"Code:\nK7Q2XZ9"}`],
+    ['3AbCdEfGhIjKlM', '{"id":"evt_13AbCdEfGhIjKlMnOp"}'],
+    ['Jo.Miller@Example.com', '{"email":"jo.miller@example.COM"}'],
+    ['jo+shop@example.com', 'email=jo%2Bshop%40example.com&x=1'],
+    ['jo%40example.com', '{"email":"jo@example.com"}'],
+    ['jürgen MÜLLER', String.raw`{"name":"J\u00fcrgen M\u00FCller"}`],
+    ['Jürgen Müller', 'name=J%C3%BCrgen+M%C3%BCller'],
+    ['Jürgen Müller', 'name=J%FCrgen+M%FCller'],
+    ['Müller & Söhne', '<name>M&#252;ller &amp; S&#xF6;hne</name>'],
+    ['Müller', '{"file":"Mu\u0308ller.pdf"}'],
+    ['Mu\u0308ller', '{"name":"Müller"}'],
+    ['Müller', String.raw`{"Message":"{\"name\":\"M\\u00fcller\"}"}`],
+    ['😀', String.raw`{"text":"\ud83d\ude00"}`],
+    ['https://a.example/b', String.raw`{"url":"https:\/\/a.example\/b"}`],
+    ['+49 170 1234', '{"phone":"+49 170 1234"}'],
+    ['C++ (new)', '{"title":"Learn C++ (new)"}'],
+    ['"order_id":"4711"', '{\n  "order_id": "4711"\n}'],
+    ['{"order_id": "4711"}', '{"id":1,"metadata":{"x":2,"order_id":"4711"}}'],
+    ['{"b":10.5,"a":"ü","c":10}', String.raw`{"a":"\u00fc","b":10.50,"c":10.0}`],
+    [String.raw`{"a":"\u00fc","b":10.50,"c":10.0}`, '{"b":10.5,"a":"ü","c":10}'],
+    ['<a>\r\n  <b>1</b>\r\n</a>', '<a><b>1</b></a>'],
+  ])('%s finds %s, also through a filter', async (typed, content) => {
+    expect(await find(typed, content)).not.toBeNull();
+    expect(passesFilter(new Query(typed, 'whole'), itemOf(content))).toBe(true);
+  });
+
+  test.each([
+    ['4711', '{"created":1798247110}'],
+    ['4711', '{"order":14711}'],
+    ['ORD-471', '{"ref":"ORD-4711"}'],
+    ['k7q2xz', '{"code":"AK7Q2XZ9"}'],
+  ])('%s is found in %s only anywhere, and the query says so', async (typed, content) => {
+    expect(await find(typed, content)).toBeNull();
+    expect(new Query(typed, 'whole').match).toBe('whole');
+    expect(await find(typed, content, 'anywhere')).not.toBeNull();
+  });
+
+  test.each([
+    ['a.c', 'abc'],
+    ['47 11', '4711'],
+    ['{"order":4711}', '{"order":47110}'],
+    ['{"order":4711,"paid":true}', '{"order":4711,"paid":false}'],
+  ])('%s never finds %s', async (typed, content) => {
+    expect(await find(typed, content, 'anywhere')).toBeNull();
+  });
+
+  test('the key, headers, query and envelope are searched, and the snippet says where', async () => {
+    const item: Searchable = {
+      content: { kind: 'json', text: '{\n    "to":   "Jo",\n    "n": 1\n}' },
+      details: { dedupKey: 'key-1' },
+      original: { query: 'shop=north+end', headers: { 'x-topic': 'paid' }, around: ['{"batch":"b7","list":[', ']}'] },
+    };
+    expect(await find('jo', item)).toEqual({ place: 'content', before: '{ "to": "', text: 'Jo', after: '", "n": 1 }' });
+    const places = await Promise.all(['KEY-1', 'north end', 'x-topic: paid', 'b7'].map((text) => find(text, item)));
+    expect(places.map((snippet) => snippet?.place)).toEqual(['key', 'request', 'request', 'request']);
+  });
+
+  test('a pasted event is found however it is formatted, and no other', async () => {
+    const bodies = Array.from({ length: 12 }, (_, n) => event(n).body);
+    for (const body of bodies) {
+      const reversed = Object.fromEntries(Object.entries(JSON.parse(body) as object).toReversed());
+      const query = new Query(JSON.stringify(reversed, null, '\t').replaceAll('\n', '\r\n'), 'whole');
+      const found = await Promise.all(bodies.map((other) => query.findIn(itemOf(other), atOnce)));
+      expect(bodies.filter((_, i) => found[i] !== null)).toEqual([body]);
+      expect(bodies.filter((other) => passesFilter(query, itemOf(other)))).toEqual([body]);
+    }
+  });
+
+  test('a pasted content of 1 MiB is found', async () => {
+    const rows = Array.from({ length: 40_000 }, (_, n) => ({ n, sku: `s${n}` }));
+    for (const text of [JSON.stringify(rows), JSON.stringify(['x1'.repeat(500_000)]), 'ab 12 '.repeat(170_000)]) {
+      expect(await find(text, text)).not.toBeNull();
+    }
+  });
+});
+
+describe('for any text', () => {
+  const BITS = String.raw`0 00 1 47 4711 a B k ſ K ü ABCDEF x9 % %41 %20 \ \n \u0037 &#55; + - " : , { } . (`.split(
+    ' ',
+  );
+  const bits = fc.array(fc.constantFrom(...BITS, ' ', '\n', 'u\u0308'), { minLength: 1, maxLength: 40, size: 'max' });
+  const withPart = fc
+    .tuple(bits, fc.nat(), fc.nat(25))
+    .map(([list, start, length]) => ({ text: list.join(''), start, length }))
+    .map(({ text, start, length }) => ({ text, part: text.slice(start % text.length).slice(0, length + 1) }))
+    .filter(({ part }) => part.trim() !== '');
+
+  test('`anywhere` finds each part of it, and `whole` too if it does not say otherwise', () =>
+    fc.assert(
+      fc.asyncProperty(withPart, async ({ text, part }) => {
+        expect(await find(part, text, 'anywhere')).not.toBeNull();
+        if (new Query(part, 'whole').match === 'anywhere') expect(await find(part, text)).not.toBeNull();
+      }),
+      RUNS,
+    ));
+
+  test('what is found passes the filter', () =>
+    fc.assert(
+      fc.asyncProperty(withPart, fc.constantFrom<Match>('whole', 'anywhere'), async ({ text, part }, match) => {
+        const query = new Query(part, match);
+        const isFound = (await query.findIn(itemOf(text), atOnce)) !== null;
+        expect(!isFound || passesFilter(query, itemOf(text))).toBe(true);
+      }),
+      RUNS,
+    ));
+});

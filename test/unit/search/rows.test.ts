@@ -1,0 +1,47 @@
+// What a row of the list shows of an event.
+import { expect, test } from 'vitest';
+import { Body } from '../../../src/items/body/body.ts';
+import type { NewItem } from '../../../src/items/content.ts';
+import { eventTypeOf } from '../../../src/search/event-type.ts';
+import { previewOf } from '../../../src/search/preview.ts';
+import { event } from '../../../stack/events.ts';
+
+function rowOf(text: string, headers: Record<string, string> = {}) {
+  const content = { kind: /^[[{]/.test(text) ? 'json' : 'string', text } as const;
+  const item: NewItem = { content, details: {}, original: { method: 'POST', query: '', headers } };
+  const { members } = Body.ofItem(item);
+  const type = eventTypeOf(item, members);
+  return { type, preview: previewOf(text, members, type) };
+}
+
+test.each([
+  ['checkout.session.completed', '{"object":"event","type":"checkout.session.completed"}', {}],
+  ['orders/paid', '{"type":"other"}', { 'content-type': 'application/json', 'x-shopify-topic': 'orders/paid' }],
+  ['pull_request.opened', '{"action":"opened"}', { 'x-github-event': 'pull_request' }],
+  ['Push Hook', '{}', { 'x-gitlab-event-uuid': 'abc', 'x-gitlab-event': 'Push Hook' }],
+  ['app_mention', '{"type":"event_callback","event":{"type":"app_mention"}}', {}],
+  ['AUTHORISATION', '{"NotificationRequestItem":{"eventCode":"AUTHORISATION"}}', {}],
+  ['delivered', 'MessageSid=SM1&MessageStatus=delivered', {}],
+  ['stock.low', '{"event":"stock.low","type":"warehouse"}', { 'x-event-id': 'e1' }],
+  [null, '{"type":7,"event":"<b>hello</b>"}', {}],
+  [null, 'only words', {}],
+])('the type is %s for %s', (type, text, headers) => {
+  expect(rowOf(text, headers).type).toBe(type);
+});
+
+test('the preview of an order has its number, also where that is nested', () => {
+  for (const kind of ['payments', 'shop'] as const) {
+    const { body, order, headers } = event(3, kind);
+    expect(rowOf(body, headers).preview).toMatch(new RegExp(`^order_number: ${order} · \\w*email: \\S+@`));
+  }
+});
+
+test.each([
+  ['{"type":"a","x":null,"y":"","big":12345678901234567890,"z":[{"p":1.50}]}', 'big: 12345678901234567890 · p: 1.50'],
+  ['name=J%C3%BCrgen+M&n=2', 'name: Jürgen M · n: 2'],
+  ['two\n  lines', 'two lines'],
+  ['[1,2]', '[1,2]'],
+  ['x '.repeat(500), `${'x '.repeat(79)}x…`],
+])('the preview of %s', (text, preview) => {
+  expect(rowOf(text).preview).toBe(preview);
+});
