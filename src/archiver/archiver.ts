@@ -10,6 +10,7 @@ import { PollLoop } from '../poll-loop.ts';
 import type { Context } from './context.ts';
 import { Damage } from './damage.ts';
 import { Journal } from './journal.ts';
+import { besideLabel } from './labelled-store.ts';
 import { Pairing, type PairingOptions } from './pairing.ts';
 import { ItemSize, Sealer } from './seal.ts';
 import { hasErasures, Sweeper } from './sweep.ts';
@@ -47,7 +48,8 @@ export class Archiver {
   /** A sweep for an erasure seals small segments, so only one in `sweepMs` comes early. */
   #earlySweepMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: Context, options: PairingOptions) {
+  constructor(given: Context, options: PairingOptions) {
+    const context = { ...given, files: besideLabel(given.files) };
     const itemSize = new ItemSize();
     this.#context = context;
     this.pairing = new Pairing(context, options);

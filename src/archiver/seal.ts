@@ -17,6 +17,9 @@ const FIRST_ITEM_BYTES = 8_192;
 /** So many items outweigh what was measured before. */
 const ITEMS_FOR_AVERAGE = 100;
 
+/** The items were sealed or have expired meanwhile, so the partition has moved on. */
+export class Overtaken extends Interrupted {}
+
 /** The average size of recent items, to estimate how much a partition has without reading it. */
 export class ItemSize {
   bytes = FIRST_ITEM_BYTES;
@@ -72,7 +75,7 @@ export class Sealer {
   async sealAll(first: PartitionState): Promise<void> {
     for (let state = first; isAfter(state.tail, state.sealed);) {
       const segment = await this.seal(state);
-      if (segment === null) throw new Interrupted('another archiver is sealing');
+      if (segment === null) throw new Overtaken('another archiver is sealing');
       state = { ...state, sealed: segment.last, sealedItems: state.sealedItems + segment.items };
     }
   }
@@ -121,6 +124,6 @@ export async function copyFromRedis(
     if (maxBytes !== undefined && writer.lineBytes >= maxBytes) break;
   }
   if (last !== first && isAfter(await reader.left(), first))
-    throw new Interrupted('entries left the log while it was read');
+    throw new Overtaken('entries left the log while it was read');
   return store(last);
 }

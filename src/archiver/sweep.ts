@@ -14,8 +14,9 @@ import type { PartitionState } from '../redis/archive/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Journal } from './journal.ts';
+import { requireLabel } from './labelled-store.ts';
 import type { Pairing } from './pairing.ts';
-import type { Sealer } from './seal.ts';
+import { Overtaken, type Sealer } from './seal.ts';
 
 /** Of one partition in one pass. */
 const MAX_ERASURES = 10_000;
@@ -60,7 +61,7 @@ export class Sweeper {
   /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
   async #pass(): Promise<boolean> {
     const { files, ledger, probe } = this.#context;
-    const { pairing, journal, sealer, damage } = this.#deps;
+    const { pairing, journal, damage } = this.#deps;
     const unfinished = await Array.fromAsync(files.list(UNFINISHED));
     for (const state of await pairing.allStates()) await this.#noteFormerErasures(state);
     const { states: first } = await journal.write();
@@ -69,10 +70,8 @@ export class Sweeper {
 
     const journalFiles = await this.#readJournal();
     const hasErased = [...erased.values()].some(({ length }) => length > 0);
-    const before = await pairing.allStates();
     // Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed.
-    if (hasErased || !this.#isJournalWhole(journalFiles, first))
-      for (const state of before) await sealer.sealAll(state);
+    if (hasErased || !this.#isJournalWhole(journalFiles, first)) await this.#sealAll();
 
     const cleaned: Cleaned[] = [];
     for (const state of await pairing.allStates()) {
@@ -93,11 +92,28 @@ export class Sweeper {
       for (const { name } of needlessOf(states)) await files.remove(name);
     }
     for (const { name } of unfinished) await files.remove(name);
+    // In an empty folder, all removals succeed.
+    await requireLabel(files);
     for (const { state, erased: ids, cleared } of cleaned) {
       if (ids.length > 0 || cleared !== state.cleared) await ledger.step(state, 'swept', { ids, cleared });
       this.#tidied.set(state.partition, state.sealed);
     }
     return cleaned.some(({ erased: { length } }) => length === MAX_ERASURES);
+  }
+
+  /** Seals the items that exist now. Under load, other jobs seal too, and a sweep that began again each time would never end. */
+  async #sealAll(): Promise<void> {
+    const { pairing, sealer } = this.#deps;
+    const first = await pairing.allStates();
+    const isBehind = ({ partition, tail, sealed }: PartitionState): boolean =>
+      isAfter(earliest(tail, first[partition]?.tail ?? NO_ID), sealed);
+    for (let states = first; states.some(isBehind); states = await pairing.allStates()) {
+      for (const state of states.filter(isBehind)) {
+        await sealer.sealAll(state).catch((error: unknown) => {
+          if (!(error instanceof Overtaken)) throw error;
+        });
+      }
+    }
   }
 
   /** Rewrites the segments of a partition that have erased items or expired contents. */

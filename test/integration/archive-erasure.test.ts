@@ -1,6 +1,7 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
+import type { FaultPoint } from '../../src/archiver/context.ts';
 import { formatItemId } from '../../src/items/item.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
@@ -19,6 +20,8 @@ import {
 import { command, expire, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
+/** One for each partition, and room for the sweeps that a busy machine interrupts. */
+const MAX_OVERTAKINGS = 20;
 const redis = await redisAtMaster();
 /** The same body without a key. */
 const from = (source: string) => webhook(1, { hasKey: false, source });
@@ -63,6 +66,26 @@ test('an erased item is gone at once, and leaves segments and journal with the n
     journaledItems: 0,
   });
   expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
+});
+
+test('a sweep goes on when it is overtaken at sealing, as under a steady load', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const other = await openArchiver(place);
+  let overtakings = 0;
+  const probe = async (point: FaultPoint): Promise<void> => {
+    if (point !== 'segment-written') return;
+    if (++overtakings > MAX_OVERTAKINGS) throw new Error('The sweep begins again and again.');
+    await other.sealAll();
+    await saved(store, ...webhooks(100 * overtakings, 5));
+  };
+  const { sweep } = await openArchiver(place, { probe });
+  const [position] = await saved(store, ...webhooks(0, 10));
+  await other.journal();
+  await store.erasure.erase(position!);
+  await sweep();
+  expect(overtakings).toBeGreaterThan(0);
+  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
 });
 
 test('what release 0.3.0 has erased without a note leaves the files, too', async () => {

@@ -1,0 +1,31 @@
+// A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns.
+import { ArchiveError } from '../archive/errors.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { readLabel } from '../archive/label.ts';
+import { LABEL } from '../archive/names.ts';
+
+/** Throws if the place has no archive. */
+export async function requireLabel(files: FileStore): Promise<void> {
+  if ((await readLabel(files)) === null) throw new ArchiveError('refused', `${files.place} no longer has the archive`);
+}
+
+/** The same store, whose writes fail unless the label is beside the new file. */
+export function besideLabel(files: FileStore): FileStore {
+  return {
+    place: files.place,
+    async write(name, bytes) {
+      await files.write(name, bytes);
+      if (name === LABEL) return;
+      // Afterwards, because the volume can go away during the write.
+      await requireLabel(files).catch(async (error: unknown) => {
+        await files.remove(name);
+        throw error;
+      });
+    },
+    read: (name, at, length) => files.read(name, at, length),
+    list: (folder, after) => files.list(folder, after),
+    remove: (name) => files.remove(name),
+    diskSpace: () => files.diskSpace(),
+    close: () => files.close(),
+  };
+}

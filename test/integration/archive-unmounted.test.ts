@@ -1,0 +1,54 @@
+// A volume that is unmounted leaves an empty folder. What is written there is hidden when the volume returns.
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import type { FileStore } from '../../src/archive/file-store.ts';
+import type { FaultPoint } from '../../src/archiver/context.ts';
+import { event } from '../../stack/events.ts';
+import { listAll, newArchivePlace, openArchiver, openStoreAt, textOfFiles, webhooks } from '../support/archive.ts';
+import { saved } from '../support/open-store.ts';
+
+/** Returns a function that mounts it again. */
+function unmount({ place }: FileStore): () => void {
+  renameSync(place, `${place}-volume`);
+  mkdirSync(place);
+  return () => {
+    rmSync(place, { recursive: true });
+    renameSync(`${place}-volume`, place);
+  };
+}
+
+test('no content leaves Redis for the empty folder, even before the journal has noticed it', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { trimAll } = await openArchiver(place);
+  await saved(store, ...webhooks(0, 10));
+  await trimAll();
+  await saved(store, ...webhooks(10, 10));
+
+  const mount = unmount(place.files);
+  const failure: unknown = await trimAll().catch((error: unknown) => error);
+  mount();
+  expect(await listAll(store)).toHaveLength(20);
+  expect(failure).toMatchObject({ message: expect.stringContaining('no longer has the archive') });
+  await trimAll();
+  expect(await listAll(store)).toHaveLength(20);
+});
+
+test('an erasure stays due if the sweep has deleted its files only in the empty folder', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  let mount: (() => void) | undefined;
+  const probe = (point: FaultPoint): void => {
+    if (point === 'before-removal') mount ??= unmount(place.files);
+  };
+  const { sealAll, sweep, states } = await openArchiver(place, { probe });
+  const [position] = await saved(store, ...webhooks(0, 10));
+  await sealAll();
+  await store.erasure.erase(position!);
+
+  await sweep().catch(() => {});
+  mount?.();
+  expect((await states())[position!.partition]?.erasures).toBe(1);
+  await sweep();
+  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+});
