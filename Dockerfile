@@ -1,4 +1,4 @@
-# The image of one API instance: Node, the production dependencies and src/, run as an ordinary user.
+# The image of one API instance: Node, the production dependencies, src/ and the console, run as an ordinary user.
 # Digests are not pinned, because registries delete old ones.
 
 FROM node:24.21.0-slim AS dependencies
@@ -7,6 +7,15 @@ COPY package.json package-lock.json ./
 COPY src/package.json ./src/
 # No install scripts, because no production package needs one.
 RUN npm ci --workspace src --omit=dev --ignore-scripts --no-audit --no-fund
+
+FROM node:24.21.0-slim AS console
+WORKDIR /app
+COPY package.json package-lock.json tsconfig.json ./
+COPY console/package.json ./console/
+RUN npm ci --workspace console --ignore-scripts --no-audit --no-fund
+COPY client ./client
+COPY console ./console
+RUN node console/build.mjs
 
 FROM node:24.21.0-slim
 LABEL org.opencontainers.image.version=0.4.0
@@ -19,6 +28,7 @@ COPY src ./src
 # The push workers use it.
 COPY client/*.ts ./client/
 COPY docs/openapi.json ./docs/
+COPY --from=console /app/console/dist ./console/dist
 # A new volume gets the owner of this folder.
 RUN install -d -o node -g node /archive
 USER node

@@ -1,5 +1,5 @@
-// Builds what npm installs: the client in client/dist, and with --service the service in dist. Both need no other package
-// and run on Node 20. Plain JavaScript, because npm runs it on any Node, also in a fresh clone without packages.
+// Builds what npm installs: the client in client/dist, and with --service the console and the service in dist. They need
+// no other package and run on Node 20. Plain JavaScript, because npm runs it on any Node, also in a clone without packages.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -23,16 +23,16 @@ const PROGRAMS = [
 ];
 
 /** What the service reads besides JavaScript. */
-const FILES = ['ops', 'nginx.conf', 'docs/openapi.json', 'stack/bootstrap.sh', 'stack/watchdog.sh'];
-const SWAGGER_FILES = ['swagger-ui.css', 'swagger-ui-bundle.js', 'favicon-32x32.png', 'LICENSE', 'NOTICE'];
+const FILES = ['console/dist', 'ops', 'nginx.conf', 'docs/openapi.json', 'stack/bootstrap.sh', 'stack/watchdog.sh'];
+const SWAGGER_FILES = ['swagger-ui.css', 'swagger-ui-bundle.js', 'LICENSE', 'NOTICE'];
 
 const isService = process.argv.includes('--service');
 
 function installTools() {
-  if (['rolldown', 'typescript'].every((name) => existsSync(join(ROOT, 'node_modules', name)))) return;
+  if (['preact', 'rolldown', 'typescript'].every((name) => existsSync(join(ROOT, 'node_modules', name)))) return;
   // npm hands its own options on to scripts, such as those of the project that installs this one.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name)));
-  const options = ['--workspace=client', '--workspace=src', '--ignore-scripts', '--no-audit', '--no-fund'];
+  const options = ['--workspaces', '--ignore-scripts', '--no-audit', '--no-fund'];
   const { status } = spawnSync('npm', ['ci', ...options, '--loglevel=error'], {
     cwd: ROOT,
     env,
@@ -94,6 +94,7 @@ async function buildClient() {
 const isAsset = (path) => !/(\.ts|README\.md|package\.json)$/.test(path);
 
 async function buildService() {
+  execFileSync(process.execPath, [join(ROOT, 'console/build.mjs')], { stdio: ['ignore', 'ignore', 'inherit'] });
   rmSync(DIST, { recursive: true, force: true });
   const packages = await bundle(
     PROGRAMS.map((path) => `${path}.ts`),

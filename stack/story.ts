@@ -17,7 +17,9 @@ export function whatToTry(url: string, keys: Keys | null, files: UpFiles): strin
   const demo = IS_CHECKOUT
     ? `\n\n  # Send the same items many times in parallel, and count what was saved.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
-  return `${needsKey}Try this in another terminal:
+  return `The console is at ${url}
+
+${needsKey}Try this in another terminal:
 
   # 201: saved. Location has its URL.
   ${post}
@@ -28,9 +30,8 @@ export function whatToTry(url: string, keys: Keys | null, files: UpFiles): strin
   # List all items.
   ${curl} -i ${url}/v1/items
 ${examplesFor(files, url, curl)}
-  # The status page: rates, instances and Redis nodes. And what became of an item.
-  ${keys?.statusUrl ?? url}/status
-  ${url}/item${demo}${ownEntries(files, url)}`;
+  # The status page: rates, instances and Redis nodes.
+  ${keys?.statusUrl ?? url}/status${demo}${ownEntries(files, url)}`;
 }
 
 const isExample = ({ name }: { readonly name: string }): boolean => name === 'demo';

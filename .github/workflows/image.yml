@@ -11,6 +11,7 @@ on:
         package.json,
         package-lock.json,
         'src/**',
+        'console/**',
         docs/openapi.json,
         .github/workflows/image.yml,
       ]

@@ -68,12 +68,12 @@ export const serviceOperations: ZodOpenApiPathsObject = {
       },
     },
   },
-  '/': { get: page('getFrontPage', 'Front page') },
+  '/': { get: page('getFrontPage', 'The console, which is also at every address below /console') },
   '/docs': { get: page('getDocs', 'This document as an HTML page') },
   '/item': {
     get: itemPage('getSubscriptionsPage', 'How far subscriptions are'),
     post: {
-      ...itemPage('findItem', 'Find an item by its id, deduplication key or content'),
+      ...itemPage('findItem', 'Find an item by its id, its deduplication key or any text in it'),
       requestBody: {
         content: bodyOf('application/x-www-form-urlencoded', z.object({ text: z.string() }), {
           key: { text: 'evt_17' },

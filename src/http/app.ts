@@ -9,13 +9,14 @@ import fastify, {
 } from 'fastify';
 import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
 import { eventRoutes } from './events/event-routes.ts';
+import { consoleRoutes, fontRoutes } from './pages/console-routes.ts';
+import { documentRoutes } from './pages/document-routes.ts';
+import { problemPages } from './pages/problem-pages.ts';
+import { statusRoutes } from './pages/status-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
-import { documentRoutes } from './routes/document-routes.ts';
 import { feedRoute } from './routes/feed-route.ts';
 import { itemRoutes } from './routes/item-routes.ts';
 import { healthRoutes, metricsRoute } from './routes/ops-routes.ts';
-import { frontPage, problemPages } from './routes/problem-pages.ts';
-import { statusRoutes } from './routes/status-routes.ts';
 import { batchRoute } from './save/batch-route.ts';
 import { saveRoute } from './save/save-route.ts';
 import { collectAllowedMethods } from './response/allowed-methods.ts';
@@ -66,11 +67,12 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   await subscriptionRoutes(app, deps);
   documentRoutes(app);
   problemPages(app);
-  frontPage(app, { hasStatus: deps.status !== null, hasItems: deps.subscriptions !== null });
+  consoleRoutes(app);
+  fontRoutes(app);
   const showsReasons = (): boolean => deps.servesMetrics && deps.keys?.areRequired() !== true;
   healthRoutes(app, { ...deps, showsReasons });
   if (deps.servesMetrics) metricsRoute(app, deps);
-  statusRoutes(app, deps);
+  statusRoutes(app, deps, 'console');
   addAllowedMethods();
   return app;
 }
@@ -97,7 +99,10 @@ export async function buildOpsApp(
   problemPages(app);
   healthRoutes(app, { ...deps, showsReasons: () => true });
   metricsRoute(app, { ...deps, ...status });
-  if (status !== undefined) statusRoutes(app, status);
+  if (status !== undefined) {
+    statusRoutes(app, status, 'status');
+    fontRoutes(app);
+  }
   if (status?.targets !== undefined) allMetricsRoute(app, { ...status, targets: status.targets });
   addAllowedMethods();
   return app;

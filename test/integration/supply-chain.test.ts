@@ -51,16 +51,21 @@ test('every image has an exact version, the same wherever it is named', () => {
 });
 
 test('packages have exact versions, and their install scripts do not run in the image', () => {
-  const versions = ['package.json', 'client/package.json', 'src/package.json'].flatMap((path) => {
-    const { dependencies, devDependencies } = JSON.parse(read(path)) as Record<string, Record<string, string>>;
-    return Object.entries({ ...dependencies, ...devDependencies });
-  });
+  const versions = ['package.json', 'client/package.json', 'console/package.json', 'src/package.json'].flatMap(
+    (path) => {
+      const { dependencies, devDependencies } = JSON.parse(read(path)) as Record<string, Record<string, string>>;
+      return Object.entries({ ...dependencies, ...devDependencies });
+    },
+  );
   expect(versions.length).toBeGreaterThan(40);
   expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+(-[a-z0-9.]+)?$/.test(version))).toEqual([]);
   const installs = [...read('Dockerfile').matchAll(/^RUN (.*\b(?:npm|yarn|pnpm|npx|corepack)\b.*)$/gm)].map(
     ([, line]) => line,
   );
-  expect(installs).toEqual([expect.stringMatching(/^npm ci --workspace src --omit=dev --ignore-scripts /)]);
+  expect(installs).toEqual([
+    expect.stringMatching(/^npm ci --workspace src --omit=dev --ignore-scripts /),
+    expect.stringMatching(/^npm ci --workspace console --ignore-scripts /),
+  ]);
   const { packages } = JSON.parse(read('package-lock.json')) as {
     packages: Record<
       string,

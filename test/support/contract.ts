@@ -53,8 +53,8 @@ export function contractFaults(exchange: Exchange): string[] {
   const { method, status, headers, body } = exchange;
   // The service treats several slashes as one.
   const [path = ''] = exchange.url.replaceAll(/\/{2,}/g, '/').split('?', 1);
-  // The files of /docs are not documented.
-  if (path.startsWith('/docs/')) return [];
+  // The files of pages and the views of the console are not documented.
+  if (/^\/(docs\/|assets\/|console)/.test(path)) return [];
   // The status page and its data are not documented.
   if (/^\/status(\/|$)/.test(path)) return [];
   if (method === 'OPTIONS' && status === 204) {

@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { historyRoutes } from './item-history.ts';
-import { itemPage } from './item-page.ts';
+import { itemPage } from '../pages/item-page.ts';
 import { logWarnings } from './log-warnings.ts';
 import { pullRoutes } from './pull-routes.ts';
 import { stateRoutes } from './state-routes.ts';

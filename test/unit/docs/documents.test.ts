@@ -9,7 +9,7 @@ import { settingsTable } from '../../support/settings-table.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const exists = (path: string): boolean => existsSync(join(ROOT, path));
-const PAGES = globSync(['*.md', 'client/*.md', 'docs/**/*.md', 'ops/**/*.md'], { cwd: ROOT });
+const PAGES = globSync(['*.md', 'client/*.md', 'console/*.md', 'docs/**/*.md', 'ops/**/*.md'], { cwd: ROOT });
 
 /** The text without its code, where brackets are not links. */
 const textOf = (page: string): string =>
@@ -83,7 +83,13 @@ test('the second set of the runbook shares nothing that only one can have', () =
 
 // openapi.test.ts compares that of the OpenAPI document.
 test('the packages, the image, the Helm chart and the CHANGELOG have the same version', () => {
-  const packages = ['package.json', 'client/package.json', 'src/package.json', 'package-lock.json'];
+  const packages = [
+    'package.json',
+    'client/package.json',
+    'console/package.json',
+    'src/package.json',
+    'package-lock.json',
+  ];
   const chart = read('ops/kubernetes/Chart.yaml').matchAll(/^(?:version|appVersion): (.+)$/gm);
   const versions = [
     ...packages.map((path) => (JSON.parse(read(path)) as { version: string }).version),

@@ -11,8 +11,8 @@ const { version } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8
 const document = openApiDocument(version);
 const service = await sharedTestApp();
 
-/** Files of the page at /docs, which are not part of the API. */
-const PARTS_OF_DOCS = /^GET \/docs\//;
+/** Files of pages and views of the console, which are not part of the API. */
+const PARTS_OF_PAGES = /^GET \/(docs\/|assets\/|console)/;
 
 test('docs/openapi.json is up to date ("npm run openapi" updates it)', async () => {
   await expect(`${JSON.stringify(document, null, 2)}\n`).toMatchFileSnapshot('../../../docs/openapi.json');
@@ -27,8 +27,10 @@ test('/openapi.json returns it', async () => {
 test('/docs and its files refer to no other host', async () => {
   const page = await service.get('/docs');
   expect(page.headers['content-type']).toBe('text/html; charset=utf-8');
-  const parts = [...page.body.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, url]) => url ?? '');
-  expect(parts).toHaveLength(5);
+  const parts = [...page.body.matchAll(/<(?:script src|link rel="stylesheet" href)="([^"]+)"/g)].map(
+    ([, url]) => url ?? '',
+  );
+  expect(parts).toHaveLength(4);
   for (const url of parts) {
     expect(url).toMatch(/^\/docs\//);
     expect((await service.get(url)).statusCode, url).toBe(200);
@@ -56,7 +58,7 @@ describe('it names', () => {
       Object.keys(operations).map((method) => `${method.toUpperCase()} ${path}`),
     );
     expect(served).toContain('GET /v1/items/{id}');
-    expect(served.filter((route) => !PARTS_OF_DOCS.test(route)).toSorted()).toEqual(documented.toSorted());
+    expect(served.filter((route) => !PARTS_OF_PAGES.test(route)).toSorted()).toEqual(documented.toSorted());
   });
 
   test('every problem', () => {

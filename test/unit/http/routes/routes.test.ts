@@ -13,7 +13,7 @@ const linksOf = (html: string): string[] => [...html.matchAll(/href="(\/[^"]*)"/
 test('GET / links to the other pages', async () => {
   const { body, headers } = await service.get('/');
   expect(headers['content-type']).toBe('text/html; charset=utf-8');
-  expect(linksOf(body)).toEqual(['/item', '/docs', '/openapi.json', '/problems']);
+  expect(linksOf(body)).toEqual(expect.arrayContaining(['/item', '/docs', '/openapi.json', '/problems']));
   for (const link of linksOf(body)) expect((await service.get(link)).statusCode).toBe(200);
 });
 
@@ -49,7 +49,7 @@ test('while draining every response closes its connection', async () => {
 
 test('/problems links to a page for each problem, with its status and advice', async () => {
   const { body } = await service.get('/problems');
-  expect(linksOf(body)).toEqual(Object.keys(PROBLEMS).map((slug) => `/problems/${slug}`));
+  expect(linksOf(body.slice(body.indexOf('<main')))).toEqual(Object.keys(PROBLEMS).map((slug) => `/problems/${slug}`));
   for (const [slug, { status, title, advice }] of Object.entries(PROBLEMS)) {
     const answer = await service.get(`/problems/${slug}`);
     expect(answer.headers['content-type']).toBe('text/html; charset=utf-8');

@@ -1,8 +1,9 @@
 // /status over a socket: the page, its events, the limit of viewers, and shutdown.
+import { hash } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
-import { MAX_STATUS_VIEWERS } from '../../../../src/http/routes/status-routes.ts';
+import { MAX_STATUS_VIEWERS } from '../../../../src/http/pages/status-routes.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { StatusBoard } from '../../../../src/status/board.ts';
 import { readReport, type Snapshot } from '../../../../src/status/report.ts';
@@ -29,26 +30,29 @@ afterEach(stop);
 
 const becomes = (condition: () => boolean, what: string) => waitFor(condition, { everyMs: 1, what });
 
-test.each([
-  ['/status', 'text/html; charset=utf-8', '<!doctype html>'],
-  ['/status/page.js', 'text/javascript; charset=utf-8', '/status/events'],
-  ['/status/page.css', 'text/css; charset=utf-8', 'font'],
-])('%s has its content type, can be cached, and is neither logged nor measured', async (path, type, part) => {
-  const answer = await service.get(path);
-  expect([answer.statusCode, answer.headers['content-type']]).toEqual([200, type]);
-  expect(answer.body).toContain(part);
+test('the page can be cached, and is neither logged nor measured', async () => {
+  const answer = await service.get('/status');
+  expect([answer.statusCode, answer.headers['content-type']]).toEqual([200, 'text/html; charset=utf-8']);
   expect(answer.headers).toMatchObject({ 'x-content-type-options': 'nosniff', 'cache-control': 'no-cache' });
-  expect((await service.get(path, { 'if-none-match': String(answer.headers['etag']) })).statusCode).toBe(304);
+  expect((await service.get('/status', { 'if-none-match': String(answer.headers['etag']) })).statusCode).toBe(304);
   expect(service.lines().filter(({ level, msg }) => msg === 'request' && level !== 'debug')).toEqual([]);
   expect(await service.metrics.registry.metrics()).not.toMatch(/route="\/status[^"]*",status_code="(200|304)"/);
 });
 
-test('the front page leads to it, and it can run only its own script and connect only to its own origin', async () => {
-  expect((await service.get('/')).body).toContain('<a href="/status">');
-  const policy = String((await service.get('/status')).headers['content-security-policy']);
-  expect(policy).toMatch(/^default-src 'none'; script-src 'self';.*frame-ancestors 'none'/);
-  expect(policy).not.toMatch(/\*|https?:|unsafe/);
-});
+test.each(['/status', '/', '/console/events/1-0-0', '/item', '/problems'])(
+  '%s needs no file of its version, and can run only its own script and connect only to its own origin',
+  async (path) => {
+    const { body, headers } = await service.get(path);
+    const policy = String(headers['content-security-policy']);
+    expect(policy).toMatch(/^default-src 'none';.*frame-ancestors 'none'$/);
+    expect(policy).not.toMatch(/\*|https?:|unsafe|(script|style)-src[^;]*'self'/);
+    expect(body).not.toMatch(/<script src|<link rel="stylesheet"/);
+    const parts = [...body.matchAll(/<(style|script)[^>]*>([^]*?)<\/\1>/g)];
+    expect(parts.length).toBeGreaterThan(0);
+    for (const [, kind, text = ''] of parts)
+      expect(policy).toContain(`${kind}-src 'sha256-${hash('sha256', text, 'base64')}'`);
+  },
+);
 
 test('events arrive in order, each with the complete state', async () => {
   await using stream = await EventStream.open(url);
@@ -111,7 +115,7 @@ test.each([
   ['clients', buildApp],
   ['operators', (deps: Parameters<typeof buildApp>[0]) => buildOpsApp(deps, deps)],
 ])('the port of %s has it only if configured', async (_name, build) => {
-  const paths = ['/status', '/status/page.js', '/status/events'];
+  const paths = ['/status', '/status/events'];
   await using without = await createTestApp({ status: null }, build);
   await using withIt = await createTestApp({ status: board }, build);
   expect((await withIt.get('/status')).statusCode).toBe(200);

@@ -272,7 +272,7 @@ describe('the pages for items of any sender', () => {
     const { body, headers } = await service.get(`/item/${id}`);
     expect(headers['cache-control']).toBe('no-store');
     expect(headers['content-security-policy']).toContain("default-src 'none'");
-    expect(body).toContain('Sent again 3 times, last 2025-11-21T08:00:05.000Z, 1 of them with another content.');
+    expect(body).toMatch(/repeated it 3 times, last at .*2025-11-21 08:00:05 UTC.* Repeats with another content: 1\./);
     expect(body).toContain('<td>shop<td>unread');
     expect(body).toContain('&lt;b&gt;bold&lt;/b&gt;');
     expect(body).not.toContain('<script');
@@ -286,7 +286,33 @@ describe('the pages for items of any sender', () => {
     const { body } = await service.get('/item');
     expect(body).toMatch(/<td>pushed<td>stopped: No push workers run\./);
     expect(body).toMatch(/<td>shop<td>active<td><td>0<td>0<td>0<td>1<td>0<td>/);
-    expect(body).toContain(`<li><a href="/item/${id}">${id}</a> no &lt;b&gt;customer&lt;/b&gt;`);
+    expect(body).toContain(`<td><a href="/item/${id}">${id}</a><td>no &lt;b&gt;customer&lt;/b&gt;`);
+  });
+
+  test('find one by any text in it, also with a space after it', async () => {
+    const ids = [await saved({ content: { order: 4711 } }), await saved({ content: '<i>4711', dedupKey: 'evt_1' })];
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const search = async (text: string) =>
+      (await service.post(new URLSearchParams({ text }).toString(), headers, '/item')).body;
+    const list = await search('4711');
+    for (const id of ids) expect(list).toContain(`/item/${id}`);
+    expect(list).not.toContain('<i>');
+    expect(await search('evt_1 ')).toContain(`<h1>Item ${ids[1]}</h1>`);
+  });
+
+  test('lead to every parked item, however many there are', async () => {
+    const ids = [];
+    for (let order = 0; order < 45; order++) {
+      ids.push(deliveries.save(`${order}`).id);
+      await settle('shop', { park: [{ receipt: (await take('shop')).receipt, error: 'no currency' }] });
+    }
+    const listed = [];
+    for (let path: string | undefined = '/item'; path !== undefined;) {
+      const body: string = (await service.get(path)).body;
+      listed.push(...[...body.matchAll(/<tr><td><a href="\/item\/([^"]+)"/g)].map(([, id]) => id));
+      path = /href="([^"]+)">Newer ones/.exec(body)?.[1]?.replaceAll('&amp;', '&');
+    }
+    expect(listed).toEqual(ids);
   });
 
   test('accept an API key as the password of a browser, which no other route does', async () => {

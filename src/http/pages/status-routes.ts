@@ -1,5 +1,4 @@
-// GET /status: the status page. GET /status/events: its data, once a second as server-sent events.
-import { readFileSync } from 'node:fs';
+// GET /status: the overview of the console. GET /status/events: its data, once a second as server-sent events.
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import type { Watch } from '../../status/board.ts';
@@ -7,23 +6,23 @@ import type { StatusDeps } from '../app-deps.ts';
 import { installChecks } from '../server/checks.ts';
 import { checkHost } from '../access/known-hosts.ts';
 import { ProblemError } from '../response/problems.ts';
-import { EVENT_HEADERS, fixedResponse, HTML, sendEvents } from '../response/responses.ts';
-import { SCRIPT_PAGE_HEADERS } from './document-routes.ts';
+import { EVENT_HEADERS, sendEvents } from '../response/responses.ts';
+import { consolePage } from './console-routes.ts';
 
 /** Viewers of the status page at one instance. Each gets a few kilobytes a second. */
 export const MAX_STATUS_VIEWERS = 50;
 
-const fileOf = (name: string): string => readFileSync(new URL(`status-page/${name}`, import.meta.url), 'utf8');
-
 /** Registers the routes. They are not measured, so that viewing the page does not change its figures. */
-export function statusRoutes(app: FastifyInstance, { status, allowedHosts, times }: StatusDeps): void {
+export function statusRoutes(
+  app: FastifyInstance,
+  { status, allowedHosts, times }: StatusDeps,
+  mode: 'console' | 'status',
+): void {
   if (status === null) return;
   // The page needs no API key.
   installChecks(app, [checkHost(allowedHosts)]);
   const config = { isProbe: true };
-  app.get('/status', { config }, fixedResponse(HTML, fileOf('page.html'), SCRIPT_PAGE_HEADERS));
-  app.get('/status/page.js', { config }, fixedResponse('text/javascript; charset=utf-8', fileOf('page.js')));
-  app.get('/status/page.css', { config }, fixedResponse('text/css; charset=utf-8', fileOf('page.css')));
+  app.get('/status', { config }, consolePage(mode));
 
   app.get('/status/events', { config }, async (request, reply) => {
     void reply.headers({ ...EVENT_HEADERS, 'x-content-type-options': 'nosniff' });

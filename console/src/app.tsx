@@ -1,0 +1,130 @@
+// Signs in, and chooses the view for the address.
+import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
+import { Bar } from './bar.tsx';
+import { EventView } from './event/event-view.tsx';
+import { EventsView } from './events/events-view.tsx';
+import { OverviewView, StatusView } from './overview/overview-view.tsx';
+import { eventsPath, type Place, usePlace } from './router.ts';
+import {
+  forgetKey,
+  isUnauthorized,
+  KEY_REJECTED,
+  messageOf,
+  openSession,
+  type Session,
+  SessionContext,
+  storedKey,
+  useSession,
+} from './session.ts';
+import { SignIn } from './sign-in.tsx';
+import { SourcesView, SourceView } from './sources/sources-view.tsx';
+import { SubscriptionView } from './subscriptions/subscription-view.tsx';
+import { SubscriptionsView } from './subscriptions/subscriptions-view.tsx';
+import { Messages } from './ui/actions.tsx';
+import { Loaded } from './ui/loaded.tsx';
+import { Empty, HasLinks, Heading, Notice } from './ui/parts.tsx';
+import { useData } from './use-data.ts';
+
+type Visit = { readonly session: Session | null; readonly wasRejected: boolean };
+
+async function resume(): Promise<Visit> {
+  const key = storedKey();
+  try {
+    return { session: await openSession(key), wasRejected: false };
+  } catch (error) {
+    if (!isUnauthorized(error)) throw error;
+    forgetKey();
+    return { session: null, wasRejected: key !== null };
+  }
+}
+
+export function App() {
+  const place = usePlace();
+  const resumed = useData('visit', resume, null);
+  const [changed, setChanged] = useState<Visit>();
+  const visit = changed ?? resumed.value;
+  const session = visit?.session ?? null;
+  function signOut(wasRejected: boolean): void {
+    forgetKey();
+    setChanged({ session: null, wasRejected });
+  }
+  useEffect(() => {
+    const onRejected = (): void => signOut(true);
+    addEventListener(KEY_REJECTED, onRejected);
+    return () => removeEventListener(KEY_REJECTED, onRejected);
+  }, []);
+
+  const signedIn = ({ wasRejected }: Visit) =>
+    session === null ? (
+      <SignIn wasRejected={wasRejected} onSession={(opened) => setChanged({ session: opened, wasRejected: false })} />
+    ) : (
+      <View key={`${place.section}/${place.name}`} place={place} />
+    );
+  return (
+    <SessionContext.Provider value={session}>
+      <Bar place={place} session={session} onSignOut={() => signOut(false)} />
+      <main class="page" id="main" tabIndex={-1}>
+        {place.isStatusPage ? <StatusView /> : <Loaded data={{ ...resumed, value: visit }}>{signedIn}</Loaded>}
+      </main>
+      <Messages />
+    </SessionContext.Provider>
+  );
+}
+
+/** On the port of operators, which has no API. */
+export const StatusApp = () => (
+  <>
+    <header class="bar">
+      <div class="bar-inner">
+        <span class="brand">Item integration</span>
+      </div>
+    </header>
+    <main class="page">
+      <HasLinks.Provider value={false}>
+        <StatusView />
+      </HasLinks.Provider>
+    </main>
+  </>
+);
+
+function View({ place }: { readonly place: Place }) {
+  const { access } = useSession();
+  const [failure] = useErrorBoundary();
+  const { section, name } = place;
+  if (failure !== undefined)
+    return <Notice tone="bad">This view has failed. {messageOf(failure)} Load the page again.</Notice>;
+  if (!access.may.read) {
+    return (
+      <Nothing title="This key cannot read events">
+        It has the scopes {access.scopes.join(', ')}. Sign out, and use a key with <code>items:read</code>.
+      </Nothing>
+    );
+  }
+  switch (section) {
+    case 'events':
+      return name === null ? <EventsView place={place} /> : <EventView id={name} place={place} />;
+    case 'subscriptions':
+      return name === null ? <SubscriptionsView /> : <SubscriptionView name={name} place={place} />;
+    case 'sources':
+      return name === null ? <SourcesView /> : <SourceView name={name} place={place} />;
+    case 'overview':
+      return <OverviewView />;
+    default:
+      return (
+        <Nothing title="There is no such page">
+          <a href={eventsPath()}>Go to the events</a>
+        </Nothing>
+      );
+  }
+}
+
+const Nothing = ({ title, children }: Parameters<typeof Empty>[0]) => (
+  <>
+    <Heading title="Console" />
+    <div class="card">
+      <Empty icon="alert" title={title}>
+        <p>{children}</p>
+      </Empty>
+    </div>
+  </>
+);

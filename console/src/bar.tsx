@@ -1,0 +1,109 @@
+// The bar at the top: sections, the search box, and who is signed in.
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { eventsPath, go, pathTo, type Place } from './router.ts';
+import type { Session } from './session.ts';
+import { Icon } from './ui/icon.tsx';
+
+const SECTIONS = { events: 'Events', subscriptions: 'Subscriptions', sources: 'Sources', overview: 'Overview' };
+/** An address has limited room, and the beginning of a longer body finds it as well. */
+const MAX_SEARCHED = 100_000;
+export const SEARCH_AGAIN = 'search-again';
+
+type Props = { readonly place: Place; readonly session: Session | null; readonly onSignOut: () => void };
+
+export function Bar({ place, session, onSignOut }: Props) {
+  const access = session?.access;
+  return (
+    <header class="bar">
+      <button class="button skip" onClick={() => document.getElementById('main')?.focus()}>
+        Skip to the content
+      </button>
+      <div class="bar-inner">
+        <a class="brand" href={eventsPath()}>
+          <span>Item integration</span>
+        </a>
+        <nav class="sections" aria-label="Sections">
+          {Object.entries(SECTIONS).map(([section, title]) => (
+            <a key={section} href={pathTo(section)} aria-current={section === place.section ? 'page' : undefined}>
+              {title}
+            </a>
+          ))}
+          <a href="/docs">API</a>
+        </nav>
+        {access?.may.read && <SearchBox searched={place.searched} />}
+        {access?.needsKey && (
+          <div class="account">
+            <span title={`Scopes: ${access.scopes.join(', ')}`}>
+              {access.space !== null && <span class="muted">{access.space} / </span>}
+              {access.client}
+            </span>
+            <button class="button" onClick={onSignOut}>
+              Sign out
+            </button>
+          </div>
+        )}
+      </div>
+    </header>
+  );
+}
+
+/** A field has only one line. */
+const oneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ');
+
+/** Always searches all events: a forgotten filter must not hide the one that is wanted. */
+function search(text: string): void {
+  const path = eventsPath({}, text.trim().slice(0, MAX_SEARCHED));
+  if (location.href.endsWith(path)) dispatchEvent(new Event(SEARCH_AGAIN));
+  else go(path);
+}
+
+/** The field would lose the line breaks of a pasted body. */
+function searchPastedLines(event: ClipboardEvent): void {
+  const pasted = event.clipboardData?.getData('text/plain').trim() ?? '';
+  if (!pasted.includes('\n')) return;
+  event.preventDefault();
+  search(pasted);
+}
+
+function SearchBox({ searched }: { readonly searched: string }) {
+  const field = useRef<HTMLInputElement>(null);
+  const [typed, setTyped] = useState<string | null>(null);
+  useEffect(() => setTyped(null), [searched]);
+  useEffect(() => {
+    function focusOnKey(event: KeyboardEvent): void {
+      const isTyping = (event.target as Element).closest('input, select, textarea') !== null;
+      const isShortcut = event.key === 'k' ? event.metaKey || event.ctrlKey : event.key === '/' && !isTyping;
+      if (!isShortcut) return;
+      event.preventDefault();
+      field.current?.select();
+      field.current?.focus();
+    }
+    addEventListener('keydown', focusOnKey);
+    return () => removeEventListener('keydown', focusOnKey);
+  }, []);
+  return (
+    <form
+      class="search"
+      role="search"
+      onSubmit={(event) => {
+        event.preventDefault();
+        search(typed ?? searched);
+      }}
+    >
+      <Icon name="search" />
+      <input
+        ref={field}
+        class="field"
+        type="search"
+        aria-label="Search events"
+        placeholder="Search an order number, e-mail, id or any text"
+        autocomplete="off"
+        spellcheck={false}
+        value={typed ?? oneLine(searched)}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+        onPaste={searchPastedLines}
+      />
+      <kbd aria-hidden="true">/</kbd>
+    </form>
+  );
+}

@@ -1,0 +1,135 @@
+// The content of an event, and the request as it came.
+import { useMemo, useState } from 'preact/hooks';
+import { bytes, number } from '../format.ts';
+import { Action, Choice, copy } from '../ui/actions.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Badge, Card } from '../ui/parts.tsx';
+import { textOf } from './curl.ts';
+import { JsonTree } from './json-tree.tsx';
+import { LongText, patternFor } from './marked-text.tsx';
+import type { StoredEvent } from './stored-event.ts';
+
+const TABS = [
+  ['content', 'Formatted'],
+  ['request', 'Request'],
+] as const;
+const UNFOLDED_LINES = 400;
+const TEXT_LENGTH = 30_000;
+const MAX_FIELDS = 500;
+
+type Props = { readonly event: StoredEvent; readonly pattern: RegExp | null };
+
+export function ContentCard({ event, searched }: { readonly event: StoredEvent; readonly searched: string }) {
+  const [tab, setTab] = useState<'content' | 'request'>('content');
+  const [isFolded, setFolded] = useState(false);
+  const pattern = useMemo(() => patternFor(searched), [searched]);
+  const text = useMemo(() => (event.json.startsWith('"') ? (JSON.parse(event.json) as string) : null), [event]);
+  const actions = (
+    <>
+      {tab === 'content' && text === null && (
+        <button class="quiet" onClick={() => setFolded(!isFolded)}>
+          {isFolded ? 'Unfold' : 'Fold'}
+        </button>
+      )}
+      <Action icon="copy" label="Copy the content" run={() => copy(text ?? event.json, 'the content')} />
+      <button class="quiet" aria-label="Download the body" title="Download the body" onClick={() => download(event)}>
+        <Icon name="download" />
+      </button>
+      <Choice label="View" options={TABS} value={tab} onChange={setTab} />
+    </>
+  );
+  return (
+    <Card title="Content" note={bytes(event.summary.sizeBytes)} actions={actions}>
+      <div
+        class="content"
+        tabIndex={0}
+        role="group"
+        aria-label={tab === 'content' ? 'Formatted content' : 'Request as it came'}
+      >
+        {tab === 'request' && <Request event={event} pattern={pattern} />}
+        {tab === 'content' && text === null && (
+          <JsonTree text={event.json} pattern={pattern} maxLines={isFolded ? 0 : UNFOLDED_LINES} />
+        )}
+        {tab === 'content' && text !== null && <Text event={event} text={text} pattern={pattern} />}
+      </div>
+    </Card>
+  );
+}
+
+function Text({ event, text, pattern }: Props & { readonly text: string }) {
+  const isForm = event.original.headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
+  // Tools such as curl give any text this type.
+  if (isForm && /^[^\s={]+=/.test(text)) return <Pairs pairs={[...new URLSearchParams(text)]} pattern={pattern} />;
+  return (
+    <pre>
+      <LongText text={text} pattern={pattern} firstLength={TEXT_LENGTH} />
+    </pre>
+  );
+}
+
+function Pairs({ pairs, pattern }: { readonly pairs: readonly [string, string][]; readonly pattern: RegExp | null }) {
+  return (
+    <>
+      <dl class="pairs">
+        {pairs.slice(0, MAX_FIELDS).map(([name, value], index) => (
+          <div key={index}>
+            <dt>
+              <LongText text={name} pattern={pattern} firstLength={200} />
+            </dt>
+            <dd>
+              <LongText text={value} pattern={pattern} firstLength={400} />
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {pairs.length > MAX_FIELDS && (
+        <p class="muted">{number(pairs.length - MAX_FIELDS)} more fields are under Request.</p>
+      )}
+    </>
+  );
+}
+
+function Request({ event: { original, sourcePath }, pattern }: Props) {
+  const { method, query, headers, body, withheld, isReconstructed, isVerified } = original;
+  const text = useMemo(() => textOf(body), [body]);
+  return (
+    <div class="stack">
+      {isReconstructed ? (
+        <p class="muted">No request was kept for this event, so this one is made from its content.</p>
+      ) : (
+        <div class="row">
+          <code>
+            <b>{method}</b> {sourcePath}
+            {query !== '' && `?${query}`}
+          </code>
+          {isVerified && (
+            <Badge tone="good" icon="check">
+              Sender verified
+            </Badge>
+          )}
+        </div>
+      )}
+      <h3>Headers</h3>
+      <Pairs pairs={Object.entries(headers)} pattern={pattern} />
+      {withheld.length > 0 && <p class="muted">Credentials that were not stored: {withheld.join(', ')}.</p>}
+      <h3>Body</h3>
+      {text === null ? (
+        <p class="muted">
+          These {bytes(body.length)} are compressed or not UTF-8. Download them to see them as they came.
+        </p>
+      ) : (
+        <pre>
+          <LongText text={text} pattern={pattern} firstLength={TEXT_LENGTH} />
+        </pre>
+      )}
+    </div>
+  );
+}
+
+/** With a type and a name that no program runs or shows as a page. */
+function download({ summary, original }: StoredEvent): void {
+  const href = URL.createObjectURL(new Blob([original.body.slice()], { type: 'application/octet-stream' }));
+  const ending = textOf(original.body) === null ? 'bin' : 'txt';
+  Object.assign(document.createElement('a'), { href, download: `${summary.id}.${ending}` }).click();
+  URL.revokeObjectURL(href);
+}

@@ -1,0 +1,129 @@
+// What became of an event in each subscription, why, and the buttons that change it.
+import { useState } from 'preact/hooks';
+import type { AttemptEntry, ItemAction, Timeline, TimelineDelivery } from '../../../client/index.ts';
+import { pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
+import { Answer } from '../ui/answer.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Card, Empty } from '../ui/parts.tsx';
+import { byUrgency, type DeliveryStatus, lookOf, StatusBadge, statusOf } from '../ui/status.tsx';
+import { Ago } from '../ui/time.tsx';
+
+const DONE: Readonly<Record<string, string>> = {
+  resent: 'Sent again to',
+  parked: 'Parked in',
+  dropped: 'Dropped from',
+};
+const WHY_NOT: Readonly<Record<string, string>> = {
+  leased: 'a worker has it now',
+  unread: 'nobody has taken it yet, and it comes in its turn',
+  queued: 'it waits for an earlier event with the same order key',
+  finished: 'it is finished already',
+  'not-wanted': 'the filter of the subscription leaves it out',
+  'not-found': 'it was erased, or its content has expired',
+  'too-many-parked': 'the subscription has too many parked events',
+};
+
+export function DeliveriesCard({ timeline }: { readonly timeline: Timeline }) {
+  const deliveries = timeline.deliveries.map((delivery) => ({ ...delivery, status: statusOf(delivery) }));
+  // The order of the first moment stays, so that a button does not move away when it has worked.
+  const [order] = useState(() => deliveries.toSorted(byUrgency).map(({ subscription }) => subscription));
+  const all = deliveries.toSorted((a, b) => order.indexOf(a.subscription) - order.indexOf(b.subscription));
+  const wanted = all.filter(({ status }) => status !== 'filtered');
+  const filtered = all.filter(({ status }) => status === 'filtered').map(({ subscription }) => subscription);
+  return (
+    <Card title="Subscriptions">
+      {wanted.length === 0 && (
+        <Empty title="No subscription wants this event">
+          <p>It is saved, but nobody gets it.</p>
+        </Empty>
+      )}
+      {wanted.map((one) => (
+        <Delivery key={one.subscription} timeline={timeline} {...one} />
+      ))}
+      {filtered.length > 0 && <p class="card-foot muted">Filtered out by {filtered.join(', ')}.</p>}
+    </Card>
+  );
+}
+
+type DeliveryProps = TimelineDelivery & { readonly status: DeliveryStatus; readonly timeline: Timeline };
+
+function Delivery({ timeline, subscription, status, dueAt, actions }: DeliveryProps) {
+  const { client } = useSession();
+  const [asking, setAsking] = useState<ItemAction | null>(null);
+  const needsHelp = status === 'parked' || status === 'failing';
+  const last = timeline.entries.findLast(
+    (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
+  );
+  async function act(action: ItemAction): Promise<Message> {
+    const target = client.subscription(subscription);
+    const [result] = await target[action](timeline.id).finally(() => setAsking(null));
+    const outcome = result?.outcome ?? 'not-found';
+    const done = DONE[outcome];
+    return done === undefined
+      ? bad(`Nothing was changed: ${WHY_NOT[outcome] ?? outcome}.`)
+      : good(`${done} ${subscription}.`);
+  }
+  const ask = (action: ItemAction, icon: 'send' | 'trash', text: string) => (
+    <button class="button" onClick={() => setAsking(action)}>
+      <Icon name={icon} />
+      {text}
+    </button>
+  );
+  return (
+    <div class="entry" role="group" aria-label={subscription}>
+      <div class="entry-head">
+        <div>
+          <div class="row">
+            <a class="name" href={pathTo('subscriptions', subscription)}>
+              {subscription}
+            </a>
+            <StatusBadge status={status} />
+          </div>
+          <p class="muted">
+            {lookOf(status).meaning}
+            {status === 'failing' && dueAt !== null && [' The next is due ', <Ago key="due" at={dueAt} />, '.']}
+          </p>
+        </div>
+        <div class="row">
+          {actions.includes('resend') &&
+            (status === 'delivered' ? (
+              ask('resend', 'send', 'Send again')
+            ) : (
+              <Action icon="send" kind={needsHelp ? 'primary' : 'plain'} run={() => act('resend')}>
+                Send again
+              </Action>
+            ))}
+          {actions.includes('park') && (
+            <Action icon="pause" run={() => act('park')}>
+              Park
+            </Action>
+          )}
+          {actions.includes('drop') && ask('drop', 'trash', 'Drop')}
+        </div>
+      </div>
+      {needsHelp && last !== undefined && <Answer {...last} />}
+      {asking !== null && (
+        <Dialog
+          title={asking === 'drop' ? `Drop this event from ${subscription}?` : 'Send it a second time?'}
+          onClose={() => setAsking(null)}
+        >
+          <p>
+            {asking === 'drop'
+              ? `It is not delivered to ${subscription}. The event stays saved, and you can still send it later.`
+              : `${subscription} has already confirmed this event. It comes with the same id, so a consumer that skips known ids does nothing, and any other handles it twice.`}
+          </p>
+          <div class="row end">
+            <button class="button" onClick={() => setAsking(null)}>
+              Cancel
+            </button>
+            <Action kind={asking === 'drop' ? 'danger' : 'primary'} run={() => act(asking)}>
+              {asking === 'drop' ? 'Drop' : 'Send again'}
+            </Action>
+          </div>
+        </Dialog>
+      )}
+    </div>
+  );
+}

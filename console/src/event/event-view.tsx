@@ -1,0 +1,113 @@
+// One event on one page.
+import { dateAndTime } from '../format.ts';
+import { titleOf } from '../events/event-table.tsx';
+import { eventsPath, pathTo, type Place } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Action, copy, Copyable } from '../ui/actions.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Empty, Facts, Heading } from '../ui/parts.tsx';
+import { Ago } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { ContentCard } from './content-card.tsx';
+import { curlFor } from './curl.ts';
+import { DeliveriesCard } from './deliveries-card.tsx';
+import { loadEvent, requestOf, type StoredEvent } from './stored-event.ts';
+import { TimelineCard } from './timeline-card.tsx';
+
+export function EventView({ id, place: { searched } }: { readonly id: string; readonly place: Place }) {
+  const session = useSession();
+  const stored = useData(id, (signal) => loadEvent(session, id, signal), null);
+  const timeline = useData(id, (signal) => session.client.timeline(id, { signal }), LIVE_MS);
+  const parent = [searched === '' ? 'Events' : 'Search results', eventsPath({}, searched)] as const;
+  const event = stored.value;
+  if (timeline.value === null) {
+    return (
+      <>
+        <Heading title="No such event" parent={parent} />
+        <div class="card">
+          <Empty icon="search" title="No event has this id">
+            <p>
+              It may have been erased, or belong to another space than your key. The search also finds keys and order
+              numbers.
+            </p>
+          </Empty>
+        </div>
+      </>
+    );
+  }
+  return (
+    <>
+      <Heading
+        title={event ? titleOf(event.summary) : 'Event'}
+        parent={parent}
+        about={event && <span class="preview">{event.summary.preview}</span>}
+      >
+        <Action icon="link" run={() => copy(`${location.origin}${pathTo('events', id)}`, 'the link to this event')}>
+          Copy link
+        </Action>
+        {event && (
+          <Action
+            icon="terminal"
+            run={() => copy(curlFor(requestOf(event, session.access.needsKey)), 'the request as a curl command')}
+          >
+            Copy as curl
+          </Action>
+        )}
+      </Heading>
+      {event && <EventFacts {...event} />}
+      <div class="columns">
+        <div class="stack">
+          <Loaded data={timeline}>
+            {(loaded) =>
+              loaded && (
+                <>
+                  <DeliveriesCard timeline={loaded} />
+                  <TimelineCard timeline={loaded} source={event?.summary.source} />
+                </>
+              )
+            }
+          </Loaded>
+        </div>
+        <div class="stack sticks">
+          <Loaded data={stored}>
+            {(loaded) =>
+              loaded ? (
+                <ContentCard event={loaded} searched={searched} />
+              ) : (
+                <div class="card">
+                  <Empty icon="clock" title="Its content has expired">
+                    <p>The service still recognises a repeat of this event.</p>
+                  </Empty>
+                </div>
+              )
+            }
+          </Loaded>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function EventFacts({ summary: { id, source, createdAt, dedupKey }, sourcePath }: StoredEvent) {
+  const received = (
+    <>
+      {dateAndTime(Date.parse(createdAt))}{' '}
+      <span class="muted">
+        <Ago at={createdAt} />
+      </span>
+    </>
+  );
+  const sender = <a href={sourcePath === null ? eventsPath({ source }) : pathTo('sources', source)}>{source}</a>;
+  return (
+    <div class="card">
+      <Facts
+        facts={[
+          ['Source', sender],
+          ['Received', received],
+          ['Deduplication key', dedupKey !== null && <Copyable text={dedupKey} what="the key" />],
+          ['Id', <Copyable key="id" text={id} what="the id" />],
+        ]}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,48 @@
+// Loads what never changes about an event: its content, and the request that it came with.
+import type { EventSummary, Original } from '../../../client/index.ts';
+import type { Session } from '../session.ts';
+import type { CurlRequest } from './curl.ts';
+import { membersOf, wholeOf } from './json-text.ts';
+
+export type StoredEvent = {
+  readonly summary: EventSummary;
+  /** The content as JSON, exactly as it is stored. */
+  readonly json: string;
+  readonly original: Original;
+  /** The address of its source; null if it is from an API client. */
+  readonly sourcePath: string | null;
+};
+
+/** Null if there is no such event, or if its content has expired. */
+export async function loadEvent(
+  { client, textClient }: Session,
+  id: string,
+  signal: AbortSignal,
+): Promise<StoredEvent | null> {
+  const [summary, item, original, sources] = await Promise.all([
+    client.event(id, { signal }),
+    textClient.get(id, { signal }) as Promise<unknown>,
+    client.original(id, { signal }),
+    client.sources({ signal }),
+  ]);
+  if (summary === null || typeof item !== 'string' || original === null) return null;
+  const content = membersOf(item, wholeOf(item)).find(({ name }) => name === 'content');
+  const sourcePath = sources.find(({ name }) => name === summary.source)?.path ?? null;
+  return { summary, json: item.slice(content?.start, content?.end), original, sourcePath };
+}
+
+/** The request that would send the event to this service once more. */
+export function requestOf({ summary, json, original, sourcePath }: StoredEvent, needsKey: boolean): CurlRequest {
+  if (sourcePath !== null) {
+    const query = original.query === '' ? '' : `?${original.query}`;
+    return { ...original, url: `${location.origin}${sourcePath}${query}`, needsKey: false };
+  }
+  const key = summary.dedupKey === null ? '' : `,"dedupKey":${JSON.stringify(summary.dedupKey)}`;
+  return {
+    method: 'POST',
+    url: `${location.origin}/v1/items`,
+    headers: { 'content-type': 'application/json' },
+    body: new TextEncoder().encode(`{"content":${json}${key}}`),
+    needsKey,
+  };
+}

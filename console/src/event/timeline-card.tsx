@@ -1,0 +1,127 @@
+// All that happened to an event, oldest first.
+import type { ComponentChildren } from 'preact';
+import type { AttemptEntry, Change, RepeatedEntry, Timeline, TimelineEntry } from '../../../client/index.ts';
+import { number, shortDuration } from '../format.ts';
+import { Answer } from '../ui/answer.tsx';
+import { Icon, type IconName } from '../ui/icon.tsx';
+import { Card, type Tone } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+
+type Step = {
+  readonly icon: IconName;
+  readonly tone: Tone;
+  readonly title: string;
+  readonly note?: string;
+  readonly detail?: ComponentChildren;
+};
+
+export function TimelineCard({
+  timeline,
+  source,
+}: {
+  readonly timeline: Timeline;
+  readonly source: string | undefined;
+}) {
+  return (
+    <Card title="Timeline">
+      <ol class="timeline">
+        {timeline.entries.map((entry, index) => {
+          const step = stepOf(entry, source);
+          return (
+            step && (
+              <li key={index}>
+                <span class={`dot ${step.tone}`}>
+                  <Icon name={step.icon} />
+                </span>
+                <div class="stack tight">
+                  <div class="step">
+                    <p>
+                      <b>{step.title}</b> <span class="muted">{step.note}</span>
+                    </p>
+                    <Clock at={entry.at} />
+                  </div>
+                  {step.detail}
+                </div>
+              </li>
+            )
+          );
+        })}
+      </ol>
+      {timeline.gap !== null && <p class="card-foot muted">{timeline.gap}</p>}
+    </Card>
+  );
+}
+
+const ACTIONS = {
+  resend: ['send', 'Sent again to'],
+  park: ['pause', 'Parked in'],
+  drop: ['trash', 'Dropped from'],
+} as const;
+
+function stepOf(entry: TimelineEntry, source: string | undefined): Step | null {
+  switch (entry.kind) {
+    case 'received':
+      return { icon: 'inbox', tone: 'info', title: source === undefined ? 'Received' : `Received from ${source}` };
+    case 'repeated':
+      return repeatStep(entry);
+    case 'attempt':
+      return attemptStep(entry);
+    case 'action': {
+      const [icon, done] = ACTIONS[entry.action];
+      return { icon, tone: 'info', title: `${done} ${entry.subscription}`, note: `by ${entry.by ?? 'hand'}` };
+    }
+    default:
+      return null;
+  }
+}
+
+function attemptStep(entry: AttemptEntry): Step {
+  const { subscription, attempt, result, durationMs } = entry;
+  const facts = [result === 'postponed' ? 'does not count as an attempt' : `attempt ${attempt}`];
+  if (durationMs !== null) facts.push(shortDuration(durationMs));
+  const common = { note: facts.join(' · '), detail: <Answer {...entry} /> };
+  if (result === 'delivered') return { ...common, icon: 'check', tone: 'good', title: `Delivered to ${subscription}` };
+  if (result === 'parked')
+    return { ...common, icon: 'pause', tone: 'bad', title: `Failed and parked in ${subscription}` };
+  return {
+    ...common,
+    icon: 'cross',
+    tone: 'warn',
+    title: `${result === 'postponed' ? 'Postponed' : 'Failed'} in ${subscription}`,
+  };
+}
+
+function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry): Step {
+  const title = `Repeated by the sender${count === 1 ? '' : ` ${number(count)} times`}`;
+  if (!differs) return { icon: 'repeat', tone: 'plain', title, note: 'with the same content, and not saved again' };
+  const detail =
+    changes === null ? (
+      <p class="muted">What differed was not kept.</p>
+    ) : (
+      <div class="changes">
+        {changes.map((change, index) => (
+          <Difference key={index} {...change} />
+        ))}
+        {hasMoreChanges && <p class="muted">There were more differences.</p>}
+      </div>
+    );
+  return { icon: 'repeat', tone: 'warn', title, note: 'with another content, which was not saved', detail };
+}
+
+function Difference({ in: part, path, offset, saved, repeated }: Change) {
+  const place =
+    path === '' && offset !== undefined ? `from character ${number(offset + 1)}` : path || 'the whole content';
+  return (
+    <div class="change">
+      <code>{part === 'query' ? `query: ${place}` : place}</code>
+      <p>
+        <span class="muted">saved</span>
+        {saved === null ? <i class="muted">missing</i> : <del>{saved}</del>}
+      </p>
+      <p>
+        <span class="muted">repeat</span>
+        {repeated === null ? <i class="muted">missing</i> : <ins>{repeated}</ins>}
+      </p>
+    </div>
+  );
+}

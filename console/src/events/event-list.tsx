@@ -1,0 +1,145 @@
+// A page of events. The first one is live.
+import { useRef, useState } from 'preact/hooks';
+import type { EventFilter, EventPage, EventSummary, ItemsClient } from '../../../client/index.ts';
+import { counted } from '../format.ts';
+import { eventsPath, pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Empty } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { EventTable, UnreadableNotice } from './event-table.tsx';
+import { isFiltered } from './filters.tsx';
+
+const PAGE_SIZE = 50;
+/** With a filter that few events meet, a request can return none. A person decides whether to look further than this. */
+const MAX_REQUESTS = 8;
+
+type Call = EventFilter & { readonly cursor: string | undefined; readonly signal: AbortSignal };
+
+async function loadPage(client: ItemsClient, call: Call): Promise<EventPage> {
+  let page = await client.events({ ...call, limit: PAGE_SIZE });
+  for (let asked = 1; asked < MAX_REQUESTS && page.nextCursor !== null && page.events.length < PAGE_SIZE; asked++) {
+    const next = await client.events({ ...call, cursor: page.nextCursor, limit: PAGE_SIZE - page.events.length });
+    page = { ...next, events: [...page.events, ...next.events], unreadable: [...page.unreadable, ...next.unreadable] };
+  }
+  return page;
+}
+
+type Props = {
+  readonly filter: EventFilter;
+  readonly cursor: string | undefined;
+  readonly isLive: boolean;
+  readonly onSources: (names: readonly string[]) => void;
+};
+
+export function EventList({ filter, cursor, isLive, onSources }: Props) {
+  const { client } = useSession();
+  async function load(signal: AbortSignal): Promise<EventPage> {
+    const page = await loadPage(client, { ...filter, cursor, signal });
+    onSources(page.events.map(({ source }) => source));
+    return page;
+  }
+  const data = useData('page', load, isLive ? LIVE_MS : null);
+  return <Loaded data={data}>{(page) => <Page fresh={page} filter={filter} isFirst={cursor === undefined} />}</Loaded>;
+}
+
+type PageProps = { readonly fresh: EventPage; readonly filter: EventFilter; readonly isFirst: boolean };
+
+function Page({ fresh, filter, isFirst }: PageProps) {
+  // Rows must not move away while somebody aims at one. Their states still change.
+  const [isPointedAt, setPointedAt] = useState(false);
+  const [hasFocus, setFocus] = useState(false);
+  const shown = useRef(fresh);
+  if (!(isPointedAt || hasFocus) || shown.current.events.length === 0) shown.current = fresh;
+  const page = shown.current;
+  const events = page.events.map((event) => fresh.events.find(isSame(event)) ?? event);
+  const heldBack = fresh.events.filter((event) => !events.some(isSame(event))).length;
+  return (
+    <>
+      <UnreadableNotice unreadable={page.unreadable} />
+      <div
+        class="card list"
+        onPointerMove={({ pointerType }) => setPointedAt(pointerType === 'mouse')}
+        onPointerLeave={() => setPointedAt(false)}
+        onFocusIn={() => setFocus(true)}
+        onFocusOut={() => setFocus(false)}
+      >
+        {heldBack > 0 && (
+          <button
+            class="button primary held"
+            onClick={() => {
+              setPointedAt(false);
+              setFocus(false);
+            }}
+          >
+            {heldBack === PAGE_SIZE ? 'Show new events' : `Show ${counted(heldBack, 'new event')}`}
+          </button>
+        )}
+        {events.length > 0 ? (
+          <EventTable events={events} />
+        ) : (
+          <NoEvents page={page} filter={filter} isFirst={isFirst} />
+        )}
+        {(!isFirst || page.nextCursor !== null) && (
+          <nav class="card-foot" aria-label="Pages">
+            <span class="muted">
+              {counted(events.length, 'event')}
+              {page.reachedAt !== null && [', back to ', <Clock key="reached" at={page.reachedAt} />]}
+            </span>
+            {!isFirst && (
+              <a class="button" href={eventsPath(filter)}>
+                Newest
+              </a>
+            )}
+            {page.nextCursor !== null && (
+              <a
+                class="button"
+                href={eventsPath({ ...filter, cursor: page.nextCursor })}
+                onClick={() => scrollTo(0, 0)}
+              >
+                Older
+                <Icon name="next" />
+              </a>
+            )}
+          </nav>
+        )}
+      </div>
+    </>
+  );
+}
+
+const isSame = (one: EventSummary) => (other: EventSummary) => one.id === other.id;
+
+function NoEvents({ page, filter, isFirst }: { readonly page: EventPage } & Omit<PageProps, 'fresh'>) {
+  const { access } = useSession();
+  if (page.nextCursor !== null) {
+    return (
+      <Empty icon="search" title="No such event so far">
+        <p>Choose Older to look further back.</p>
+      </Empty>
+    );
+  }
+  if (page.unreadable.length > 0) return <Empty icon="alert" title="No events in the part that could be read" />;
+  if (!isFirst) return <Empty title="There are no older events" />;
+  if (isFiltered(filter)) {
+    return (
+      <Empty icon="search" title="No event meets these filters">
+        <a href={eventsPath()}>Show all events</a>
+      </Empty>
+    );
+  }
+  const key = access.needsKey ? ' -H "authorization: Bearer $ITEMS_API_KEY"' : '';
+  return (
+    <Empty title="No events yet">
+      <p>
+        Give a sender the address of a <a href={pathTo('sources')}>source</a>, or post an event yourself. It appears
+        here at once.
+      </p>
+      <pre class="command">
+        {`curl ${location.origin}/v1/items${key} \\\n  -H 'content-type: application/json' -d '{"content":{"order":17}}'`}
+      </pre>
+    </Empty>
+  );
+}

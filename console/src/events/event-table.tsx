@@ -1,0 +1,103 @@
+// Events as rows, each a link to its page.
+import type { EventDelivery, EventSummary, FoundEvent, Unreadable } from '../../../client/index.ts';
+import { pathTo } from '../router.ts';
+import { Badge, Notice } from '../ui/parts.tsx';
+import { byUrgency, lookOf, statusOf } from '../ui/status.tsx';
+import { Clock } from '../ui/time.tsx';
+
+const MAX_BADGES = 4;
+const STEPS: Readonly<Record<string, number>> = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 };
+
+/** Moves the focus from row to row. The arrows do so only within the list, because they also scroll. */
+export function moveFocus(event: KeyboardEvent): void {
+  const step = STEPS[event.key];
+  const links = [...document.querySelectorAll<HTMLElement>('.events a')];
+  const at = links.indexOf(event.target as HTMLElement);
+  const isTyping = (event.target as Element).closest('input, select, dialog') !== null;
+  if (step === undefined || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (at === -1 && event.key.startsWith('Arrow')) return;
+  event.preventDefault();
+  links[Math.max(0, at + step)]?.focus();
+}
+
+type Props = { readonly events: readonly (EventSummary | FoundEvent)[]; readonly searched?: string };
+
+export function EventTable({ events, searched = '' }: Props) {
+  return (
+    <table class="events">
+      <thead>
+        <tr>
+          <th>Received</th>
+          <th>Source</th>
+          <th>Event</th>
+          <th>Subscriptions</th>
+        </tr>
+      </thead>
+      <tbody>
+        {events.map((event) => (
+          <tr key={event.id}>
+            <td class="muted">
+              <Clock at={event.createdAt} />
+            </td>
+            <td>{event.source}</td>
+            <td>
+              <a href={pathTo('events', event.id, {}, searched)}>{titleOf(event)}</a>
+              <p class="muted">{'snippet' in event ? <Snippet {...event.snippet} /> : event.preview}</p>
+            </td>
+            <td>
+              <Deliveries deliveries={event.deliveries} />
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export const titleOf = ({ type, dedupKey, id }: EventSummary): string => type || dedupKey || `Event ${id}`;
+
+const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
+  <code>
+    {place !== 'content' && `${place}: `}
+    {before.slice(-24)}
+    <mark>{text}</mark>
+    {after}
+  </code>
+);
+
+function Deliveries({ deliveries }: { readonly deliveries: readonly EventDelivery[] }) {
+  const wanted = deliveries
+    .map((delivery) => ({ name: delivery.subscription, status: statusOf(delivery) }))
+    .filter(({ status }) => status !== 'filtered')
+    .toSorted(byUrgency);
+  if (wanted.length === 0) return <span class="muted">No subscription wants it</span>;
+  return (
+    <div class="badges">
+      {wanted.slice(0, MAX_BADGES).map(({ name, status }) => {
+        const { word, tone, icon } = lookOf(status);
+        return (
+          <Badge key={name} tone={tone} icon={icon}>
+            {name}
+            <span class={status === 'delivered' ? 'unseen' : 'word'}> {word.toLowerCase()}</span>
+          </Badge>
+        );
+      })}
+      {wanted.length > MAX_BADGES && <span class="muted">+{wanted.length - MAX_BADGES}</span>}
+    </div>
+  );
+}
+
+export function UnreadableNotice({ unreadable }: { readonly unreadable: readonly Unreadable[] }) {
+  if (unreadable.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      <b>Events may be missing, because a part of the archive cannot be read.</b>
+      {unreadable.slice(0, 5).map(({ since, until, detail }) => (
+        <p key={`${until} ${detail}`}>
+          {since === null ? 'Until ' : [<Clock key="since" at={since} />, ' to ']}
+          <Clock at={until} />: {detail}
+        </p>
+      ))}
+    </Notice>
+  );
+}

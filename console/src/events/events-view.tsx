@@ -1,0 +1,97 @@
+// Events: the live list, or the results of a search.
+import { useEffect, useState } from 'preact/hooks';
+import type { SubscriptionState } from '../../../client/index.ts';
+import { SEARCH_AGAIN } from '../bar.tsx';
+import { counted } from '../format.ts';
+import { eventsPath, pathTo, type Place } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Heading, Notice } from '../ui/parts.tsx';
+import { SLOW_MS, useData } from '../use-data.ts';
+import { EventList } from './event-list.tsx';
+import { moveFocus } from './event-table.tsx';
+import { filterIn, Filters } from './filters.tsx';
+import { SearchResults } from './search-results.tsx';
+
+const MAX_QUOTED = 60;
+
+export function EventsView({ place: { query, searched } }: { readonly place: Place }) {
+  const { client } = useSession();
+  const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
+  const sources = useData('sources', (signal) => client.sources({ signal }), null).value ?? [];
+  // API clients are sources of events too, but no route lists them.
+  const [seenSources, setSeenSources] = useState<readonly string[]>([]);
+  const [isLive, setLive] = useState(true);
+  const [round, setRound] = useState(0);
+  useEffect(() => {
+    const stop = new AbortController();
+    addEventListener('keydown', moveFocus, { signal: stop.signal });
+    addEventListener(SEARCH_AGAIN, () => setRound((last) => last + 1), { signal: stop.signal });
+    return () => stop.abort();
+  }, []);
+
+  const filter = filterIn(query);
+  const cursor = query.get('cursor') ?? undefined;
+  const key = `${round} ${query.toString()} ${searched}`;
+  const isSearch = searched !== '';
+  const quoted = searched.length > MAX_QUOTED ? `${searched.slice(0, MAX_QUOTED)}…` : searched;
+  return (
+    <>
+      {isSearch ? (
+        <Heading title={`Events with “${quoted}”`} parent={['All events', eventsPath()]} />
+      ) : (
+        <Heading title="Events" />
+      )}
+      {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} />}
+      <div class="toolbar">
+        <Filters
+          filter={filter}
+          searched={searched}
+          sources={[...sources.map(({ name }) => name), ...seenSources]}
+          subscriptions={subscriptions.map(({ name }) => name)}
+        />
+        {!isSearch && cursor === undefined && (
+          <button class="button live" aria-pressed={isLive} onClick={() => setLive(!isLive)}>
+            Live
+          </button>
+        )}
+      </div>
+      {isSearch ? (
+        <SearchResults
+          key={key}
+          text={searched}
+          filter={filter}
+          match={query.get('match') === 'anywhere' ? 'anywhere' : undefined}
+        />
+      ) : (
+        <EventList
+          key={key}
+          filter={filter}
+          cursor={cursor}
+          isLive={isLive && cursor === undefined}
+          onSources={(names) => setSeenSources((seen) => [...new Set([...seen, ...names])])}
+        />
+      )}
+    </>
+  );
+}
+
+/** The first thing that somebody sees should be what waits for them. */
+function Attention({ subscriptions }: { readonly subscriptions: readonly SubscriptionState[] }) {
+  const troubled = subscriptions.filter(
+    ({ parked, state }) => parked > 0 || state === 'stopped' || state === 'blocked',
+  );
+  if (troubled.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      <div class="row wide">
+        <b>Needs attention</b>
+        {troubled.slice(0, 3).map(({ name, parked, state }) => (
+          <a key={name} href={pathTo('subscriptions', name)}>
+            {parked > 0 ? `${counted(parked, 'event')} parked in ${name}` : `${name} is ${state}`}
+          </a>
+        ))}
+        {troubled.length > 3 && <a href={pathTo('overview')}>and {troubled.length - 3} more</a>}
+      </div>
+    </Notice>
+  );
+}

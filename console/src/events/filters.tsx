@@ -1,0 +1,151 @@
+// The filters of the list of events. They live in the address.
+import { useState } from 'preact/hooks';
+import type { EventFilter } from '../../../client/index.ts';
+import { clock, localInput } from '../format.ts';
+import { eventsPath, go } from '../router.ts';
+import { Dialog } from '../ui/actions.tsx';
+import { Icon } from '../ui/icon.tsx';
+
+const NAMES = ['source', 'subscription', 'state', 'since', 'until'] as const;
+const STATES = {
+  parked: 'Parked',
+  failing: 'Failing',
+  done: 'Delivered',
+  unread: 'Unread',
+  leased: 'At a worker',
+  waiting: 'Waiting',
+  dropped: 'Dropped',
+  skipped: 'Skipped',
+  filtered: 'Filtered out',
+};
+const HOUR_MS = 3_600_000;
+export const RECENT = [
+  ['Last 15 minutes', HOUR_MS / 4],
+  ['Last hour', HOUR_MS],
+  ['Last 24 hours', 24 * HOUR_MS],
+  ['Last 7 days', 168 * HOUR_MS],
+] as const;
+
+export const filterIn = (query: URLSearchParams): EventFilter =>
+  Object.fromEntries(NAMES.flatMap((name) => (query.get(name) ? [[name, query.get(name)]] : [])));
+
+export const isFiltered = (filter: EventFilter): boolean => Object.keys(filter).length > 0;
+
+/** The start of the minute, so that the address is short and the field shows all of it. */
+export const minuteAgo = (ms: number): string =>
+  new Date(Math.floor((Date.now() - ms) / 60_000) * 60_000).toISOString();
+
+type Props = {
+  readonly filter: EventFilter;
+  readonly searched: string;
+  readonly sources: readonly string[];
+  readonly subscriptions: readonly string[];
+};
+
+export function Filters({ filter, searched, sources, subscriptions }: Props) {
+  const [isChoosingTime, setChoosingTime] = useState(false);
+  const change = (changes: EventFilter): void => go(eventsPath({ ...filter, ...changes }, searched));
+  const select = (
+    name: (typeof NAMES)[number],
+    label: string,
+    all: string,
+    options: Readonly<Record<string, string>>,
+  ) => {
+    const value = filter[name] ?? '';
+    const choices = { ...(value !== '' && { [value]: value }), ...options };
+    return (
+      <select
+        class={`field ${value === '' ? '' : 'chosen'}`}
+        aria-label={label}
+        value={value}
+        onChange={(event) => change({ [name]: event.currentTarget.value })}
+      >
+        <option value="">{all}</option>
+        {Object.entries(Object.hasOwn(options, value) ? options : choices).map(([option, text]) => (
+          <option key={option} value={option}>
+            {text}
+          </option>
+        ))}
+      </select>
+    );
+  };
+  return (
+    <div class="filters">
+      {select('source', 'Source', 'All sources', named(sources))}
+      {select('subscription', 'Subscription', 'All subscriptions', named(subscriptions))}
+      {select('state', 'State', 'Any state', STATES)}
+      <button class={`button ${filter.since || filter.until ? 'chosen' : ''}`} onClick={() => setChoosingTime(true)}>
+        <Icon name="clock" />
+        {timeText(filter)}
+      </button>
+      {isFiltered(filter) && <a href={eventsPath({}, searched)}>Clear filters</a>}
+      {isChoosingTime && <TimeDialog filter={filter} onChange={change} onClose={() => setChoosingTime(false)} />}
+    </div>
+  );
+}
+
+const named = (names: readonly string[]) => Object.fromEntries(names.toSorted().map((name) => [name, name]));
+
+/** An address can hold any text. */
+const msOf = (time: string | undefined): number | null => Date.parse(time ?? '') || null;
+
+function timeText({ since, until }: EventFilter): string {
+  const [from, to] = [since, until].map(msOf).map((ms) => ms && clock(ms, Date.now()).replace(/:00$/, ''));
+  if (from && to) return `${from} to ${to}`;
+  if (from) return `Since ${from}`;
+  return to ? `Before ${to}` : 'Any time';
+}
+
+type TimeProps = Pick<Props, 'filter'> & {
+  readonly onChange: (times: EventFilter) => void;
+  readonly onClose: () => void;
+};
+
+function TimeDialog({ filter, onChange, onClose }: TimeProps) {
+  function choose(since?: string, until?: string): void {
+    onChange({ since, until });
+    onClose();
+  }
+  const field = (name: 'since' | 'until', label: string) => {
+    const ms = msOf(filter[name]);
+    return (
+      <label class="labelled">
+        {label}
+        <input class="field" type="datetime-local" name={name} defaultValue={ms === null ? '' : localInput(ms)} />
+      </label>
+    );
+  };
+  return (
+    <Dialog title="Received at" onClose={onClose}>
+      <div class="row">
+        {RECENT.map(([text, ms]) => (
+          <button key={text} class="button" onClick={() => choose(minuteAgo(ms))}>
+            {text}
+          </button>
+        ))}
+      </div>
+      <form
+        class="stack"
+        onSubmit={(event) => {
+          event.preventDefault();
+          const times = [...new FormData(event.currentTarget).values()] as string[];
+          choose(...times.map((time) => (time === '' ? undefined : new Date(time).toISOString())));
+        }}
+      >
+        <div class="halves">
+          {field('since', 'From')}
+          {field('until', 'Until')}
+        </div>
+        <div class="row end">
+          <button type="button" class="button" onClick={() => choose()}>
+            Any time
+          </button>
+          <button type="button" class="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button class="button primary">Apply</button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,84 @@
+// The results of a search, and how far it has come.
+import type { EventFilter, SearchMatch } from '../../../client/index.ts';
+import { counted } from '../format.ts';
+import { eventsPath, pathTo } from '../router.ts';
+import { messageOf, useSession } from '../session.ts';
+import { Empty, Loading, Notice } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { EventTable, UnreadableNotice } from './event-table.tsx';
+import { isFiltered } from './filters.tsx';
+import { type Search, useSearch } from './use-search.ts';
+
+type Props = { readonly text: string; readonly filter: EventFilter; readonly match: SearchMatch | undefined };
+
+export function SearchResults({ text, filter, match }: Props) {
+  const search = useSearch(useSession().client, text, { ...filter, match });
+  const { events, last, isRunning, isComplete, error, unreadable } = search;
+  const mayBeInside = last?.match === 'whole' && events.length > 0 && /\d/.test(text);
+  return (
+    <>
+      {error !== null && <Notice tone="bad">The search has stopped. {messageOf(error)}</Notice>}
+      <UnreadableNotice unreadable={unreadable} />
+      <div class="card list">
+        <div class="card-head progress">
+          <span role="status">
+            <b>{counted(events.length, 'event')} found</b> <span class="muted">{progressText(search)}</span>
+          </span>
+          {!isComplete && (
+            <button class="button" onClick={() => (isRunning ? search.stop() : search.resume())}>
+              {isRunning ? 'Stop' : 'Search further'}
+            </button>
+          )}
+          {isComplete && mayBeInside && (
+            <a href={eventsPath({ ...filter, match: 'anywhere' }, text)}>Also search inside longer numbers</a>
+          )}
+          {!isComplete && <progress aria-label="Searched" value={last?.progress ?? 0} />}
+        </div>
+        {events.length > 0 && <EventTable events={events} searched={text} />}
+        {events.length === 0 && isRunning && <Loading />}
+        {events.length === 0 && isComplete && (
+          <NothingFound text={text} filter={filter} isCertain={unreadable.length === 0} />
+        )}
+        {events.length >= 20 && !isComplete && !isRunning && (
+          <div class="card-foot">
+            <button class="button" onClick={() => search.resume()}>
+              More results
+            </button>
+          </div>
+        )}
+      </div>
+      {last?.expiredUntil && (
+        <p class="muted">
+          Contents from before <Clock at={last.expiredUntil} /> have expired, and could not be searched.
+        </p>
+      )}
+    </>
+  );
+}
+
+function progressText({ last, isRunning, isComplete, unreadable }: Search) {
+  if (isComplete) return unreadable.length === 0 ? 'The search is complete.' : 'The search has ended.';
+  const inside = last?.match === 'anywhere' && isRunning ? ' every occurrence' : '';
+  const doing = isRunning ? `Searching${inside}` : 'Stopped';
+  if (!last?.reachedAt) return isRunning ? 'Searching…' : 'Stopped.';
+  return [`${doing} at ${Math.floor(last.progress * 100)}%, back to `, <Clock key="reached" at={last.reachedAt} />];
+}
+
+function NothingFound({ text, filter, isCertain }: Omit<Props, 'match'> & { readonly isCertain: boolean }) {
+  if (!isCertain) return <Empty icon="alert" title="Not found in the part that could be read" />;
+  if (isFiltered(filter)) {
+    return (
+      <Empty icon="search" title="No event with this text meets the filters">
+        <a href={eventsPath({}, text)}>Search all events</a>
+      </Empty>
+    );
+  }
+  return (
+    <Empty icon="search" title="No event contains this text">
+      <p>
+        Try a shorter part of it. If the sender says that it was sent, it may have been rejected: look at the rejected
+        requests of its <a href={pathTo('sources')}>source</a>.
+      </p>
+    </Empty>
+  );
+}

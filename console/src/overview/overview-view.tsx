@@ -1,0 +1,178 @@
+// The state of everything, problems first.
+import type { ComponentChildren } from 'preact';
+import { useContext, useEffect, useState } from 'preact/hooks';
+import type { SourceState } from '../../../client/index.ts';
+import type { Snapshot } from '../../../src/status/report.ts';
+import { duration, number, sum } from '../format.ts';
+import { eventsPath } from '../router.ts';
+import { useSession } from '../session.ts';
+import { SourceTable } from '../sources/source-table.tsx';
+import { type Backlog, backlogOf, BacklogTable } from '../subscriptions/backlog.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, Card, Figure, HasLinks, Heading, Loading, Notice } from '../ui/parts.tsx';
+import { useNow } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { type Problem, problemsOf } from './problems.ts';
+import { InstancesCard, RatesCard, RedisCard, SourceCountsCard, StorageFigures } from './service-cards.tsx';
+
+const STALE_MS = 3_000;
+const RECONNECT_MS = 2_000;
+
+/** What the API key may see. The three parts load apart: the status also comes while Redis is away. */
+export function OverviewView() {
+  const { client, access } = useSession();
+  const loadStatus = async (signal: AbortSignal) =>
+    access.may.watch ? ((await client.status({ signal })) as unknown as Snapshot) : null;
+  const status = useData('status', loadStatus, LIVE_MS);
+  const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
+  const sources = useData('sources', (signal) => client.sources({ signal }), LIVE_MS);
+  const error = subscriptions.error ?? sources.error ?? status.error;
+  const snapshot = status.value ?? null;
+  const backlogs = subscriptions.value?.map(backlogOf) ?? (error === null ? undefined : snapshot?.subscriptions);
+  return (
+    <>
+      <Heading title="Overview" />
+      <Loaded data={{ value: backlogs, error }}>
+        {(loaded) => (
+          <Overview
+            snapshot={snapshot}
+            backlogs={loaded}
+            sources={sources.value ?? null}
+            isKnown={error === null && sources.value !== undefined && status.value !== undefined}
+          />
+        )}
+      </Loaded>
+      {!access.may.watch && (
+        <p class="muted">
+          Rates, Redis and instances are shown to keys that manage all subscriptions and have no space.
+        </p>
+      )}
+    </>
+  );
+}
+
+/** `/status`, which needs no API key. */
+export function StatusView() {
+  const [last, setLast] = useState<{ snapshot: Snapshot; atMs: number } | null>(null);
+  useEffect(() => watchStatus((snapshot) => setLast({ snapshot, atMs: Date.now() })), []);
+  const silentMs = useNow() - (last?.atMs ?? 0);
+  const isLive = silentMs <= STALE_MS;
+  const text = last === null ? 'connecting' : isLive ? 'live' : `no data for ${duration(silentMs)}`;
+  const badge = (
+    <span role="status">
+      <Badge tone={last === null ? 'plain' : isLive ? 'good' : 'bad'}>{text}</Badge>
+    </span>
+  );
+  return (
+    <>
+      <Heading title="Overview" badge={badge} />
+      {last === null ? (
+        <Loading />
+      ) : (
+        <Overview snapshot={last.snapshot} backlogs={last.snapshot.subscriptions} sources={null} isKnown={isLive} />
+      )}
+    </>
+  );
+}
+
+/** Returns the function that ends it. */
+function watchStatus(onSnapshot: (snapshot: Snapshot) => void): () => void {
+  let events: EventSource;
+  let timer: ReturnType<typeof setTimeout>;
+  function connect(): void {
+    events = new EventSource('/status/events');
+    events.addEventListener('message', ({ data }) => onSnapshot(JSON.parse(data as string) as Snapshot));
+    events.addEventListener('error', () => {
+      // The browser reconnects after a broken connection, but not after an error response.
+      if (events.readyState === EventSource.CLOSED) timer = setTimeout(connect, RECONNECT_MS);
+    });
+  }
+  connect();
+  return () => {
+    clearTimeout(timer);
+    events.close();
+  };
+}
+
+type Props = {
+  readonly snapshot: Snapshot | null;
+  readonly backlogs: readonly Backlog[];
+  readonly sources: readonly SourceState[] | null;
+  /** All is loaded and fresh. Only then does the absence of problems mean anything. */
+  readonly isKnown: boolean;
+};
+
+function Overview({ snapshot, backlogs, sources, isKnown }: Props) {
+  const problems = problemsOf(snapshot, backlogs, sources);
+  const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
+    const count = sum(backlogs.map((backlog) => backlog[state]));
+    return (
+      <Figure
+        label={label}
+        value={number(count)}
+        note={note}
+        tone={count > 0 ? tone : 'plain'}
+        href={eventsPath({ state })}
+      />
+    );
+  };
+  return (
+    <>
+      {problems.length > 0 && <Problems problems={problems} />}
+      {problems.length === 0 && isKnown && <Notice tone="good">No problems.</Notice>}
+      <div class="figures">
+        {total('parked', 'Parked', 'until you send them', 'bad')}
+        {total('waiting', 'Waiting', 'for a retry or their turn', 'warn')}
+        {snapshot && <StorageFigures {...snapshot} />}
+      </div>
+      {snapshot && <RatesCard {...snapshot} />}
+      {backlogs.length > 0 && (
+        <Card title="Subscriptions">
+          <BacklogTable backlogs={backlogs} />
+        </Card>
+      )}
+      {sources === null && snapshot && <SourceCountsCard {...snapshot} />}
+      {sources !== null && sources.length > 0 && (
+        <Card title="Sources" note="in the last hour">
+          <SourceTable sources={sources} />
+        </Card>
+      )}
+      {snapshot && (
+        <div class="columns">
+          <RedisCard {...snapshot} />
+          <InstancesCard {...snapshot} />
+        </div>
+      )}
+    </>
+  );
+}
+
+const row = ({ tone, text }: Problem, end?: ComponentChildren) => (
+  <>
+    <span class={`dot ${tone}`}>
+      <Icon name="alert" />
+    </span>
+    <span>{text}</span>
+    {end}
+  </>
+);
+
+function Problems({ problems }: { readonly problems: readonly Problem[] }) {
+  const hasLinks = useContext(HasLinks);
+  return (
+    <Card title="Problems" note={number(problems.length)}>
+      <ul class="problems">
+        {problems.map((problem, index) => (
+          <li key={index}>
+            {hasLinks && problem.href ? (
+              <a href={problem.href}>{row(problem, <Icon name="next" />)}</a>
+            ) : (
+              <div>{row(problem)}</div>
+            )}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

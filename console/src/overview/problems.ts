@@ -1,0 +1,78 @@
+// What needs a person, the most urgent first.
+import type { SourceState } from '../../../client/index.ts';
+import type { Snapshot } from '../../../src/status/report.ts';
+import { counted, duration } from '../format.ts';
+import { pathTo } from '../router.ts';
+import { reasonText } from '../sources/rejections.tsx';
+import { isQuiet } from '../sources/source-table.tsx';
+import type { Backlog } from '../subscriptions/backlog.tsx';
+
+export type Problem = { readonly tone: 'bad' | 'warn'; readonly text: string; readonly href?: string };
+
+/** Instances that are silent for longer are not in the sums. */
+export const SILENT_MS = 3_500;
+
+export function problemsOf(
+  snapshot: Snapshot | null,
+  backlogs: readonly Backlog[],
+  sources: readonly SourceState[] | null,
+): Problem[] {
+  const all = [
+    ...(snapshot === null ? [] : ofService(snapshot)),
+    ...backlogs.flatMap(ofSubscription),
+    ...(sources?.flatMap(ofSource) ?? (snapshot === null ? [] : ofQuietSources(snapshot))),
+  ];
+  return all.toSorted((a, b) => a.tone.localeCompare(b.tone));
+}
+
+function ofService({ instances, sets }: Snapshot): Problem[] {
+  const texts = new Set(instances.flatMap(({ problems }) => problems));
+  for (const { master, nodes } of sets) {
+    if (master === null) texts.add('Redis has no master. Saves wait for a new one.');
+    for (const { address, state } of nodes)
+      if (state === 'down' || state === 'absent') texts.add(`The Redis node ${address} is away.`);
+  }
+  for (const { name, silentMs } of instances) if (silentMs > SILENT_MS) texts.add(`The instance ${name} is silent.`);
+  return [...texts].map((text) => ({ tone: 'bad', text }));
+}
+
+function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }: Backlog): Problem[] {
+  const href = pathTo('subscriptions', name);
+  const problems: Problem[] = [];
+  if (problem !== null) problems.push({ tone: 'bad', text: `${name}: ${problem}`, href });
+  if (parked > 0) problems.push({ tone: 'bad', text: `${counted(parked, 'event')} parked in ${name}.`, href });
+  if (missed)
+    problems.push({
+      tone: 'warn',
+      text: `${name} has missed ${counted(missed, 'event')}, whose contents expired.`,
+      href,
+    });
+  if (waiting > 0 && lastFailure) {
+    problems.push({
+      tone: 'warn',
+      text: `${counted(waiting, 'event')} waiting in ${name}. Its last error: ${lastFailure.error}`,
+      href,
+    });
+  }
+  return problems;
+}
+
+const quiet = (name: string, ms: number): Problem => ({
+  tone: 'warn',
+  text: `No webhook has come to ${name} for ${duration(ms)}.`,
+  href: pathTo('sources', name),
+});
+
+function ofSource(source: SourceState): Problem[] {
+  const { name, lastEventAt, lastHour, lastRejection } = source;
+  const problems = isQuiet(source) ? [quiet(name, Date.now() - Date.parse(lastEventAt ?? ''))] : [];
+  if (lastHour.rejected === 0) return problems;
+  const why = lastRejection === null ? '' : ` The last one: ${reasonText(lastRejection).toLowerCase()}.`;
+  const text = `${name} has rejected ${counted(lastHour.rejected, 'request')} in the last hour.${why}`;
+  return [...problems, { tone: 'warn', text, href: pathTo('sources', name) }];
+}
+
+const ofQuietSources = ({ sources, at }: Snapshot): Problem[] =>
+  sources.flatMap(({ name, lastAt = at, expectEveryMs = Infinity }) =>
+    at - lastAt > expectEveryMs ? [quiet(name, at - lastAt)] : [],
+  );

@@ -1,0 +1,67 @@
+// The address of the view. Filters are in the query. Searched text is in the fragment, which browsers send to no server.
+import { useEffect, useState } from 'preact/hooks';
+
+export type Place = {
+  readonly section: string;
+  /** The event, subscription or source. */
+  readonly name: string | null;
+  readonly query: URLSearchParams;
+  readonly searched: string;
+  /** `/status` shows the overview without the API, so it also works while Redis is away. */
+  readonly isStatusPage: boolean;
+};
+type Query = Readonly<Record<string, string | null | undefined>>;
+
+const MOVED = 'moved';
+
+export function pathTo(section: string, name?: string | null, query: Query = {}, searched = ''): string {
+  const pairs = Object.entries(query).filter((pair): pair is [string, string] => Boolean(pair[1]));
+  return [
+    `/console/${section}`,
+    name ? `/${encodeURIComponent(name)}` : '',
+    pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`,
+    searched === '' ? '' : `#${new URLSearchParams({ q: searched }).toString()}`,
+  ].join('');
+}
+
+export const eventsPath = (query: Query = {}, searched = ''): string => pathTo('events', null, query, searched);
+
+function currentPlace(): Place {
+  const [first, section = 'events', name] = location.pathname.split('/').filter(Boolean);
+  return {
+    section: first === 'status' ? 'overview' : section,
+    name: name === undefined ? null : decodeURIComponent(name),
+    query: new URLSearchParams(location.search),
+    searched: new URLSearchParams(location.hash.slice(1)).get('q') ?? '',
+    isStatusPage: first === 'status',
+  };
+}
+
+export function go(path: string, how: 'push' | 'replace' = 'push'): void {
+  const isOtherPage = new URL(path, location.href).pathname !== location.pathname;
+  history[how === 'push' ? 'pushState' : 'replaceState'](null, '', path);
+  dispatchEvent(new Event(MOVED));
+  if (isOtherPage) scrollTo(0, 0);
+}
+
+/** Links within the console change the view without loading the page again. */
+function followLink(event: MouseEvent): void {
+  const link = (event.target as Element).closest('a[href^="/console"]');
+  const wantsOtherTab = event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
+  if (link === null || wantsOtherTab || event.defaultPrevented) return;
+  event.preventDefault();
+  go(link.getAttribute('href') ?? '');
+}
+
+/** Use it once, at the top. */
+export function usePlace(): Place {
+  const [place, setPlace] = useState(currentPlace);
+  useEffect(() => {
+    const stop = new AbortController();
+    const { signal } = stop;
+    for (const name of [MOVED, 'popstate']) addEventListener(name, () => setPlace(currentPlace()), { signal });
+    addEventListener('click', followLink, { signal });
+    return () => stop.abort();
+  }, []);
+  return place;
+}

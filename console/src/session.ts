@@ -1,0 +1,57 @@
+// Who is signed in, and the client that speaks for them. The key goes only into the Authorization header: there is no
+// cookie, so no other website can act in their name.
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import { type Access, ItemsClient, ProblemError, UnreachableError } from '../../client/index.ts';
+
+export type Session = {
+  readonly client: ItemsClient;
+  /** Returns responses as text, because parsing would round long numbers. */
+  readonly textClient: ItemsClient;
+  readonly access: Access;
+};
+
+const KEY = 'items-api-key';
+/** Sent when the service no longer accepts the key. */
+export const KEY_REJECTED = 'key-rejected';
+
+export const SessionContext = createContext<Session | null>(null);
+export const useSession = (): Session => useContext(SessionContext)!;
+
+/** Browsers that block storage throw on each access. The key then lasts until the page is loaded again. */
+function withStorage<T>(use: () => T): T | null {
+  try {
+    return use();
+  } catch {
+    return null;
+  }
+}
+
+export const storedKey = (): string | null =>
+  withStorage(() => sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
+
+export function storeKey(key: string, isLasting: boolean): void {
+  withStorage(() => (isLasting ? localStorage : sessionStorage).setItem(KEY, key));
+}
+
+export function forgetKey(): void {
+  withStorage(() => [sessionStorage, localStorage].map((storage) => storage.removeItem(KEY)));
+}
+
+export const isUnauthorized = (error: unknown): boolean => error instanceof ProblemError && error.status === 401;
+
+export async function openSession(apiKey: string | null): Promise<Session> {
+  // Views ask again by themselves, and a person decides whether to repeat an action.
+  const options = { baseUrl: location.origin, retry: false as const, ...(apiKey !== null && { apiKey }) };
+  const client = new ItemsClient(options);
+  const textClient = new ItemsClient({ ...options, parse: (text) => text });
+  return { client, textClient, access: await client.access() };
+}
+
+export function messageOf(error: unknown): string {
+  if (error instanceof UnreachableError) return 'The service does not respond.';
+  const text = error instanceof Error ? error.message : String(error);
+  const details = error instanceof ProblemError ? error.errors.map(({ detail }) => detail) : [];
+  const sentence = [...new Set([text, ...details])].join(': ');
+  return `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}`.replace(/\.?$/, '.');
+}

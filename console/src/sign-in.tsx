@@ -1,0 +1,54 @@
+// Asks for an API key.
+import { useState } from 'preact/hooks';
+import { isUnauthorized, messageOf, openSession, type Session, storeKey } from './session.ts';
+import { Heading, Notice } from './ui/parts.tsx';
+
+type Props = { readonly wasRejected: boolean; readonly onSession: (session: Session) => void };
+
+const WRONG = 'This key is not valid. It may be mistyped, expired or revoked.';
+
+export function SignIn({ wasRejected, onSession }: Props) {
+  const [problem, setProblem] = useState(wasRejected ? 'The service no longer accepts your key. Sign in again.' : null);
+  async function signIn(form: FormData): Promise<void> {
+    const key = (form.get('key') as string).trim();
+    // Other characters cannot be sent in a header.
+    if (!/^[!-~]+$/.test(key)) return setProblem(WRONG);
+    try {
+      const session = await openSession(key);
+      storeKey(key, form.has('stay'));
+      onSession(session);
+    } catch (error) {
+      setProblem(isUnauthorized(error) ? WRONG : messageOf(error));
+    }
+  }
+  return (
+    <form
+      class="card padded sign-in"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void signIn(new FormData(event.currentTarget));
+      }}
+    >
+      <Heading title="Sign in" about="Find an event, see what became of it, and send it again." />
+      {problem !== null && <Notice tone="bad">{problem}</Notice>}
+      <label class="labelled">
+        API key
+        <input
+          class="field"
+          name="key"
+          type="password"
+          placeholder="items_…"
+          autocomplete="current-password"
+          required
+          autofocus
+        />
+      </label>
+      <label class="row">
+        <input name="stay" type="checkbox" /> Stay signed in on this device
+      </label>
+      <button class="button primary">Sign in</button>
+      <p class="muted">No key yet? An operator creates one with:</p>
+      <pre class="command">npm run key -- create --client support --scopes items:read,subscriptions:manage</pre>
+    </form>
+  );
+}

@@ -1,0 +1,152 @@
+// All sources, and one source.
+import type { SourceState } from '../../../client/index.ts';
+import { duration, number } from '../format.ts';
+import { eventsPath, pathTo, type Place } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Copyable } from '../ui/actions.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Empty, Figure, Heading } from '../ui/parts.tsx';
+import { Ago } from '../ui/time.tsx';
+import { TrafficCard } from '../ui/traffic.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { RejectionRow } from './rejections.tsx';
+import { addressOf, checkText, isQuiet, lastHourPath, SourceTable } from './source-table.tsx';
+
+const CURVES = [
+  ['saved', 'Saved', 'plot-main'],
+  ['duplicate', 'Repeats', 'plot-quiet'],
+  ['rejected', 'Rejected', 'plot-bad'],
+] as const;
+/** Each asks for its rejected requests. The others show them on their own pages. */
+const MAX_WITH_REJECTIONS = 4;
+
+function useSources() {
+  const { client } = useSession();
+  return useData('sources', (signal) => client.sources({ signal }), LIVE_MS);
+}
+
+export function SourcesView() {
+  const data = useSources();
+  const rejecting = (data.value ?? []).filter(({ lastHour }) => lastHour.rejected > 0).slice(0, MAX_WITH_REJECTIONS);
+  return (
+    <>
+      <Heading
+        title="Sources"
+        about="Each one is an address for the webhooks of a sender. The counts are of the last hour."
+      />
+      <Loaded data={data}>
+        {(sources) => (
+          <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
+        )}
+      </Loaded>
+      {rejecting.map(({ name }) => (
+        <Rejections key={name} name={name} title={`Rejected by ${name}`} limit={5} />
+      ))}
+    </>
+  );
+}
+
+const NoSources = () => (
+  <Empty title="No sources yet">
+    <p>
+      To receive webhooks, add a source to <code>keys/sources.json</code>. Its address then appears here.
+    </p>
+    <pre class="command">
+      {'{ "sources": { "stripe": { "verify": { "scheme": "stripe", "secretFile": "stripe.secret" } } } }'}
+    </pre>
+  </Empty>
+);
+
+export function SourceView({ name, place }: { readonly name: string; readonly place: Place }) {
+  const { client } = useSession();
+  const data = useSources();
+  const source = data.value?.find((one) => one.name === name);
+  const about = source && (
+    <span class="row wide">
+      <Copyable text={addressOf(source)} what="the address" />
+      {checkText(source)}
+    </span>
+  );
+  return (
+    <>
+      <Heading title={name} parent={['Sources', pathTo('sources')]} about={about}>
+        <a class="button" href={eventsPath({ source: name })}>
+          Its events
+        </a>
+      </Heading>
+      <Loaded data={data}>
+        {() =>
+          source === undefined ? (
+            <div class="card">
+              <Empty icon="search" title="No source has this name">
+                <p>It may have been removed, or belong to another space than your key.</p>
+              </Empty>
+            </div>
+          ) : (
+            <>
+              <Figures {...source} />
+              <TrafficCard
+                title="Webhooks"
+                query={place.query}
+                curves={CURVES}
+                load={(range, signal) => client.source(name).traffic(range, { signal })}
+              />
+              <Rejections name={name} title="Rejected requests" limit={Infinity} />
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Figures(source: SourceState) {
+  const { name, lastEventAt, expectEverySeconds, lastHour } = source;
+  return (
+    <div class="figures">
+      <Figure
+        label="Last event"
+        value={lastEventAt === null ? 'none known' : <Ago at={lastEventAt} />}
+        note={expectEverySeconds === null ? '' : `expected every ${duration(expectEverySeconds * 1_000)}`}
+        tone={isQuiet(source) ? 'warn' : 'plain'}
+        href={eventsPath({ source: name })}
+      />
+      <Figure label="Saved" value={number(lastHour.saved)} note="in the last hour" href={lastHourPath(source)} />
+      <Figure label="Repeats" value={number(lastHour.duplicate)} note="recognised, not saved again" />
+      <Figure
+        label="Rejected"
+        value={number(lastHour.rejected)}
+        note="in the last hour"
+        tone={lastHour.rejected > 0 ? 'bad' : 'plain'}
+      />
+    </div>
+  );
+}
+
+function Rejections({ name, title, limit }: { readonly name: string; readonly title: string; readonly limit: number }) {
+  const { client } = useSession();
+  const data = useData(name, (signal) => client.source(name).rejections({ signal }), 2 * LIVE_MS);
+  return (
+    <Card title={title} note="newest first; nothing of them was saved">
+      <Loaded data={data}>
+        {(rejections) => (
+          <>
+            {rejections.length === 0 && (
+              <Empty icon="check" title="No request was rejected lately">
+                <p>If a webhook is missing, check that its sender has exactly this address.</p>
+              </Empty>
+            )}
+            {rejections.slice(0, limit).map((rejection) => (
+              <RejectionRow key={`${rejection.at} ${rejection.requestId}`} rejection={rejection} />
+            ))}
+            {rejections.length > limit && (
+              <p class="card-foot">
+                <a href={pathTo('sources', name)}>All {rejections.length} recent ones</a>
+              </p>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}

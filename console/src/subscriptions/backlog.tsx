@@ -1,0 +1,71 @@
+// How far subscriptions are, from the API or from the status page, and the table that shows it.
+import type { SubscriptionState } from '../../../client/index.ts';
+import type { SubscriptionCounts } from '../../../src/status/report.ts';
+import { duration, number } from '../format.ts';
+import { eventsPath, pathTo } from '../router.ts';
+import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
+
+export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed'> &
+  Pick<SubscriptionState, 'unread' | 'missed'> &
+  Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'lastFailure'>>;
+
+export function backlogOf(state: SubscriptionState): Backlog {
+  const { oldestUnfinishedAt: oldest } = state;
+  return { ...state, behindSeconds: oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000 };
+}
+
+/** Below this, items are only on their way. */
+const UP_TO_DATE_SECONDS = 5;
+
+export const behindText = ({ behindSeconds }: Backlog): string =>
+  behindSeconds < UP_TO_DATE_SECONDS ? 'up to date' : duration(behindSeconds * 1_000);
+
+/** A figure that can include items that the subscription does not want is an upper bound. */
+export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
+  const count = backlog[name] ?? null;
+  if (count === null) return '–';
+  return `${count > 0 && backlog.estimates?.includes(name) === true ? '≤ ' : ''}${number(count)}`;
+}
+
+export function StateBadge({ state, problem }: Pick<Backlog, 'state' | 'problem'>) {
+  const word = state ?? (problem === null ? 'active' : 'stopped');
+  const tone: Tone = word === 'active' ? 'good' : word === 'paused' ? 'warn' : 'bad';
+  return <Badge tone={tone}>{`${word.charAt(0).toUpperCase()}${word.slice(1)}`}</Badge>;
+}
+
+export function aboutText({ kind, sources }: Backlog): string {
+  const way = kind === 'push' ? 'Pushed' : kind === 'pull' ? 'Pulled' : null;
+  return way === null ? '' : `${way}, from ${sources?.join(', ') ?? 'all sources'}`;
+}
+
+export function BacklogTable({ backlogs }: { readonly backlogs: readonly Backlog[] }) {
+  const hasDone = backlogs.some(({ done }) => done !== undefined);
+  const rows = backlogs.map((backlog) => {
+    const { name, leased, waiting, parked } = backlog;
+    const count = (state: string, text: string, tone?: Tone) => (
+      <Link href={eventsPath({ subscription: name, state })} class={text === '0' ? 'zero' : 'count'}>
+        {tone === undefined || text === '0' ? text : <Badge tone={tone}>{text}</Badge>}
+      </Link>
+    );
+    return [
+      name,
+      <>
+        <Link class="name" href={pathTo('subscriptions', name)}>
+          {name}
+        </Link>
+        <p class="muted small">{aboutText(backlog)}</p>
+      </>,
+      <StateBadge key="state" {...backlog} />,
+      <Link key="behind" class="count" href={pathTo('subscriptions', name)}>
+        {behindText(backlog)}
+      </Link>,
+      count('unread', countText(backlog, 'unread')),
+      count('leased', number(leased)),
+      count('waiting', number(waiting), 'warn'),
+      count('parked', number(parked), 'bad'),
+      count('done', countText(backlog, 'done')),
+    ] as const;
+  });
+  const titles = ['Subscription', 'State', '#Behind', '#Unread', '#At workers', '#Waiting', '#Parked'];
+  return <Table titles={hasDone ? [...titles, '#Delivered'] : titles} rows={rows} />;
+}

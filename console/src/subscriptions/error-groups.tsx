@@ -1,0 +1,121 @@
+// Failing and parked events, grouped by their error.
+import { useState } from 'preact/hooks';
+import type { ErrorGroup } from '../../../client/index.ts';
+import { EventTable } from '../events/event-table.tsx';
+import { counted, number } from '../format.ts';
+import { eventsPath } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Action, bad, good, type Message } from '../ui/actions.tsx';
+import { Answer } from '../ui/answer.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, Card, Empty } from '../ui/parts.tsx';
+import { Ago } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+
+const EVENTS_AT_ONCE = 10;
+
+export function ErrorGroupsCard({ name, title }: { readonly name: string; readonly title: string }) {
+  const { client } = useSession();
+  const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 2 * LIVE_MS);
+  return (
+    <Card title={title} note="failing and parked events, by their last error">
+      <Loaded data={data}>
+        {({ groups, isComplete }) => (
+          <>
+            {groups.length === 0 && <Empty icon="check" title="Nothing is failing or parked" />}
+            {groups.map((group) => (
+              <Group key={group.id} name={name} group={group} />
+            ))}
+            {!isComplete && (
+              <p class="card-foot muted">There are more errors. They appear when these are dealt with.</p>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+type GroupProps = { readonly name: string; readonly group: ErrorGroup };
+
+function Group({ name, group }: GroupProps) {
+  const { client, access } = useSession();
+  const [isOpen, setOpen] = useState(false);
+  const { parked, failing, lastAt } = group;
+  const count = parked + failing;
+  async function retry(): Promise<Message> {
+    const resent = await client.subscription(name).resendGroup(group.id);
+    return resent === 0
+      ? bad('None was sent: they are no longer failing or parked.')
+      : good(`Sent ${counted(resent, 'event')} again to ${name}.`);
+  }
+  return (
+    <div class="entry">
+      <div class="entry-head">
+        <div class="row">
+          {parked > 0 && (
+            <Badge tone="bad" icon="pause">
+              {number(parked)} parked
+            </Badge>
+          )}
+          {failing > 0 && (
+            <Badge tone="warn" icon="alert">
+              {number(failing)} failing
+            </Badge>
+          )}
+          {lastAt !== null && (
+            <span class="muted">
+              last <Ago at={lastAt} />
+            </span>
+          )}
+        </div>
+        <div class="row">
+          <button class="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {isOpen ? 'Hide events' : 'Show events'}
+          </button>
+          {access.may.manage && (
+            <Action icon="send" kind="primary" run={retry}>
+              {count === 1 ? 'Retry this one' : `Retry these ${number(count)}`}
+            </Action>
+          )}
+        </div>
+      </div>
+      <Answer {...group} />
+      {isOpen && <GroupEvents name={name} group={group} />}
+    </div>
+  );
+}
+
+function GroupEvents({ name, group: { items, parked, failing } }: GroupProps) {
+  const [limit, setLimit] = useState(EVENTS_AT_ONCE);
+  const starts = Array.from(
+    { length: Math.ceil(Math.min(limit, items.length) / EVENTS_AT_ONCE) },
+    (_, n) => n * EVENTS_AT_ONCE,
+  );
+  return (
+    <div class="card list flat">
+      {starts.map((start) => (
+        <SomeEvents key={start} ids={items.slice(start, start + EVENTS_AT_ONCE).map(({ id }) => id)} />
+      ))}
+      <div class="card-foot">
+        <span class="muted">
+          {number(Math.min(limit, items.length))} of {number(parked + failing)}
+        </span>
+        <a href={eventsPath({ subscription: name, state: parked > 0 ? 'parked' : 'failing' })}>
+          All {parked > 0 ? 'parked' : 'failing'} events of {name}
+        </a>
+        {limit < items.length && (
+          <button class="button" onClick={() => setLimit(limit + EVENTS_AT_ONCE)}>
+            Show more
+          </button>
+        )}
+      </div>
+    </div>
+  );
+}
+
+function SomeEvents({ ids }: { readonly ids: readonly string[] }) {
+  const { client } = useSession();
+  const data = useData(ids.join(), (signal) => Promise.all(ids.map((id) => client.event(id, { signal }))), null);
+  return <Loaded data={data}>{(events) => <EventTable events={events.filter((event) => event !== null)} />}</Loaded>;
+}

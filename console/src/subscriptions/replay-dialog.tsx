@@ -1,0 +1,79 @@
+// Delivers all events from a time again. It shows how many first.
+import { useState } from 'preact/hooks';
+import type { SubscriptionState } from '../../../client/index.ts';
+import { minuteAgo, RECENT } from '../events/filters.tsx';
+import { counted, localInput } from '../format.ts';
+import { messageOf, useSession } from '../session.ts';
+import { Action, Dialog, good, type Message } from '../ui/actions.tsx';
+import { Notice } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { useData } from '../use-data.ts';
+
+const inputAgo = (ms: number): string => localInput(Date.parse(minuteAgo(ms)));
+
+export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionState; readonly onClose: () => void }) {
+  const subscription = useSession().client.subscription(state.name);
+  const [input, setInput] = useState(() => inputAgo(3_600_000));
+  const sinceMs = Date.parse(input);
+  const since = Number.isNaN(sinceMs) ? null : new Date(sinceMs).toISOString();
+  const { value: count, error } = useData(
+    input,
+    async (signal) => (since === null ? null : await subscription.countMatches(since, { signal })),
+    null,
+  );
+  const { oldestUnfinishedAt: oldest } = state;
+  // A replay moves the position of the subscription, also forward.
+  const maySkip = oldest !== null && Date.parse(oldest) < sinceMs && state.unread !== 0;
+  async function replay(): Promise<Message> {
+    await subscription.seek(since ?? '').finally(onClose);
+    return good(`Replaying ${counted(count ?? 0, 'event')} to ${state.name}.`);
+  }
+  return (
+    <Dialog title={`Replay to ${state.name}`} onClose={onClose}>
+      <p class="muted">
+        All its events from this time on are delivered again, also those that were delivered before. They keep their
+        ids.
+      </p>
+      <label class="labelled">
+        From
+        <input
+          class="field"
+          type="datetime-local"
+          value={input}
+          onInput={(event) => setInput(event.currentTarget.value)}
+        />
+      </label>
+      <div class="row">
+        {RECENT.map(([text, ms]) => (
+          <button key={text} class="button" onClick={() => setInput(inputAgo(ms))}>
+            {text}
+          </button>
+        ))}
+      </div>
+      {error !== null && <Notice tone="bad">{messageOf(error)}</Notice>}
+      <p class="answer" role="status">
+        <b>
+          {count === undefined
+            ? 'Counting…'
+            : count === null
+              ? 'Choose a time.'
+              : `${counted(count, 'event')} would be delivered.`}
+        </b>
+      </p>
+      {maySkip && (
+        <Notice tone="warn">
+          {state.name} has unfinished events since <Clock at={oldest} />. Those before the chosen time that nobody has
+          taken yet would be <b>skipped</b>.
+        </Notice>
+      )}
+      <div class="row end">
+        <button class="button" onClick={onClose}>
+          Cancel
+        </button>
+        <Action icon="replay" kind={maySkip ? 'danger' : 'primary'} isDisabled={!count} run={replay}>
+          {count ? `Replay ${counted(count, 'event')}` : 'Replay'}
+        </Action>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,125 @@
+// One subscription: how far it is, its errors, and its deliveries over time.
+import { useState } from 'preact/hooks';
+import type { SubscriptionState } from '../../../client/index.ts';
+import { counted, number } from '../format.ts';
+import { eventsPath, pathTo, type Place } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Figure, Heading, Notice } from '../ui/parts.tsx';
+import { Ago, Clock } from '../ui/time.tsx';
+import { TrafficCard } from '../ui/traffic.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { aboutText, backlogOf, behindText, countText, StateBadge } from './backlog.tsx';
+import { ErrorGroupsCard } from './error-groups.tsx';
+import { ReplayDialog } from './replay-dialog.tsx';
+
+const CURVES = [
+  ['delivered', 'Delivered', 'plot-good'],
+  ['failed', 'Failed', 'plot-bad'],
+] as const;
+
+export function SubscriptionView({ name, place }: { readonly name: string; readonly place: Place }) {
+  const { client, access } = useSession();
+  const subscription = client.subscription(name);
+  const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);
+  const [isReplaying, setReplaying] = useState(false);
+  const state = data.value;
+  return (
+    <>
+      <Heading
+        title={name}
+        parent={['Subscriptions', pathTo('subscriptions')]}
+        badge={state && <StateBadge {...state} />}
+        about={state && aboutText(backlogOf(state))}
+      >
+        {state && (
+          <a class="button" href={eventsPath({ subscription: name })}>
+            Its events
+          </a>
+        )}
+        {state && access.may.manage && (
+          <button class="button" onClick={() => setReplaying(true)}>
+            <Icon name="replay" />
+            Replay…
+          </button>
+        )}
+      </Heading>
+      <Loaded data={data}>
+        {(loaded) => (
+          <>
+            <Notices {...loaded} />
+            <Figures {...loaded} />
+            <ErrorGroupsCard name={name} title="Errors" />
+            <TrafficCard
+              title="Attempts"
+              query={place.query}
+              curves={CURVES}
+              load={(range, signal) => subscription.traffic(range, { signal })}
+            />
+            {isReplaying && <ReplayDialog state={loaded} onClose={() => setReplaying(false)} />}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Notices({ problem, warnings = [], pausedUntil, missed }: SubscriptionState) {
+  return (
+    <>
+      {problem !== null && <Notice tone="bad">{problem}</Notice>}
+      {pausedUntil && (
+        <Notice tone="warn">
+          Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.
+        </Notice>
+      )}
+      {missed !== null && missed > 0 && (
+        <Notice tone="warn">It has missed {counted(missed, 'event')}, because their contents expired first.</Notice>
+      )}
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function Figures(state: SubscriptionState) {
+  const { name, leased, waiting, parked, oldestUnfinishedAt: oldest, limit } = state;
+  const backlog = backlogOf(state);
+  const pathOf = (wanted: string): string => eventsPath({ subscription: name, state: wanted });
+  return (
+    <div class="figures">
+      <Figure
+        label="Behind"
+        value={behindText(backlog)}
+        note={oldest === null ? 'nothing is open' : ['oldest from ', <Clock key="oldest" at={oldest} />]}
+        href={eventsPath({ subscription: name, since: oldest })}
+      />
+      <Figure
+        label="Unread"
+        value={countText(backlog, 'unread')}
+        note={limit ? `held back by ${limit}` : 'not taken yet'}
+        href={pathOf('unread')}
+      />
+      <Figure label="At workers" value={number(leased)} note="being handled" href={pathOf('leased')} />
+      <Figure
+        label="Waiting"
+        value={number(waiting)}
+        note="for a retry or their turn"
+        tone={waiting > 0 ? 'warn' : 'plain'}
+        href={pathOf('waiting')}
+      />
+      <Figure
+        label="Parked"
+        value={number(parked)}
+        note="until you send them"
+        tone={parked > 0 ? 'bad' : 'plain'}
+        href={pathOf('parked')}
+      />
+      <Figure label="Delivered" value={countText(backlog, 'done')} note="confirmed" href={pathOf('done')} />
+    </div>
+  );
+}

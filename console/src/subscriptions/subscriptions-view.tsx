@@ -1,0 +1,43 @@
+// All subscriptions, and their errors.
+import { useSession } from '../session.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Empty, Heading } from '../ui/parts.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { backlogOf, BacklogTable } from './backlog.tsx';
+import { ErrorGroupsCard } from './error-groups.tsx';
+
+/** Each asks for its groups. The others show them on their own pages. */
+const MAX_WITH_ERRORS = 4;
+
+export function SubscriptionsView() {
+  const { client } = useSession();
+  const data = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
+  const failing = (data.value ?? []).filter(({ parked, waiting }) => parked + waiting > 0).slice(0, MAX_WITH_ERRORS);
+  return (
+    <>
+      <Heading
+        title="Subscriptions"
+        about="Each one delivers events to one of your systems, and remembers which are done."
+      />
+      <Loaded data={data}>
+        {(states) => (
+          <div class="card">
+            {states.length === 0 ? <NoSubscriptions /> : <BacklogTable backlogs={states.map(backlogOf)} />}
+          </div>
+        )}
+      </Loaded>
+      {failing.map(({ name }) => (
+        <ErrorGroupsCard key={name} name={name} title={`Errors in ${name}`} />
+      ))}
+    </>
+  );
+}
+
+const NoSubscriptions = () => (
+  <Empty title="No subscriptions yet">
+    <p>
+      Events are saved, but none of your systems gets them. Add a subscription to <code>keys/subscriptions.json</code>:
+    </p>
+    <pre class="command">{'{ "subscriptions": { "billing": { "from": "beginning" } } }'}</pre>
+  </Empty>
+);

@@ -1,0 +1,141 @@
+// Buttons that do something, and the message that says what came of it.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import { messageOf } from '../session.ts';
+import { refreshAll } from '../use-data.ts';
+import { Icon, type IconName } from './icon.tsx';
+
+export type Message = { readonly text: string; readonly isGood: boolean };
+const MESSAGE = 'outcome';
+const SHOWN_MS = 6_000;
+
+export const good = (text: string): Message => ({ text, isGood: true });
+export const bad = (text: string): Message => ({ text, isGood: false });
+
+/** Use it once. A failure stays until it is closed. */
+export function Messages() {
+  const [message, setMessage] = useState<Message | null>(null);
+  useEffect(() => {
+    const show = (event: Event): void => setMessage((event as CustomEvent<Message>).detail);
+    addEventListener(MESSAGE, show);
+    return () => removeEventListener(MESSAGE, show);
+  }, []);
+  useEffect(() => {
+    if (message?.isGood !== true) return;
+    const timer = setTimeout(() => setMessage(null), SHOWN_MS);
+    return () => clearTimeout(timer);
+  }, [message]);
+  return (
+    <div class="messages" role="status">
+      {message && (
+        <div class={`card message ${message.isGood ? 'good' : 'bad'}`}>
+          <Icon name={message.isGood ? 'check' : 'alert'} />
+          <span>{message.text}</span>
+          <button class="quiet" aria-label="Close" onClick={() => setMessage(null)}>
+            <Icon name="cross" />
+          </button>
+        </div>
+      )}
+    </div>
+  );
+}
+
+type ActionProps = {
+  readonly run: () => Promise<Message>;
+  readonly icon?: IconName;
+  readonly kind?: 'primary' | 'danger' | 'plain';
+  readonly isDisabled?: boolean;
+  /** For buttons that have only an icon. */
+  readonly label?: string;
+  readonly children?: ComponentChildren;
+};
+
+export function Action({ run, icon, kind = 'plain', isDisabled = false, label, children }: ActionProps) {
+  const [isBusy, setBusy] = useState(false);
+  async function act(): Promise<void> {
+    if (isBusy || isDisabled) return;
+    setBusy(true);
+    const detail = await run().catch((error: unknown) => bad(messageOf(error)));
+    dispatchEvent(new CustomEvent(MESSAGE, { detail }));
+    setBusy(false);
+    refreshAll();
+  }
+  // Not `disabled`, which would take the focus away from somebody who uses the keyboard.
+  return (
+    <button
+      type="button"
+      class={label === undefined ? `button ${kind}` : 'quiet'}
+      aria-label={label}
+      title={label}
+      aria-disabled={isBusy || isDisabled}
+      onClick={() => void act()}
+    >
+      {icon && <Icon name={icon} />}
+      {children}
+    </button>
+  );
+}
+
+/** `navigator.clipboard` exists only with HTTPS and on localhost. */
+export async function copy(text: string, what: string): Promise<Message> {
+  if (isSecureContext) await navigator.clipboard.writeText(text);
+  else {
+    const fill = (event: ClipboardEvent): void => {
+      event.clipboardData?.setData('text/plain', text);
+      event.preventDefault();
+    };
+    document.addEventListener('copy', fill);
+    const isCopied = document.execCommand('copy');
+    document.removeEventListener('copy', fill);
+    if (!isCopied) return bad('The browser does not allow copying.');
+  }
+  return good(`Copied ${what}.`);
+}
+
+export const Copyable = ({ text, what }: { readonly text: string; readonly what: string }) => (
+  <span class="copyable">
+    <code>{text}</code>
+    <Action icon="copy" label={`Copy ${what}`} run={() => copy(text, what)} />
+  </span>
+);
+
+type DialogProps = { readonly title: string; readonly onClose: () => void; readonly children: ComponentChildren };
+
+/** Open for as long as it is rendered. */
+export function Dialog({ title, onClose, children }: DialogProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useEffect(() => {
+    const opener = document.activeElement as HTMLElement | null;
+    dialog.current?.showModal();
+    return () => void setTimeout(() => opener?.focus());
+  }, []);
+  return (
+    <dialog ref={dialog} class="card" aria-labelledby={id} onClose={onClose}>
+      <div class="padded">
+        <h2 id={id}>{title}</h2>
+        {children}
+      </div>
+    </dialog>
+  );
+}
+
+type ChoiceProps<T> = {
+  readonly label: string;
+  readonly options: readonly (readonly [value: T, text: string])[];
+  readonly value: T;
+  readonly onChange: (value: T) => void;
+};
+
+/** A row of buttons, of which one is chosen. */
+export function Choice<T extends string>({ label, options, value, onChange }: ChoiceProps<T>) {
+  return (
+    <div class="choice" role="group" aria-label={label}>
+      {options.map(([option, text]) => (
+        <button key={option} type="button" aria-pressed={option === value} onClick={() => onChange(option)}>
+          {text}
+        </button>
+      ))}
+    </div>
+  );
+}

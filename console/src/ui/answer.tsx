@@ -1,0 +1,16 @@
+// What a receiver or worker said about an attempt.
+
+type Props = { readonly error: string | null; readonly status: number | null; readonly answer: string | null };
+
+export function Answer({ error, status, answer }: Props) {
+  // The error of a push repeats its status.
+  const said = status !== null && error === `status ${status}` ? null : error;
+  if (said === null && !answer && status === null) return null;
+  return (
+    <div class="answer">
+      {status !== null && <b class={status < 300 ? 'good' : 'bad'}>HTTP {status}</b>}
+      {said !== null && <pre>{said}</pre>}
+      {answer && <pre>{answer}</pre>}
+    </div>
+  );
+}

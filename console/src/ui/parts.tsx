@@ -1,0 +1,191 @@
+// Small parts that all views use.
+import { type ComponentChildren, createContext } from 'preact';
+import { useContext, useEffect } from 'preact/hooks';
+import { Icon, type IconName } from './icon.tsx';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
+type Children = { readonly children?: ComponentChildren };
+
+export function Badge({ tone, icon, children }: Children & { readonly tone: Tone; readonly icon?: IconName }) {
+  return (
+    <span class={`badge ${tone}`}>
+      {icon && <Icon name={icon} />}
+      {children}
+    </span>
+  );
+}
+
+type HeadingProps = Children & {
+  readonly title: string;
+  readonly badge?: ComponentChildren;
+  readonly about?: ComponentChildren;
+  readonly parent?: readonly [title: string, path: string];
+};
+
+/** The title of a view and of the browser's tab. Children are its buttons. */
+export function Heading({ title, badge, about, parent, children }: HeadingProps) {
+  useEffect(() => {
+    document.title = `${title} · Item integration`;
+  }, [title]);
+  return (
+    <div class="heading">
+      <div>
+        {parent && (
+          <a class="parent" href={parent[1]}>
+            <Icon name="back" />
+            {parent[0]}
+          </a>
+        )}
+        <div class="row">
+          <h1>{title}</h1>
+          {badge}
+        </div>
+        {about && <p class="muted">{about}</p>}
+      </div>
+      {children && <div class="row">{children}</div>}
+    </div>
+  );
+}
+
+type CardProps = Children & {
+  readonly title: string;
+  readonly note?: ComponentChildren;
+  readonly actions?: ComponentChildren;
+};
+
+export function Card({ title, note, actions, children }: CardProps) {
+  return (
+    <section class="card" aria-label={title}>
+      <div class="card-head">
+        <h2>{title}</h2>
+        <span class="muted note">{note}</span>
+        {actions && <div class="row">{actions}</div>}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** Says why there is nothing, and what to do. */
+export function Empty({
+  icon = 'inbox',
+  title,
+  children,
+}: Children & { readonly icon?: IconName; readonly title: string }) {
+  return (
+    <div class="empty">
+      <Icon name={icon} />
+      <strong>{title}</strong>
+      {children}
+    </div>
+  );
+}
+
+export function Notice({ tone, children }: Children & { readonly tone: Tone }) {
+  return (
+    <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : undefined}>
+      <Icon name={tone === 'good' ? 'check' : 'alert'} />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+export const Loading = () => (
+  <div class="loading" role="status" aria-label="Loading">
+    <i />
+    <i />
+    <i />
+  </div>
+);
+
+type FigureProps = {
+  readonly label: string;
+  readonly value: ComponentChildren;
+  readonly note?: ComponentChildren;
+  readonly tone?: Tone | undefined;
+  readonly href?: string | undefined;
+};
+
+/** A large number, as a link to what it counts. */
+export function Figure({ label, value, note, tone = 'plain', href }: FigureProps) {
+  const content = (
+    <>
+      <span class="muted">{label}</span>
+      <b class={tone}>{value}</b>
+      <small class="muted">{note}</small>
+    </>
+  );
+  return !useContext(HasLinks) || href === undefined ? (
+    <div class="card figure">{content}</div>
+  ) : (
+    <a class="card figure" href={href}>
+      {content}
+    </a>
+  );
+}
+
+/** Names and their values. Those without a value are left out. */
+export function Facts({ facts }: { readonly facts: readonly (readonly [string, ComponentChildren])[] }) {
+  const known = facts.filter(([, value]) => value !== null && value !== undefined && value !== false);
+  return (
+    <dl class="facts">
+      {known.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+type TableProps = {
+  /** `#` begins the title of a column with numbers. */
+  readonly titles: readonly string[];
+  /** The first member of a row identifies it. The others are its cells. */
+  readonly rows: readonly (readonly [key: string, ...cells: ComponentChildren[]])[];
+};
+
+/** On a phone, each row becomes a block with the titles beside its values. */
+export function Table({ titles, rows }: TableProps) {
+  const columns = titles.map((title) => ({
+    title: title.replace('#', ''),
+    kind: title.startsWith('#') ? 'number' : '',
+  }));
+  return (
+    <table class="stacks">
+      <thead>
+        <tr>
+          {columns.map(({ title, kind }) => (
+            <th key={title} class={kind}>
+              {title}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(([key, ...cells]) => (
+          <tr key={key}>
+            {columns.map(({ title, kind }, column) => (
+              <td key={title} class={kind} data-title={title}>
+                {cells[column]}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+/** False on the port of operators, where there is nothing to link to. */
+export const HasLinks = createContext(true);
+
+export function Link({ href, class: kind, children }: Children & { readonly href: string; readonly class?: string }) {
+  if (!useContext(HasLinks)) return <span class={kind}>{children}</span>;
+  return (
+    <a class={kind} href={href}>
+      {children}
+    </a>
+  );
+}

@@ -1,0 +1,60 @@
+// The words and colours for what became of an event in a subscription.
+import type { EventDelivery } from '../../../client/index.ts';
+import type { IconName } from './icon.tsx';
+import { Badge, type Tone } from './parts.tsx';
+
+export type DeliveryStatus =
+  | 'parked'
+  | 'failing'
+  | 'sending'
+  | 'pending'
+  | 'delivered'
+  | 'dropped'
+  | 'skipped'
+  | 'expired'
+  | 'unknown'
+  | 'filtered';
+type Look = { readonly word: string; readonly tone: Tone; readonly icon: IconName; readonly meaning: string };
+
+const LOOKS: Readonly<Record<DeliveryStatus, Look>> = {
+  parked: { word: 'Parked', tone: 'bad', icon: 'pause', meaning: 'It is not tried again until you send it.' },
+  failing: { word: 'Failing', tone: 'warn', icon: 'alert', meaning: 'An attempt has failed.' },
+  sending: { word: 'Sending', tone: 'info', icon: 'send', meaning: 'A worker has it now.' },
+  pending: { word: 'Pending', tone: 'plain', icon: 'clock', meaning: 'It comes in its turn.' },
+  delivered: { word: 'Delivered', tone: 'good', icon: 'check', meaning: 'The consumer has confirmed it.' },
+  dropped: { word: 'Dropped', tone: 'plain', icon: 'trash', meaning: 'Somebody gave it up.' },
+  skipped: { word: 'Skipped', tone: 'plain', icon: 'minus', meaning: 'The subscription began or continued after it.' },
+  expired: { word: 'Expired', tone: 'bad', icon: 'cross', meaning: 'Its content expired before it was delivered.' },
+  unknown: {
+    word: 'Finished',
+    tone: 'plain',
+    icon: 'minus',
+    meaning: 'It is no longer known whether it was delivered.',
+  },
+  filtered: { word: 'Filtered out', tone: 'plain', icon: 'minus', meaning: 'The subscription does not want it.' },
+};
+const URGENCY = Object.keys(LOOKS);
+
+/** A later service may know more statuses than this page. */
+export const lookOf = (status: DeliveryStatus): Look =>
+  LOOKS[status] ?? { ...LOOKS.pending, word: status, meaning: '' };
+
+export const byUrgency = (a: { status: DeliveryStatus }, b: { status: DeliveryStatus }): number =>
+  URGENCY.indexOf(a.status) - URGENCY.indexOf(b.status);
+
+export function statusOf({ state, outcome, isFailing }: EventDelivery): DeliveryStatus {
+  if (outcome !== null) return outcome === 'done' ? 'delivered' : (outcome as DeliveryStatus);
+  if (state === 'finished') return 'unknown';
+  if (state === 'parked') return 'parked';
+  if (isFailing) return 'failing';
+  return state === 'leased' ? 'sending' : 'pending';
+}
+
+export function StatusBadge({ status }: { readonly status: DeliveryStatus }) {
+  const { word, tone, icon } = lookOf(status);
+  return (
+    <Badge tone={tone} icon={icon}>
+      {word}
+    </Badge>
+  );
+}

@@ -1,0 +1,58 @@
+// GET /openapi.json and GET /docs: the OpenAPI document and Swagger UI.
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { FastifyInstance } from 'fastify';
+import { fixedResponse, HTML, JSON_TYPE } from '../response/responses.ts';
+import { bar, DESIGN, documentWith, hashSource, pageHeaders } from './page.ts';
+
+const DOCUMENT = new URL('../../../docs/openapi.json', import.meta.url);
+
+const PAGE = documentWith(
+  'API',
+  `<link rel="stylesheet" href="/docs/swagger-ui.css">
+<style>${DESIGN}</style>
+<link rel="stylesheet" href="/docs/compact.css">`,
+  `${bar('API')}
+<main id="page"></main>
+<script src="/docs/swagger-ui-bundle.js"></script>
+<script src="/docs/start.js"></script>`,
+);
+const PAGE_HEADERS = pageHeaders({
+  'script-src': "'self'",
+  'style-src': `'self' ${hashSource(DESIGN)}`,
+  'connect-src': "'self'",
+});
+
+// By default, validatorUrl sends the URL of the document to swagger.io.
+const START = `const dark = matchMedia('(prefers-color-scheme: dark)');
+const followTheme = () => document.documentElement.classList.toggle('dark-mode', dark.matches);
+dark.addEventListener('change', followTheme);
+followTheme();
+SwaggerUIBundle({
+  url: '/openapi.json',
+  dom_id: '#page',
+  deepLinking: true,
+  validatorUrl: null,
+  defaultModelsExpandDepth: 0,
+  displayRequestDuration: true,
+});
+`;
+
+export function documentRoutes(app: FastifyInstance): void {
+  const { resolve } = createRequire(import.meta.url);
+  const swaggerFile = (name: string): Buffer => readFileSync(resolve(`#swagger-ui/${name}`));
+  const script = 'text/javascript; charset=utf-8';
+  const answers = {
+    '/openapi.json': fixedResponse(JSON_TYPE, readFileSync(DOCUMENT), { link: '</docs>; rel="service-doc"' }),
+    '/docs': fixedResponse(HTML, PAGE, {
+      ...PAGE_HEADERS,
+      link: '</openapi.json>; rel="service-desc"',
+    }),
+    '/docs/start.js': fixedResponse(script, START),
+    '/docs/compact.css': fixedResponse('text/css; charset=utf-8', readFileSync(new URL('docs.css', import.meta.url))),
+    '/docs/swagger-ui.css': fixedResponse('text/css; charset=utf-8', swaggerFile('swagger-ui.css')),
+    '/docs/swagger-ui-bundle.js': fixedResponse(script, swaggerFile('swagger-ui-bundle.js')),
+  };
+  for (const [url, answer] of Object.entries(answers))
+    app.get(url, { config: { statusCodes: [200, 304, 429] } }, answer);
+}

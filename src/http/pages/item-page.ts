@@ -1,0 +1,147 @@
+// /item: subscriptions and items on pages that need no JavaScript. Browsers ask for the API key as a password.
+import { parse } from 'node:querystring';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { formatItemId, itemJson, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { firstMatches } from '../events/search-route.ts';
+import { addBodyParser } from '../request/body-parser.ts';
+import { HTML } from '../response/responses.ts';
+import { findItems, historyOf, type ItemHistory } from '../subscriptions/item-history.ts';
+import { type StateDeps, statesOf } from '../subscriptions/subscription-states.ts';
+import { escaped, pageHeaders, PLAIN_PAGE_POLICY, plainPage, tableWith } from './page.ts';
+
+const HEADERS = {
+  ...pageHeaders({ ...PLAIN_PAGE_POLICY, 'form-action': "'self'" }),
+  'content-type': HTML,
+  'cache-control': 'no-store',
+};
+const PAGE = {
+  config: { scope: 'items:read' as const, isPage: true, statusCodes: [200, 401, 403, 404, 429, 500, 503] },
+};
+
+const PARKED_PER_PAGE = 20;
+const MAX_FOUND = 50;
+
+const FORM = `<form class="card padded" method="post" action="/item">
+<label for="text">Find an item by its id, its deduplication key, or any text in it</label>
+<textarea class="field" id="text" name="text" rows="2" required></textarea>
+<p><button class="button primary">Find</button>
+</form>`;
+
+const send = (reply: FastifyReply, title: string, text: string): FastifyReply =>
+  reply.headers(HEADERS).send(plainPage(title, text));
+
+const notFound = (reply: FastifyReply): FastifyReply =>
+  send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
+
+export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<void> {
+  addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes.toString());
+  const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
+    const item = position && (await deps.store.find(position, spaceIn(request)));
+    if (position === null || item === null) return notFound(reply);
+    const history = await historyOf(request, deps, position);
+    const content = 'contentExpired' in item ? 'Its content has expired.' : itemJson(item);
+    const shown = `<h2>Content</h2>\n<pre class="card padded">${escaped(content)}</pre>`;
+    return send(reply, `Item ${history.id}`, `${textOf(history)}\n${shown}\n${FORM}`);
+  };
+
+  app.get('/item', PAGE, async (request, reply) => {
+    const states = await statesOf(request, deps);
+    const { parked: only, after } = request.query as Readonly<Record<string, unknown>>;
+    const from = typeof after === 'string' ? parseItemId(after) : null;
+    const listed = states.filter(({ name, parked }) => parked > 0 && (only === undefined || name === only));
+    const lists = await Promise.all(listed.map((state) => parkedList(deps, state, from)));
+    const about = '<p>This page needs no JavaScript. <a href="/console/events">The console</a> shows more.</p>';
+    return send(reply, 'Subscriptions and items', [about, FORM, tableOf(states), ...lists].join('\n'));
+  });
+
+  // Not in the address, because addresses are logged.
+  app.post('/item', PAGE, async (request, reply) => {
+    const { text: sent = '' } = parse((request.body as string | undefined) ?? '');
+    // Browsers send line breaks as CR LF.
+    const text = String(sent).replaceAll('\r\n', '\n');
+    const exact = await findItems(request, deps, text);
+    if (exact.length === 1) return sendItem(request, reply, exact[0] ?? null);
+    const { events, isComplete } = await firstMatches(request, deps, text, MAX_FOUND);
+    const previews = new Map(exact.map((position) => [formatItemId(position), '']));
+    for (const { id, source, type, preview } of events) previews.set(id, [source, type, preview].join(' '));
+    const [first = ''] = previews.keys();
+    if (isComplete && previews.size <= 1) return sendItem(request, reply, parseItemId(first));
+    const rows = [...previews].map(([id, preview]) => [linkTo(id), escaped(preview)]);
+    const rest = isComplete
+      ? ''
+      : '<p>There may be more. <a href="/console/events">The console</a> searches all items.</p>';
+    return send(reply, `${rows.length} found`, [tableWith('Found', ['Item', 'Content'], rows), rest, FORM].join('\n'));
+  });
+
+  app.get('/item/:id', PAGE, (request, reply) =>
+    sendItem(request, reply, parseItemId((request.params as { readonly id: string }).id)),
+  );
+}
+
+type State = Awaited<ReturnType<typeof statesOf>>[number];
+
+function tableOf(states: readonly State[]): string {
+  const rows = states.map((one) => {
+    const { lastFailure: failure, oldestUnfinishedAt: oldest } = one;
+    return [
+      escaped(one.name),
+      [one.problem === null ? one.state : `${one.state}: ${one.problem}`, ...one.warnings].map(escaped).join('<br>'),
+      oldest === null ? '' : `since ${timeText(oldest)}`,
+      ...[one.unread, one.leased, one.waiting, one.parked, one.missed].map((count) => count ?? ''),
+      failure === null ? '' : `${linkTo(failure.id)} ${escaped(failure.error)}`,
+    ];
+  });
+  const titles = [
+    'Subscription',
+    'State',
+    'Behind',
+    'Unread',
+    'At workers',
+    'Waiting',
+    'Parked',
+    'Missed',
+    'Last failure',
+  ];
+  return tableWith('Subscriptions', titles, rows);
+}
+
+/** A page of parked items, oldest first, and why they are parked. */
+async function parkedList(
+  { deliveries }: StateDeps,
+  { name, parked }: State,
+  after: ItemPosition | null,
+): Promise<string> {
+  const { items, next } = await deliveries.parked(name, after, PARKED_PER_PAGE);
+  const rows = items.map(({ position, reason }) => [linkTo(formatItemId(position)), escaped(reason)]);
+  const title = `Parked in ${escaped(name)}`;
+  const list = `<h2>${title}</h2>\n${tableWith(title, ['Item', 'Error'], rows)}`;
+  if (next === null) return list;
+  const query = escaped(new URLSearchParams({ parked: name, after: formatItemId(next) }).toString());
+  return `${list}\n<p>These are ${rows.length} of ${parked}. <a href="/item?${query}">Newer ones</a></p>`;
+}
+
+const linkTo = (id: string): string => `<a href="/item/${id}">${id}</a>`;
+
+const timeText = (time: string | null): string =>
+  time === null ? '' : `<time datetime="${time}">${time.slice(0, 19).replace('T', ' ')} UTC</time>`;
+
+function repeatsText(repeats: ItemHistory['repeats']): string {
+  const count = repeats.reduce((sum, one) => sum + one.count, 0);
+  if (count === 0) return 'Its sender has not repeated it lately.';
+  const differing = repeats.reduce((sum, one) => sum + one.differing, 0);
+  const times = `Its sender repeated it ${count === 1 ? 'once' : `${count} times`}, last at ${timeText(repeats.at(-1)?.at ?? null)}.`;
+  return differing === 0 ? times : `${times} Repeats with another content: ${differing}.`;
+}
+
+function textOf({ id, createdAt, repeats, deliveries }: ItemHistory): string {
+  const rows = deliveries.map(({ subscription, state, outcome: ending, dueAt, attempts }) => {
+    const shown = state === 'finished' ? `finished: ${ending ?? 'outcome unknown'}` : state;
+    const lines = attempts.map(({ attempt, at, outcome }) => `${attempt}: ${timeText(at)} ${escaped(outcome)}`);
+    return [escaped(subscription), dueAt === null ? shown : `${shown} until ${timeText(dueAt)}`, lines.join('<br>')];
+  });
+  return `<p>Saved at ${timeText(createdAt)}. ${repeatsText(repeats)} <a href="/item/${id}">Link to this page</a></p>
+<p><a class="button primary" href="/console/events/${id}">Open it in the console</a></p>
+<h2>Subscriptions</h2>
+${tableWith('Subscriptions', ['Name', 'State', 'Attempts, if one failed'], rows)}`;
+}
