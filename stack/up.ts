@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
-import { HAS_ZSTD } from '../src/archive/zstd.ts';
+import { HAS_CHECKSUM } from '../src/archive/zstd.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
 import { PartError } from './part.ts';
@@ -69,7 +69,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       ...keys,
       ...archiveFolder(settings),
     };
-    if (!HAS_ZSTD) say('The archive needs Node 22.15 or later. Without it, all contents stay in Redis.');
+    if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
     const options = {
       dir,
@@ -81,7 +81,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       say,
       restart: true,
       push: true,
-      archivers: HAS_ZSTD ? 1 : 0,
+      archivers: HAS_CHECKSUM ? 1 : 0,
       metricsPorts: hasKeys,
       signal: stop.signal,
     };

@@ -25,7 +25,7 @@ export const PLACE_FORMS = 'a folder, s3://BUCKET/PREFIX or https://HOST/BUCKET/
 /** Null unless the text has one of `PLACE_FORMS`. */
 export function parsePlace(text: string): Place | null {
   if (!/^[a-z][a-z0-9+.-]+:/i.test(text)) return { kind: 'folder', path: text };
-  const url = URL.parse(text);
+  const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.username + url.password + url.search + url.hash !== '') return null;
   try {
     return url.protocol === 'file:' ? { kind: 'folder', path: fileURLToPath(url) } : bucketAt(url);

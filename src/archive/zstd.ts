@@ -1,8 +1,10 @@
 // Zstandard frames, see RFC 8878.
 import zlib from 'node:zlib';
 
-/** The installed package also runs on versions of Node before 22.15. */
-export const HAS_ZSTD = 'zstdCompressSync' in zlib;
+/** The installed package also runs on Node before 22.15, which has no zstd. WebAssembly is slower, and writes the same format. */
+const portable = 'zstdCompressSync' in zlib ? null : await (await import('@hpcc-js/wasm-zstd')).Zstd.load();
+/** False before Node 20.15. */
+export const HAS_CHECKSUM = 'crc32' in zlib;
 
 const SKIPPABLE_MAGIC = 0x184d2a50;
 export const SKIPPABLE_HEADER_BYTES = 8;
@@ -10,12 +12,17 @@ export const SKIPPABLE_HEADER_BYTES = 8;
 const MIN_CHUNK_BYTES = 64;
 
 /** At the default level, 3: level 9 saves only 7 % more of real events. */
-export const compress = (bytes: Buffer): Buffer =>
-  zlib.zstdCompressSync(bytes, { params: { [zlib.constants.ZSTD_c_checksumFlag]: 1 }, pledgedSrcSize: bytes.length });
+export function compress(bytes: Buffer): Buffer {
+  if (portable !== null) return Buffer.from(portable.compress(bytes));
+  const params = { [zlib.constants.ZSTD_c_checksumFlag]: 1 };
+  return zlib.zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length });
+}
 
-/** Throws if the frame has more than `size` bytes. Node returns the beginning of a frame that is cut off, without an error. */
-export const decompress = (frame: Buffer, size: number): Buffer =>
-  zlib.zstdDecompressSync(frame, { maxOutputLength: size + 1, chunkSize: size + MIN_CHUNK_BYTES });
+/** Check the frame before, and the size afterwards: Node returns the beginning of a frame that is cut off, without an error. */
+export function decompress(frame: Buffer, size: number): Buffer {
+  if (portable !== null) return Buffer.from(portable.decompress(frame));
+  return zlib.zstdDecompressSync(frame, { maxOutputLength: size + 1, chunkSize: size + MIN_CHUNK_BYTES });
+}
 
 export const checksum = (bytes: Buffer): number => zlib.crc32(bytes);
 

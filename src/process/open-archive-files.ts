@@ -1,14 +1,14 @@
 // Opens a folder or bucket with the settings for the archive.
 import type { FileStore } from '../archive/file-store.ts';
 import { openFileStore, type Place } from '../archive/place.ts';
-import { HAS_ZSTD } from '../archive/zstd.ts';
+import { HAS_CHECKSUM } from '../archive/zstd.ts';
 import { type Config, ConfigError } from './config.ts';
 
 type BucketSettings = Pick<Config, 'ARCHIVE_REGION' | 'ARCHIVE_ACCESS_KEY_ID' | 'ARCHIVE_SECRET_ACCESS_KEY'>;
 
 export async function openArchiveFiles(place: Place, settings: BucketSettings): Promise<FileStore> {
   // Otherwise every file would look damaged.
-  if (!HAS_ZSTD) throw new ConfigError('ARCHIVE_URL needs Node 22.15 or later');
+  if (!HAS_CHECKSUM) throw new ConfigError('ARCHIVE_URL needs Node 20.15 or later');
   const {
     ARCHIVE_REGION: region,
     ARCHIVE_ACCESS_KEY_ID: accessKeyId,

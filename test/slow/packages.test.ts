@@ -1,7 +1,7 @@
 // The packages of the client and of the service: built, installed into empty projects, and used there.
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { zstdCompressSync } from 'node:zlib';
@@ -127,14 +127,14 @@ function isRunning(group: number): boolean {
   }
 }
 
-test('the service starts everything, keeps its data in the folder, and brings the client and the items command', async () => {
+test('the service starts everything, rebuilds Redis from its archive, and brings the client and the items command', async () => {
   const project = await projectWith();
   const port = await (await opened(Ports.reserve())).get('nginx');
   const url = `http://127.0.0.1:${port}`;
   const isReady = async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok === true;
   const program = `import { ItemsClient } from 'item-integration-client';
     console.log((await new ItemsClient({ baseUrl: '${url}' }).save({ order: 17 })).kind);`;
-  for (const outcome of ['saved', 'duplicate']) {
+  for (const [start, outcome] of Object.entries({ first: 'saved', restart: 'duplicate', rebuild: 'duplicate' })) {
     const options = { cwd: project.dir, env: { ...process.env, PATH }, stdio: 'ignore' } as const;
     const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`], options);
     await expect.poll(isReady).toBe(true);
@@ -146,6 +146,8 @@ test('the service starts everything, keeps its data in the folder, and brings th
     // npx ends first. The next start needs the ports of all programs.
     await expect.poll(() => isRunning(up.pid!)).toBe(false);
     expect(await isReady()).toBe(false);
+    if (start === 'restart') rmSync(join(project.dir, 'items-data/redis'), { recursive: true });
   }
-  expect(readdirSync(join(project.dir, 'items-data'))).toContain('redis');
+  const verify = ['item-integration', 'archive', 'verify', '--data', 'items-data'];
+  expect(await project.run('npx', ...verify)).toContain('The archive is whole. Segments have 1 items');
 });

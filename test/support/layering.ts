@@ -16,7 +16,10 @@ type Rule = {
 const RULES: Readonly<Record<string, Rule>> = {
   items: { ours: [], packages: [] },
   search: { ours: ['items', 'subscriptions'], packages: ['p-limit'] },
-  archive: { ours: ['items', 'search'], packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'] },
+  archive: {
+    ours: ['items', 'search'],
+    packages: ['@aws-sdk/client-s3', '@hpcc-js/wasm-zstd', 'lru-cache', 'p-limit'],
+  },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
