@@ -8,8 +8,9 @@
 #   --cuts       also the tools with which the chaos suite cuts networks
 #   --browser    also Chromium, for tests of pages
 #   --bench      also PostgreSQL for npm run bench
+#   --archive    also the S3 server Garage and DuckDB, for tests of the archive
 #
-# If one of the last three cannot be installed, the tests or benchmarks that need it are reported as not run.
+# If one of the last four cannot be installed, the tests or benchmarks that need it are reported as not run.
 set -eu
 
 say() { printf '%s\n' "$*" >&2; }
@@ -119,6 +120,16 @@ optionally() {
   fi
 }
 
+# from_conda PROGRAM PACKAGE WHAT: the same for a program that Debian lacks. It goes into node_modules/.cache.
+from_conda() {
+  if command -v "$1" >/dev/null || [ -x "node_modules/.cache/$1/bin/$1" ]; then return; fi
+  if command -v micromamba >/dev/null; then
+    say "Installing $1 (once)."
+    quietly micromamba create --yes --prefix "$PWD/node_modules/.cache/$1" --channel conda-forge "$2" && return
+  fi
+  say "Going on without $1: $3."
+}
+
 for option in "$@"; do
   packages=''
   case $option in
@@ -136,6 +147,10 @@ for option in "$@"; do
       # On Debian, its programs are in no PATH.
       command -v postgres >/dev/null || ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || packages='postgresql'
       optionally 'what is measured over PostgreSQL'
+      ;;
+    --archive)
+      from_conda garage garage=2.2.0 'no archive is in a real bucket'
+      from_conda duckdb duckdb-cli=1.5.1 'no archive is read with it'
       ;;
     --programs | --or-build) ;;
     *) fail "bootstrap.sh does not know $option." ;;
