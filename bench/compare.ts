@@ -8,8 +8,10 @@ import type { Row, Sample } from './report.ts';
 export type Shape = Omit<LoadJob, 'url' | 'seed' | 'durationMs'>;
 export type Times = { readonly rounds: number; readonly durationMs: number };
 
-/** A new process takes up to three times as long, until its code is optimised. */
-const WARM_UP_MS = 4_000;
+/** A new process takes up to three times as long, until its code is optimised. V8 does that after a number of calls. */
+export const WARM_UP_REQUESTS = 25_000;
+const WARM_UP_STEP_MS = 2_000;
+const MAX_WARM_UP_STEPS = 10;
 const warm = new WeakSet<Candidate>();
 
 /** One row for each candidate, with its samples in the order of the rounds. */
@@ -23,8 +25,11 @@ export async function compare(
     const { work = shape.work, url } = candidate;
     return (candidate.load ?? load).run({ ...shape, work, url, durationMs: ms, seed: newSeed() });
   };
-  for (const candidate of candidates) if (!warm.has(candidate)) await run(candidate, WARM_UP_MS);
-  for (const candidate of candidates) warm.add(candidate);
+  for (const candidate of candidates.filter((one) => !warm.has(one))) {
+    for (let requests = 0, step = 0; requests < WARM_UP_REQUESTS && step < MAX_WARM_UP_STEPS; step++)
+      requests += (await run(candidate, WARM_UP_STEP_MS)).requests;
+    warm.add(candidate);
+  }
   const rows = candidates.map((candidate) => ({ candidate, samples: [] as Sample[] }));
   for (let round = 0; round < rounds; round++) {
     for (const { candidate, samples } of round % 2 === 0 ? rows : rows.toReversed()) {

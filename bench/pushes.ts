@@ -7,15 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { waitFor } from '../stack/wait.ts';
 import { type Candidate, instanceOf, startForEvents } from './candidate.ts';
-import { compare, cpuOf, type Times } from './compare.ts';
+import { compare, cpuOf, type Times, WARM_UP_REQUESTS } from './compare.ts';
 import { compared, cpuOfAll, type Figure } from './report.ts';
 import { pidsOf, type Workshop } from './workshop.ts';
 
 const NAME = 'receiver';
 const CONCURRENCY = 32;
 const WEBHOOKS = { connections: 32, work: { kind: 'webhook' } } as const;
-/** Rounds that only warm up. */
-const WARM_UP_ROUNDS = 2;
 
 /** Saves events once. Each round pushes all of them again, so that no save is counted. */
 export async function measurePushes(workshop: Workshop, least: Candidate, times: Times): Promise<Figure[]> {
@@ -34,7 +32,8 @@ export async function measurePushes(workshop: Workshop, least: Candidate, times:
   await allPushed(events);
 
   const [cpu, floor, perSecond, saved]: [number[], number[], number[], number[]] = [[], [], [], []];
-  for (let round = -WARM_UP_ROUNDS; round < times.rounds; round++) {
+  const warmUpRounds = Math.ceil(WARM_UP_REQUESTS / events);
+  for (let round = -warmUpRounds; round < times.rounds; round++) {
     const [before, receivedBefore, startedMs] = [cpuOf(pids), receiver.received(), performance.now()];
     await replay(url);
     await allPushed(receivedBefore + events);
