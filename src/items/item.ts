@@ -59,12 +59,21 @@ export function itemJson(item: Item | ExpiredItem): string {
   return beforeContent(item) + contentJson(item.content) + afterContent(item);
 }
 
-/** The same in UTF-8. A JSON content that came as bytes is not decoded for it. */
-export function itemBytes(item: Item): Buffer {
+/** The same in pieces. A JSON content that came as bytes is neither decoded nor copied for it. */
+export function itemPieces(item: Item): (string | Buffer)[] {
   const { kind, bytes } = item.content;
-  if (kind !== 'json' || bytes === undefined) return Buffer.from(itemJson(item));
-  return Buffer.concat([Buffer.from(beforeContent(item)), bytes, Buffer.from(afterContent(item))]);
+  return kind === 'json' && bytes !== undefined ? [beforeContent(item), bytes, afterContent(item)] : [itemJson(item)];
 }
+
+/** The pieces in UTF-8. */
+export function joinPieces(pieces: readonly (string | Buffer)[]): Buffer {
+  const bytes = Buffer.allocUnsafe(pieces.reduce((sum, piece) => sum + Buffer.byteLength(piece), 0));
+  let at = 0;
+  for (const piece of pieces) at += typeof piece === 'string' ? bytes.write(piece, at) : piece.copy(bytes, at);
+  return bytes;
+}
+
+export const itemBytes = (item: Item): Buffer => joinPieces(itemPieces(item));
 
 const beforeContent = ({ id }: Item): string => `{"id":"${id}","content":`;
 const afterContent = ({ source, details, createdAt }: Item): string =>

@@ -1,7 +1,7 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
-import { itemBytes } from '../../items/item.ts';
+import { itemPieces, joinPieces } from '../../items/item.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../subscriptions/dispatcher.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { unauthorized } from '../access/authentication.ts';
@@ -66,8 +66,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
         const entries = items.flatMap((one, index) =>
           deliveryJson(one, original ? pulledOriginalOf(one.item, deps.sources) : null, index === 0),
         );
-        const body = [Buffer.from('{"deliveries":['), ...entries, Buffer.from(`],${lease}${results}}`)];
-        return reply.headers(NO_STORE).send(Buffer.concat(body));
+        return reply.headers(NO_STORE).send(joinPieces(['{"deliveries":[', ...entries, `],${lease}${results}}`]));
       });
     },
   );
@@ -119,11 +118,11 @@ function reportsIn({ done, release, retry, park, extend }: z.output<typeof settl
 }
 
 /** In pieces of bytes, so that the content is not decoded and encoded again. */
-function deliveryJson(delivery: Receipted, original: PulledOriginal | null, isFirst: boolean): Buffer[] {
+function deliveryJson(delivery: Receipted, original: PulledOriginal | null, isFirst: boolean): (string | Buffer)[] {
   const { receipt, attemptNumber, leasedUntilMs, isRetry, item } = delivery;
   const leasedUntil = new Date(leasedUntilMs).toISOString();
   const redelivered = isRetry ? '"redelivered":true,' : '';
   const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}"item":`;
   const end = original === null ? '}' : `,"original":${JSON.stringify(original)}}`;
-  return [Buffer.from(isFirst ? start : `,${start}`), itemBytes(item), Buffer.from(end)];
+  return [isFirst ? start : `,${start}`, ...itemPieces(item), end];
 }

@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { holdWrites } from '../connection/connect.ts';
 import { itemsKey } from './keys.ts';
 import type { Shards } from './shards.ts';
-import { positionOf, type StreamEntry } from './stream-entry.ts';
+import { positionOf, type RawEntry, type StreamEntry } from './stream-entry.ts';
 
 /** A stream id in the log of a partition. */
 export type LogPosition = { readonly partition: number; readonly id: string };
@@ -11,7 +11,7 @@ export type LogPosition = { readonly partition: number; readonly id: string };
 export type LogPage = {
   readonly partition: number;
   /** The next entries, without a gap. Only erased and expired ones are missing. */
-  readonly entries: readonly StreamEntry[];
+  readonly entries: readonly RawEntry[];
   /** The log had no further entry. Outside a Redis Cluster, all pages of one read end at the same instant. */
   readonly isEnd: boolean;
 };
@@ -27,12 +27,12 @@ export type LogReader = {
    */
   after(redis: Redis, positions: readonly LogPosition[], count: number, blockMs?: number): Promise<LogPage[]>;
   /** Null only if the item was erased, or its content has expired. */
-  at(redis: Redis, position: LogPosition): Promise<StreamEntry | null>;
+  at(redis: Redis, position: LogPosition): Promise<RawEntry | null>;
   /** How many entries follow. It may be an estimate. */
   countAfter(redis: Redis, position: LogPosition): Promise<number>;
 };
 
-type Streams = [key: string, entries: StreamEntry[]][] | null;
+type Streams = [key: Buffer, entries: [id: Buffer, fields: Buffer[]][]][] | null;
 
 /** Up to this number, entries are counted exactly. */
 const COUNTED = 16;
@@ -44,9 +44,10 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
   async function read(redis: Redis, positions: readonly LogPosition[], count: number, blockMs?: number) {
     const block = blockMs === undefined ? [] : ['BLOCK', blockMs];
     const streams = ['STREAMS', ...positions.map(keyOf), ...positions.map(({ id }) => id)];
-    const found = new Map((await redis.call('XREAD', 'COUNT', count, ...block, ...streams)) as Streams);
+    const reply = (await redis.callBuffer('XREAD', 'COUNT', count, ...block, ...streams)) as Streams;
+    const found = new Map(reply?.map(([key, entries]) => [key.toString(), entries]));
     const pages = positions.map((position): LogPage => {
-      const entries = found.get(keyOf(position)) ?? [];
+      const entries = found.get(keyOf(position))?.map(([id, fields]) => [id.toString(), fields] as const) ?? [];
       return { partition: position.partition, entries, isEnd: entries.length < count };
     });
     // After it has waited, Redis 7.0 returns only the log that ended the wait.
@@ -55,9 +56,9 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
 
   return {
     async after(redis, positions, count, blockMs) {
+      holdWrites(redis);
       if (!shards.isCluster) return read(redis, positions, count, blockMs);
       // In a Redis Cluster, one command can read only one partition, so none can wait for all.
-      holdWrites(redis);
       return (await Promise.all(positions.map((position) => read(redis, [position], count)))).flat();
     },
 

@@ -1,6 +1,13 @@
 // Reads and writes the fields of log entries, in the order of save-items.lua.
 import type { Redis } from 'ioredis';
-import { type Content, type ItemDetails, type NewItem, NO_DETAILS, type Original } from '../../items/content.ts';
+import {
+  type Content,
+  EncodedContent,
+  type ItemDetails,
+  type NewItem,
+  NO_DETAILS,
+  type Original,
+} from '../../items/content.ts';
 import { type Item, itemAt, type ItemPosition } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import { countsKey, type Keyspace } from './keys.ts';
@@ -13,6 +20,9 @@ import { allPartitions, readEach, type Shards } from './shards.ts';
 export type EntryFields = readonly string[];
 /** An entry as XRANGE returns it. */
 export type StreamEntry = [id: string, fields: EntryFields];
+/** The same with fields that may still be bytes, so that a content can go out without being decoded. */
+export type RawEntry = readonly [id: string, fields: RawFields];
+type RawFields = readonly (string | Buffer)[];
 
 /** The kind of a content as one byte. */
 export const kindCode = ({ kind }: Content): string => (kind === 'json' ? 'j' : 's');
@@ -32,12 +42,14 @@ export function originalIn(text: string): Original {
   return body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
 }
 
-export function savedItem(fields: EntryFields): NewItem {
-  const [, text = '', , meta = '', , details = '{}', , original] = fields;
+export function savedItem(fields: RawFields): NewItem {
+  const [, content = '', , meta = '', , details = '{}', , original] = fields;
+  const kind = meta.toString().startsWith('j') ? 'json' : 'string';
+  const detailsJson = details.toString();
   return {
-    content: { kind: meta.startsWith('j') ? 'json' : 'string', text },
-    details: details === '{}' ? NO_DETAILS : (JSON.parse(details) as ItemDetails),
-    ...(original !== undefined && { original: originalIn(original) }),
+    content: typeof content === 'string' ? { kind, text: content } : new EncodedContent(kind, content),
+    details: detailsJson === '{}' ? NO_DETAILS : (JSON.parse(detailsJson) as ItemDetails),
+    ...(original !== undefined && { original: originalIn(original.toString()) }),
   };
 }
 
@@ -52,9 +64,9 @@ export function entryFieldsOf({ content, details, original }: NewItem, source: s
 /** Whether save-items.lua returned these fields because the content has expired. */
 export const hasExpired = (fields: EntryFields): boolean => fields[3] === 'x  ';
 
-export const sourceIn = (fields: EntryFields): string => (fields[3] ?? '').split(' ', 2)[1] ?? '';
+export const sourceIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 2)[1] ?? '';
 
-export const itemOf = ([id, fields]: StreamEntry, partition: number): Item =>
+export const itemOf = ([id, fields]: RawEntry, partition: number): Item =>
   itemAt(positionOf(id, partition), savedItem(fields), sourceIn(fields));
 
 /** The position of a stream id `<ms>-<seq>` in a partition. */

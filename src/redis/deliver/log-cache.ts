@@ -5,10 +5,10 @@
 import type { Item, ItemPosition } from '../../items/item.ts';
 import type { LogPage, LogPosition, LogReader } from '../data/log-reader.ts';
 import type { Shard } from '../data/shards.ts';
-import { isBefore, itemOf, positionOf, type StreamEntry } from '../data/stream-entry.ts';
+import { isBefore, itemOf, positionOf, type RawEntry } from '../data/stream-entry.ts';
 import type { LogState } from './delivery-calls.ts';
 
-/** Sizes are lengths of texts. */
+/** Sizes are lengths of fields, in bytes or characters. */
 const MAX_CACHED_SIZE = 16_777_216;
 const MAX_PAGES_OF_A_LOG = 16;
 const UNUSED_FOR_MS = 10_000;
@@ -40,7 +40,7 @@ export type Page = {
 
 const NOTHING_KNOWN = { saved: 0, deleted: -1 };
 
-export function entryOf(entry: StreamEntry, partition: number): Entry {
+export function entryOf(entry: RawEntry, partition: number): Entry {
   const [id, fields] = entry;
   const size = fields.reduce((sum, field) => sum + field.length, 0);
   return { id, position: positionOf(id, partition), item: itemOf(entry, partition), size };
