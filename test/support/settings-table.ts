@@ -1,8 +1,8 @@
 // Generates the table of docs/settings.md from the schema of the settings.
 import { SECRET_SETTINGS, settingsSchema } from '../../src/process/settings.ts';
 
-/** The first two are for an empty Redis only, see docs/cluster.md and docs/scaling.md. The last one is of earlier releases. */
-export const UNLISTED = ['PARTITIONS', 'INDEX_BUCKETS', 'GRAFANA_PORT'];
+/** Of earlier releases. */
+export const UNLISTED = ['GRAFANA_PORT'];
 
 /** One row for each other setting: name, default and description. */
 export function settingsTable(): string {

@@ -48,26 +48,22 @@ export function endOfString(text: string, start: number): number {
 export function endOfValue(text: string, start: number): number {
   const first = text.charCodeAt(start);
   if (first === QUOTE) return endOfString(text, start);
-  return opens(first) ? containerAt(text, start).end : endOf(WORD, text, start + 1);
+  return opens(first) ? endOfContainer(text, start) : endOf(WORD, text, start + 1);
 }
 
-/** The end and the depth of the first object or array from `start`. */
-function containerAt(text: string, start: number): { readonly end: number; readonly levels: number } {
+/** The end of the object or array that begins at `start`. */
+function endOfContainer(text: string, start: number): number {
   let depth = 0;
-  let levels = 0;
   BRACKET.lastIndex = start;
   while (BRACKET.test(text)) {
     const at = BRACKET.lastIndex - 1;
     const code = text.charCodeAt(at);
     if (code === QUOTE) BRACKET.lastIndex = endOfString(text, at);
-    else if (opens(code)) levels = Math.max(levels, ++depth);
-    else if (--depth === 0) return { end: at + 1, levels };
+    else if (opens(code)) depth++;
+    else if (--depth === 0) return at + 1;
   }
-  return { end: text.length, levels };
+  return text.length;
 }
-
-/** The depth of the objects and arrays in a valid JSON text. */
-export const levelsOf = (text: string): number => containerAt(text, 0).levels;
 
 /** The characters of the string from `start` to `end`. */
 export function stringAt(text: string, start: number, end: number): string {

@@ -3,8 +3,14 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
 import { JsonValue } from '../../../src/items/body/json-value.ts';
-import { levelsOf } from '../../../src/items/json/json-scan.ts';
 import { anyBodies, damaged, jsonTexts, multipartBodies } from '../../support/bodies.ts';
+
+/** Counts the brackets outside of strings, because parsing would drop the first of two members with one name. */
+function levelsOf(text: string): number {
+  let depth = 0;
+  const brackets = text.replaceAll(/"(?:[^"\\]|\\.)*"/g, '').match(/[[\]{}]/g) ?? [];
+  return Math.max(0, ...brackets.map((bracket) => ('[{'.includes(bracket) ? ++depth : --depth)));
+}
 
 const RUNS = { seed: 46, numRuns: 1_500 };
 
