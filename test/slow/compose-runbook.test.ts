@@ -12,9 +12,10 @@ import { postJson } from '../support/steady-senders.ts';
 needDocker();
 
 const KEY_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../src/access/main.ts')}'`;
+const ITEMS_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../client/cli/main.ts')}'`;
 const SLOW = { timeout: 1_800_000 };
 
-const { run, write, url, dir, env } = await operatorsClone({
+const { run, attempt, write, url, dir, env } = await operatorsClone({
   MONITORING: '0',
   INSTANCES: '1',
   COMPOSE_PROFILES: 'push',
@@ -58,6 +59,36 @@ test('a restore after the loss of the volumes returns items and subscriptions to
   const found = await Promise.all([confirmed, open, late].map(({ id }) => client.get(id)));
   expect(found).toEqual([confirmed, open, null]);
   expect(await consume(1)).toEqual([open.id]);
+});
+
+/** These need monitoring, a cluster, a public name or a folder that this stack does not have. */
+const FOR_OTHER_STACKS = /alertmanager|alert-log|redis-1-1|YOUR-HOST|^df -h audit|^du -sh backups|^vmstat/;
+
+/** Each command once. A loop is one command. */
+function commandsUnderAlerts(): string[] {
+  const [, alerts = ''] = readFileSync(join(dir, 'docs/runbook.md'), 'utf8').split('\n## Alerts\n');
+  const blocks = [...alerts.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block = '']) => block);
+  const commands = blocks.flatMap((block) => block.match(/^for [^]*?^done$|^.+$/gm) ?? []);
+  return [...new Set(commands)].filter((command) => !FOR_OTHER_STACKS.test(command));
+}
+
+test('the commands for finding faults work, also those under the alerts', SLOW, async () => {
+  await client.save('an order', { dedupKey: 'evt_1QxYz' });
+  const sections = ['An order is missing', 'Something is wrong', 'Redis is full'];
+  const failures: string[] = [];
+  for (const written of [...sections.map((one) => commandsOf('runbook.md', one)), ...commandsUnderAlerts()]) {
+    const command = written
+      .replace('npx --no-install items', `ITEMS_URL=${url} ${ITEMS_COMMAND}`)
+      .replace(':8082', `:${env['STATUS_PORT']}`)
+      .replace(' NAME', ' all')
+      // A healthy stack has no such lines in its log.
+      .replaceAll(/\| (grep [^#\n]*)/g, '| { $1 || [ $? = 1 ]; } ');
+    const { isSuccess, output } = await attempt(command);
+    if (!isSuccess) failures.push(`${written}\n${output}`);
+  }
+  expect(failures).toEqual([]);
+  // The commands under StoredKeysLost have stopped nginx.
+  await run('docker compose up --wait');
 });
 
 test('keys can be turned off and on again, and a revoked one stops working', SLOW, async () => {
