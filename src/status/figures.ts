@@ -49,7 +49,7 @@ export function secondsUntilFull(storage: StorageReport, savedPerSecond: number)
   const { items, archived = 0, expired, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
   if (limitBytes === null || savedPerSecond === 0 || items < MIN_ITEMS) return null;
   // While the archiver keeps the memory near its half, only the index grows.
-  if (archived > 0 && usedBytes < limitBytes * TRIMMING_WORKS_BELOW) {
+  if ((archived > 0 || storage.hasArchive === true) && usedBytes < limitBytes * TRIMMING_WORKS_BELOW) {
     return Math.max(0, limitBytes - (items + expired) * EXPIRED_ITEM_BYTES) / (savedPerSecond * EXPIRED_ITEM_BYTES);
   }
   if (archived > 0)

@@ -93,6 +93,8 @@ export type StorageReport = {
   readonly items: number;
   /** Those of them whose content is only in the archive. Instances of 0.3.0 do not report it. */
   readonly archived?: number;
+  /** Whether an archiver has begun, even if no content has left Redis yet. */
+  readonly hasArchive?: boolean;
   /** Items whose content has expired. */
   readonly expired: number;
   readonly usedBytes: number;

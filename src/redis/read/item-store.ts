@@ -117,8 +117,9 @@ async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archi
 
 /** The memory use of all masters. Throws the errors of ioredis. */
 export async function readStorage(shards: Shards, retentionMs: number | null): Promise<StorageReport> {
-  const [{ stored, archived, expired }, ...infos] = await Promise.all([
+  const [{ stored, archived, expired }, archive, ...infos] = await Promise.all([
     readCounts(shards),
+    shards.shardOf(0).commands.hget(countsKey(shards.keyspace, 0), 'archive'),
     ...shards.all.map(({ commands }) => commands.info('memory')),
   ]);
   const fields = infos.map(parseInfo);
@@ -126,6 +127,7 @@ export async function readStorage(shards: Shards, retentionMs: number | null): P
   return {
     items: stored,
     archived,
+    hasArchive: archive !== null,
     expired,
     usedBytes: sum('used_memory'),
     dataBytes: sum('used_memory_dataset'),

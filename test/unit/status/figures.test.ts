@@ -74,3 +74,9 @@ test('counts only the index while the archiver trims, and the contents when it h
   expect(secondsUntilFull({ ...storage, usedBytes: 50_000_000, dataBytes: 50_000_000 }, 1)).toBe(1_900_000);
   expect(secondsUntilFull({ ...storage, usedBytes: 84_000_000, dataBytes: 84_750_000 }, 1)).toBe(1_000);
 });
+
+test('counts on an archive before its first trim, and on none without one', () => {
+  const storage = { items: 1_000, expired: 0, usedBytes: 8e6, dataBytes: 8e6, limitBytes: 100e6, retentionMs: null };
+  expect(secondsUntilFull({ ...storage, hasArchive: true }, 1)).toBe(1_999_000);
+  expect(secondsUntilFull({ ...storage, hasArchive: false }, 1)).toBe(11_500);
+});
