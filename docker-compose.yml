@@ -188,7 +188,7 @@ services:
     networks: [edge, data, metrics, push, &to-archive 'archive${ARCHIVE_URL:+-outside}']
     volumes:
       - secret-service:/run/secrets:ro
-      - archive:/archive:ro
+      - ${ARCHIVE_VOLUME:-archive}:/archive:ro
       # Mount the folder, because editors replace the file.
       - { <<: *existing, source: '${KEYS_DIR:-./keys}', target: /keys }
     tmpfs: [/tmp]
@@ -255,7 +255,7 @@ services:
       REPLICA_GRACE_MS: ${REPLICA_GRACE_MS:-}
       DURABILITY: ${DURABILITY:-}
     networks: [data, metrics, *to-archive]
-    volumes: ['secret-archiver:/run/secrets:ro', 'archive:/archive']
+    volumes: ['secret-archiver:/run/secrets:ro', '${ARCHIVE_VOLUME:-archive}:/archive']
     tmpfs: [/tmp]
     depends_on: *has-secrets
     stop_grace_period: 30s

@@ -6,8 +6,8 @@
 # SHARDS is the number of masters in the compose files, or "managed".
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
-# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS and PROFILES as Compose read
-# them.
+# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL and
+# ARCHIVE_VOLUME as Compose read them.
 set -eu
 cd "$1"
 refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
@@ -37,6 +37,11 @@ if [ -n "${HOSTS:-}" ]; then
     *,replica,*) refuse 'COMPOSE_PROFILES in .env: "replica" is for one machine only' ;;
     *",$HOST_ADDRESS,"*) ;;
     *) refuse "COMPOSE_PROFILES=\$HOST_ADDRESS is missing in .env, or above HOST_ADDRESS" ;;
+  esac
+  # A volume of one machine would be lost with it, and the others could not read it.
+  case "${ARCHIVE_URL:-} ${ARCHIVE_VOLUME:-}" in
+    ' ' | s3://* | http://* | https://* | '/archive /'*) ;;
+    *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/archive.md)' ;;
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'

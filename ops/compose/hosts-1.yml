@@ -43,7 +43,6 @@ services:
   archiver:
     <<: [*hosts, *archiver]
     environment: *archive
-    volumes: !override ['secret-archiver:/run/secrets:ro']
   keeper: *hosts
   operator: *hosts
   redis-exporter: *hosts
@@ -54,6 +53,8 @@ services:
       HOSTS: ${HOST_1} ${HOST_2} ${HOST_3}
       HOST_ADDRESS: ${HOST_ADDRESS}
       PROFILES: ${COMPOSE_PROFILES:-}
+      ARCHIVE_URL: ${ARCHIVE_URL:-}
+      ARCHIVE_VOLUME: ${ARCHIVE_VOLUME:-}
       PASSWORD_SEED: /tls/password-seed
 
 networks:

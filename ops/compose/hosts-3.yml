@@ -27,7 +27,6 @@ services:
   archiver:
     <<: [*joined, *archiver]
     environment: { <<: [*client, *archive] }
-    volumes: !override ['secret-archiver:/run/secrets:ro']
   keeper:
     <<: *joined
     environment: *client
@@ -80,6 +79,8 @@ services:
       HOSTS: ${HOST_1} ${HOST_2} ${HOST_3}
       HOST_ADDRESS: ${HOST_ADDRESS}
       PROFILES: ${COMPOSE_PROFILES:-}
+      ARCHIVE_URL: ${ARCHIVE_URL:-}
+      ARCHIVE_VOLUME: ${ARCHIVE_VOLUME:-}
       PASSWORD_SEED: /tls/password-seed
 
 networks:

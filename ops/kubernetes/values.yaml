@@ -21,6 +21,8 @@ secretFiles: {}
 # With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
 settings:
   LOG_LEVEL: info
+# Instead of a bucket: the name of your PersistentVolumeClaim with ReadWriteMany, and "/archive" in settings.ARCHIVE_URL.
+archiveClaim: ''
 
 redis:
   # false: use your own set. Name it in "settings" (REDIS_SENTINELS or REDIS_CLUSTER), and put its passwords into the

@@ -66,6 +66,8 @@ const ENV = 'HOST_1=10.0.0.1\nHOST_ADDRESS=10.0.0.2\nCOMPOSE_PROFILES=$HOST_ADDR
 
 test('the settings of three machines are accepted', () => {
   expect(check(ENV, MACHINES)).toBe('');
+  expect(check(ENV, { ...MACHINES, ARCHIVE_URL: 's3://events' })).toBe('');
+  expect(check(ENV, { ...MACHINES, ARCHIVE_URL: '/archive', ARCHIVE_VOLUME: '/mnt/shared' })).toBe('');
 });
 
 test.each([
@@ -73,6 +75,8 @@ test.each([
   ['with two machines', { HOSTS: '10.0.0.1 10.0.0.2 10.0.0.2' }, 'must be three addresses'],
   ['with another address', { HOST_ADDRESS: '10.0.0.4' }, 'HOST_ADDRESS in .env is 10.0.0.4'],
   ['without a Redis node of its own', { PROFILES: 'grafana' }, 'COMPOSE_PROFILES=$HOST_ADDRESS is missing'],
+  ['with an archive on one of them', { ARCHIVE_URL: '/archive' }, 'a folder that they share'],
+  ['with a shared folder that nothing uses', { ARCHIVE_VOLUME: '/mnt/shared' }, 'ARCHIVE_URL=/archive'],
   ['with a fourth Redis node', { PROFILES: '10.0.0.2,replica' }, '"replica" is for one machine'],
 ])('three machines %s are rejected, and the mistake is named', (_, change, named) => {
   expect(check(ENV, { ...MACHINES, ...change })).toContain(named);

@@ -17,6 +17,7 @@ const OPTIONS = {
     ...Object.fromEntries(['route', 'metrics', 'backups', 'autoscaling'].map((name) => [name, { enabled: true }])),
   },
   'with an archive': { settings: { ARCHIVE_URL: 's3://events' }, metrics: { enabled: true } },
+  'with an archive on a volume': { settings: { ARCHIVE_URL: '/archive' }, archiveClaim: 'shared' },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
   'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
 };
@@ -103,6 +104,16 @@ test.skipIf(!hasHelm())('REDIS_URL replaces Redis and the keepers, and stays in 
   expect(having(/hunter2/)).toEqual(['Secret items-redis-service']);
   expect(having(/"REDIS_URL_FILE"/)).toEqual(['Deployment items-api']);
   expect(having(/"REDIS_(SENTINELS|USERNAME|PASSWORD_FILE)"/)).toEqual([]);
+});
+
+test.skipIf(!hasHelm())('an archive in a folder needs a shared volume, and gives no pod a way out (needs helm)', () => {
+  const manifests = manifestsOf(OPTIONS['with an archive on a volume']);
+  const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
+  expect(having('"claimName":"shared"')).toEqual(['Deployment items-api', 'Deployment items-archiver']);
+  expect(having('"mountPath":"/archive","readOnly":true')).toEqual(['Deployment items-api']);
+  expect(namesOf(manifests)).not.toContain('NetworkPolicy items-archiver');
+  expect(() => manifestsOf({ settings: { ARCHIVE_URL: '/archive' } })).toThrow('helm');
+  expect(() => manifestsOf({ archiveClaim: 'shared' })).toThrow('helm');
 });
 
 test('the images are those of docker-compose.yml', () => {

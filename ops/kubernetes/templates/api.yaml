@@ -57,12 +57,18 @@ spec:
             - { name: files, mountPath: /run/secrets/files, readOnly: true }
             - { name: push, mountPath: /run/secrets/push, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            {{- if .Values.archiveClaim }}
+            - { name: archive, mountPath: /archive, readOnly: true }
+            {{- end }}
       volumes:
         - {{ include "secret" (list $ "redis" "redis-service") }}
         - {{ include "secret" (list $ "api-keys" "api-keys") }}
         - {{ include "secret" (list $ "files" "files") }}
         - {{ include "secret" (list $ "push" "push") }}
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
+        {{- with .Values.archiveClaim }}
+        - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
 ---
 # Headless: its name has the addresses of all ready instances, and nginx distributes the requests.
 apiVersion: v1

@@ -1,8 +1,10 @@
-{{- if .Values.settings.ARCHIVE_URL }}
-{{- if not (regexMatch "^(s3|https?)://" .Values.settings.ARCHIVE_URL) }}
-{{- fail "settings.ARCHIVE_URL must name a bucket, because pods share no folder" }}
+{{- if or .Values.settings.ARCHIVE_URL .Values.archiveClaim }}
+{{- $url := .Values.settings.ARCHIVE_URL | default "" }}
+{{- $isBucket := regexMatch "^(s3|https?)://" $url }}
+{{- if not (or $isBucket (and .Values.archiveClaim (eq $url "/archive"))) }}
+{{- fail "settings.ARCHIVE_URL must name a bucket, or be /archive with a volume that all pods share in archiveClaim" }}
 {{- end }}
-# Copies all items to the bucket, and removes old contents from Redis when memory is short. See docs/archive.md.
+# Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -35,10 +37,16 @@ spec:
             - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
             - { name: files, mountPath: /run/secrets/files, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            {{- if .Values.archiveClaim }}
+            - { name: archive, mountPath: /archive }
+            {{- end }}
       volumes:
         - {{ include "secret" (list $ "redis" (include "is-managed" . | empty | ternary "redis-archiver" "redis-service")) }}
         - {{ include "secret" (list $ "files" "files") }}
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
+        {{- with .Values.archiveClaim }}
+        - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
 ---
 # Only for Prometheus. It also scrapes an archiver that is not ready, which is when its metrics matter.
 apiVersion: v1
@@ -50,7 +58,7 @@ spec:
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: {{ include "name" (list . "archiver") }} }
   ports: [{ name: metrics, port: 3000, targetPort: metrics }]
-{{- if .Values.networkPolicies }}
+{{- if and .Values.networkPolicies $isBucket }}
 ---
 # The way to the bucket.
 apiVersion: networking.k8s.io/v1
