@@ -58,7 +58,7 @@ test.skipIf(duckdb === undefined)(
       ofShop.map((n) => orderOf(n).order_number).toSorted((a, b) => a - b),
     );
 
-    const all = `duckdb -c "select distinct id, hex(content) as hex from read_ndjson(['items/*/*.zst', 'journal/*.zst'])"`;
+    const all = `duckdb -c "select distinct id, hex(content) as hex from read_ndjson('**/*.zst')"`;
     const contents = (await query(all)).map(({ id, hex = '' }) => [id, Buffer.from(hex, 'hex').toString()] as const);
     expect(new Map(contents)).toEqual(new Map(items.map(({ id, content }) => [id, content.text])));
   },
