@@ -1,11 +1,15 @@
 // npm run chaos: tests the whole system under load and faults, and checks that no item is lost or saved twice.
 import { missingPrograms } from '../stack/local-launcher.ts';
+import type { Control } from './controls/controls.ts';
 import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
+import type { Scenario } from './scenarios/scenario.ts';
 import { Campaign } from './suite/campaign.ts';
 import { planOf } from './suite/control-plans.ts';
 import { CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './suite/flags.ts';
-import { renderTable, renderTotals, tableRows } from './suite/report.ts';
+import { type ControlResult, renderControl, renderTable, renderTotals, tableRows } from './suite/report.ts';
+import { type NotRun, select } from './suite/selection.ts';
+import type { TrialResult } from './suite/trial.ts';
 import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
 
 const startedAtMs = performance.now();
@@ -41,68 +45,77 @@ async function main(): Promise<number> {
       stop.abort();
     });
   }
-  try {
-    return await (flags.control === null ? runScenarios(flags) : runControl(flags, flags.control));
-  } catch (error) {
-    // Unexpected, so print the stack and cause.
-    if (!stop.signal.aborted) console.error(error);
-    return 1;
-  }
+  return runSuite(flags);
 }
 
-async function runScenarios(flags: ChaosFlags): Promise<number> {
-  const { seed, rate, shards, minutes, only } = flags;
-  const again = `npm run chaos -- --seed ${seed} --shards ${shards} --rate ${rate}${only === null ? '' : ` --only ${only.join(',')}`}`;
-  say(`seed ${seed}; again: ${again}`);
-  const chosen = only === null ? SCENARIOS : only.map((name) => SCENARIOS.find((one) => one.name === name)!);
-  const endMs = minutes === null ? 0 : startedAtMs + minutes * 60_000;
-  const dice = new Dice(seed);
-  await using campaign = new Campaign({ seed, rate, shards, say, signal: stop.signal });
+async function runSuite(flags: ChaosFlags): Promise<number> {
+  const { scenarios, controls, notRun, minutes } = select(flags);
+  const args = process.argv.slice(2);
+  say(`again: npm run chaos -- ${[...args, ...(args.includes('--seed') ? [] : ['--seed', flags.seed])].join(' ')}`);
+  say(`${scenarios.length} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`);
+  await using campaign = new Campaign({ ...flags, say, signal: stop.signal });
+  const controlResults: ControlResult[] = [];
   try {
-    for (let round = 0; round === 0 || performance.now() < endMs; round++) {
-      // The first round has the order of the matrix, the others a random one.
-      for (const scenario of round === 0 ? chosen : dice.shuffle(chosen)) {
-        if (round > 0 && performance.now() >= endMs) break;
-        await campaign.run(scenario);
-      }
-    }
+    await runRounds(campaign, scenarios, flags);
+    await campaign.stop();
+    for (const control of controls) controlResults.push(await runControl(flags, control));
   } catch (error) {
-    // Show the results so far.
+    // Unexpected, so print the stack and cause, and then the results so far.
     if (!stop.signal.aborted) console.error(error);
     stop.abort();
   }
-  const { results, notRun } = campaign;
-  console.log(`\n${renderTable(tableRows(results, notRun))}\n\n${renderTotals(results)}\n`);
-  const failed = [...Map.groupBy(results, ({ scenario }) => scenario).values()].filter(
-    (runs) => !isGood(runs.map(({ verdict }) => verdict)),
-  );
-  const runs = `${results.length} runs of ${new Set(results.map(({ scenario }) => scenario)).size} scenarios, seed ${seed}`;
-  const verdict = failed.length === 0 ? 'nothing lost, nothing doubled' : `${failed.length} scenarios failed`;
-  say(`${runs}${stop.signal.aborted ? ', stopped early; until then' : ''}: ${verdict}.`);
-  return failed.length === 0 && !stop.signal.aborted ? 0 : 1;
+  return summarize(campaign.results, controlResults, notRun, flags);
+}
+
+async function runRounds(
+  campaign: Campaign,
+  scenarios: readonly Scenario[],
+  { seed, minutes }: ChaosFlags,
+): Promise<void> {
+  for (const scenario of scenarios) await campaign.run(scenario);
+  const dice = new Dice(seed);
+  const hasTime = (): boolean => performance.now() < startedAtMs + (minutes ?? 0) * 60_000;
+  while (scenarios.length > 0 && hasTime()) {
+    for (const scenario of dice.shuffle(scenarios)) if (hasTime()) await campaign.run(scenario);
+  }
+}
+
+async function runControl({ seed, rate, shards }: ChaosFlags, control: Control): Promise<ControlResult> {
+  const { scenario, red } = planOf(control);
+  say(`control ${control}, seed ${seed}: ${scenario.name} must be red`);
+  await using campaign = new Campaign({ seed, rate, shards, control, say, signal: stop.signal });
+  return { control, seen: red(await campaign.run(scenario, (one) => red(one) !== null)) };
+}
+
+/** Prints the results, and returns the exit code: 2 if nothing could run here. */
+function summarize(
+  results: readonly TrialResult[],
+  controls: readonly ControlResult[],
+  notRun: readonly NotRun[],
+  { seed }: ChaosFlags,
+): number {
+  const rows = tableRows(results, notRun);
+  if (rows.length > 0) console.log(`\n${renderTable(rows)}\n`);
+  if (results.length > 0) console.log(`${renderTotals(results)}\n`);
+  for (const control of controls) console.log(renderControl(control));
+
+  const byScenario = [...Map.groupBy(results, ({ scenario }) => scenario.name)];
+  const failed = [
+    ...byScenario.filter(([, runs]) => !isGood(runs.map(({ verdict }) => verdict))).map(([name]) => name),
+    ...controls.filter(({ seen }) => seen === null).map(({ control }) => control),
+  ];
+  const minutes = ((performance.now() - startedAtMs) / 60_000).toFixed(1);
+  const runs = `${results.length} runs of ${byScenario.length} scenarios and ${controls.length} controls in ${minutes} minutes`;
+  const good = results.length === 0 ? 'no control is blind' : 'nothing lost, nothing doubled';
+  const verdict = failed.length === 0 ? good : `failed: ${failed.join(', ')}`;
+  say(`${runs}, seed ${seed}${stop.signal.aborted ? ', stopped early; until then' : ''}: ${verdict}.`);
+  if (failed.length > 0 || stop.signal.aborted) return 1;
+  return results.length + controls.length === 0 ? 2 : 0;
 }
 
 /** A void run is acceptable if a later one had an effect. */
 function isGood(verdicts: readonly string[]): boolean {
   return verdicts.at(-1) === 'green' && verdicts.every((verdict) => verdict === 'green' || verdict === 'void');
-}
-
-async function runControl(
-  { seed, rate, shards }: ChaosFlags,
-  control: NonNullable<ChaosFlags['control']>,
-): Promise<number> {
-  const { scenario, red } = planOf(control);
-  say(`control ${control}, seed ${seed}: ${scenario.name} must be red`);
-  await using campaign = new Campaign({ seed, rate, shards, control, say, signal: stop.signal });
-  const result = await campaign.run(scenario, (one) => red(one) !== null);
-  if (result === null) return 2;
-  const seen = red(result);
-  console.log(
-    seen === null
-      ? `BLIND: with ${control}, ${scenario.name} found nothing.`
-      : `RED, as it must be: with ${control}, ${seen}.`,
-  );
-  return seen === null ? 1 : 0;
 }
 
 function list(): void {

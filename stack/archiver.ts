@@ -20,6 +20,7 @@ export type ArchiverOptions = {
 };
 
 export class ArchiverPart extends Part {
+  readonly host: string;
   /** The port for health checks and metrics. */
   readonly url: string;
   /** Its settings, which `npm run archive` needs, too. */
@@ -40,6 +41,7 @@ export class ArchiverPart extends Part {
       isReady: async () => (await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(1_000) })).status === 200,
       stopGraceMs: 20_000,
     });
+    this.host = host;
     this.url = url;
     this.settings = settings;
   }

@@ -1,5 +1,5 @@
 // Compares what the consumers saw with what was saved. Knows nothing of the service.
-import { type DeliveryJournal, ORDERED, PUSHED, type Seen } from '../journal/delivery-journal.ts';
+import { type DeliveryJournal, LATE, ORDERED, PUSHED, type Seen } from '../journal/delivery-journal.ts';
 import type { FindingList } from './findings.ts';
 
 /** `saved`: the ids of all acknowledged items. `stored`: of those that every node has. */
@@ -24,8 +24,8 @@ export function checkDeliveries(
     }
   }
   const ordered = seen.get(ORDERED);
-  // Then those that are pushed have an order, too.
-  for (const items of ordered === undefined ? [] : [ordered, pushed]) {
+  // Then the late and the pushed ones have an order, too.
+  for (const items of ordered === undefined ? [] : [ordered, pushed, seen.get(LATE) ?? new Map<string, Seen>()]) {
     for (const order of orders) checkOrder(order, items, found);
   }
 }

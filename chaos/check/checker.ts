@@ -1,39 +1,62 @@
 // Decides whether a run was correct. Compares the journal of the clients with the stored data.
 import type { Attempt } from '../journal/attempt.ts';
 import type { DeliveryJournal } from '../journal/delivery-journal.ts';
+import type { Erasures, Read } from '../journal/journal.ts';
 import { checkAnswers, collectAnswers } from './check-answers.ts';
-import { checkBodies } from './check-bodies.ts';
+import { checkErasures, checkFiles, checkReads, forgetErased } from './check-archive.ts';
+import { checkBodies, checkDelivered } from './check-bodies.ts';
 import { compareCopies, compareListing } from './check-copies.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { checkIndexes } from './check-index.ts';
 import { FactBook } from './content-facts.ts';
-import type { Copy, Listing } from './copy.ts';
+import type { Copy, Listing, Place } from './copy.ts';
 import { FindingList, type Findings } from './findings.ts';
+import type { ArchiveFile } from './read-archive.ts';
 
-export type History = {
-  /** Read several times, in the order of sending. */
-  readonly attempts: Iterable<Attempt>;
-  /** The data of each Redis node, read after the last save when all replicas were in sync. */
+/** What was read back after the last save, when all replicas were in sync. */
+export type Stored = {
+  /** The data of each Redis node, with its items in the archive. */
   readonly copies: readonly Copy[];
   /** The listing of the API, or null. */
   readonly listing: Listing | null;
-  /** What consumers saw. By default, there were none. */
-  readonly deliveries?: DeliveryJournal;
+  /** Other ways to read all items, by name. */
+  readonly otherListings?: ReadonlyMap<string, Listing>;
+  /** Why listings could not be read. */
+  readonly unreadable?: readonly string[];
+  /** Of the archive, which must have all items. */
+  readonly files?: readonly ArchiveFile[] | null;
 };
 
-const LISTING = 'listing';
+export type History = Stored & {
+  /** Read several times, in the order of sending. */
+  readonly attempts: Iterable<Attempt>;
+  /** What consumers saw. By default, there were none. */
+  readonly deliveries?: DeliveryJournal;
+  readonly erased?: Erasures;
+  readonly reads?: readonly Read[];
+};
 
 /**
  * Finds everything that a correct service cannot do. Assumes that nobody else wrote to the store. After an unknown
  * outcome, the item may or may not exist. Throws if there is no data to compare.
  */
-export function check({ attempts, copies, listing, deliveries }: History): Findings {
-  const places = [
+export function check(history: History): Findings {
+  const { copies, deliveries, files = null, erased = new Map<string, number>(), reads = [], unreadable = [] } = history;
+  const found = new FindingList();
+  const [first] = copies;
+  const indexed = new Set(first?.index.values());
+  const listings = listingsIn(history);
+  // The nodes come first, because `checkIndexes` finds them by their position.
+  const places: Place[] = [
     ...copies.map(({ node, entries }) => ({ name: node, items: entries })),
-    ...(listing === null ? [] : [{ name: LISTING, items: listing.items }]),
+    ...listings,
+    ...(files === null ? [] : [{ name: 'the archive', items: checkFiles(files, indexed, erased, found) }]),
   ];
   if (places.length === 0) throw new Error('There is no data to compare with the journal.');
-  const found = new FindingList();
+  for (const what of unreadable) found.add('unreadable', () => ({ what }));
+  checkErasures(erased, places, history.attempts, found);
+  checkReads(reads, erased, found);
+  const attempts = forgetErased(history.attempts, erased);
   const book = new FactBook(places.length);
   places.forEach(({ name, items }, place) => {
     for (const { id, content } of items) {
@@ -49,11 +72,12 @@ export function check({ attempts, copies, listing, deliveries }: History): Findi
   checkIndexes(copies, book, found);
   compareCopies(copies, found);
   const comparedBodies = checkBodies(places, found);
-  const [first] = copies;
-  if (first !== undefined && listing !== null) compareListing(first, listing, found);
+  if (first !== undefined) for (const listing of listings) compareListing(first, listing, found);
   if (deliveries !== undefined) {
-    const present = new Set((first?.entries ?? []).map(({ id }) => id));
+    const entries = first?.entries ?? [];
+    const present = new Set([...entries.map(({ id }) => id), ...erased.keys()]);
     checkDeliveries(deliveries, savedIds(attempts), present, found);
+    checkDelivered(deliveries, entries, found);
   }
   const stored = Object.fromEntries(places.map(({ name, items }) => [name, items.length]));
   return {
@@ -63,6 +87,11 @@ export function check({ attempts, copies, listing, deliveries }: History): Findi
     attempts: pick(attempts, found.attemptNumbers()),
     totals: { ...answers, contents: sentContents, comparedBodies, stored },
   };
+}
+
+function listingsIn({ listing, otherListings = new Map() }: Stored): Place[] {
+  const others = [...otherListings].map(([name, { items }]) => ({ name, items }));
+  return listing === null ? others : [{ name: 'listing', items: listing.items }, ...others];
 }
 
 /** The ids of all acknowledged items. */

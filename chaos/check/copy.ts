@@ -1,4 +1,8 @@
 // The stored data, read from a Redis node or the API.
+import { hash } from 'node:crypto';
+import { itemWrittenDown } from '../journal/content-form.ts';
+import type { ShownItem } from '../journal/shown-items.ts';
+import { digestOfBody, isWebhook } from '../journal/webhooks.ts';
 
 /**
  * An entry of a log. `id` is the item's id, `<ms>-<sequence>-<partition>`; `content` has the format of the journal;
@@ -22,7 +26,31 @@ export type Copy = {
 };
 
 /** All items as the API lists them. */
-export type Listing = { readonly items: readonly Pick<Entry, 'id' | 'content' | 'body'>[] };
+export type Listing = { readonly items: readonly (ShownItem & Pick<Entry, 'body'>)[] };
+
+/** Anything that must have all items: a node, a listing, the files. */
+export type Place = Listing & { readonly name: string };
+
+/** An item as a log or a file has it. `details` and `original` are JSON texts. */
+type StoredItem = Pick<Entry, 'id' | 'content' | 'rest'> & {
+  readonly isJson: boolean;
+  readonly details: string | null;
+  readonly original: string | null;
+};
+
+/** The request of a webhook: its body in base64, or what it has before and after the content. */
+type Original = { readonly body?: string; readonly around?: readonly [string, string] };
+
+export function entryOf({ id, isJson, content, details, original, rest }: StoredItem): Entry {
+  const { dedupKey } = JSON.parse(details ?? '{}') as { readonly dedupKey?: string };
+  const written = itemWrittenDown(isJson && dedupKey === undefined ? JSON.parse(content) : content, dedupKey);
+  // A digest, because the fields of webhooks are long.
+  const entry = { id, content: written, rest: hash('sha256', rest, 'base64') };
+  if (!isWebhook(written)) return entry;
+  const { body, around: [before, after] = ['', ''] } = JSON.parse(original ?? '{}') as Original;
+  const bytes = body === undefined ? Buffer.from(before + content + after) : Buffer.from(body, 'base64');
+  return { ...entry, body: digestOfBody(bytes) };
+}
 
 /**
  * Makes complete copies from those of each shard: the first one has the first node of every shard, and so on. So each node

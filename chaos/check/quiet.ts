@@ -18,17 +18,11 @@ export async function readQuietly<T>(stack: ChaosStack, read: () => Promise<T>):
   await waitFor(isIdle, { what: 'the instances did not finish their saves' });
   const shards = shardsOf(stack.redis);
   const masters = await Promise.all(shards.map((_, shard) => masterOf(stack.redis, shard, LONGEST_MS)));
-  // Push workers write the state of their receivers all the time, and a busy machine needs long for a read.
-  for (const worker of stack.push) worker.pause();
-  try {
-    for (let reads = 0; reads < READS; reads++) {
-      const before = await Promise.all(masters.map(changesOf));
-      await Promise.all(masters.map((master, shard) => untilReplicated(master, (shards[shard] ?? []).length - 1)));
-      const result = await read();
-      if (isDeepStrictEqual(await Promise.all(masters.map(changesOf)), before)) return result;
-    }
-  } finally {
-    for (const worker of stack.push) worker.resume();
+  for (let reads = 0; reads < READS; reads++) {
+    const before = await Promise.all(masters.map(changesOf));
+    await Promise.all(masters.map((master, shard) => untilReplicated(master, (shards[shard] ?? []).length - 1)));
+    const result = await read();
+    if (isDeepStrictEqual(await Promise.all(masters.map(changesOf)), before)) return result;
   }
   throw new Error(`There were writes during all ${READS} reads, long after the last save.`);
 }

@@ -11,6 +11,9 @@ export const CONTROLS = [
   'no-disk',
   'acks-0-deliveries',
   'acks-1-managed',
+  'archive-no-read-back',
+  'archive-acks-0',
+  'archive-no-sync',
 ] as const;
 
 /** The removed part. */
@@ -25,4 +28,14 @@ export const OF_INSTANCES: readonly Control[] = [
   'no-replay',
   'acks-0-deliveries',
   'acks-1-managed',
+];
+
+/** Those whose protection works differently on a Redis Cluster, and those of the archive. */
+export const IN_CLUSTER: readonly Control[] = [
+  'acks-1',
+  'no-marks',
+  'no-guard',
+  'archive-no-read-back',
+  'archive-acks-0',
+  'archive-no-sync',
 ];

@@ -8,6 +8,7 @@ import { RedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import type { Dice } from '../load/dice.ts';
 import type { Receiver } from '../load/receiver.ts';
+import type { ArchiveDisk } from '../system/archiver/archive-disk.ts';
 import type { Host, Network } from '../system/network.ts';
 import type { ChaosStack } from '../system/servers.ts';
 import { Deaths } from './deaths.ts';
@@ -24,6 +25,8 @@ export type ChaosOptions = {
   readonly dice: Dice;
   readonly witness: Witness;
   readonly receiver: Receiver;
+  /** Null without archivers. */
+  readonly archive: ArchiveDisk | null;
   /** The files with the clock shifts of the instances. */
   readonly clockDir: string;
   /** See `Subject`. */
@@ -61,6 +64,12 @@ export class Chaos extends Subject {
   get network(): Network {
     if (this.#options.network === null) throw new Error('There is no network namespace.');
     return this.#options.network;
+  }
+
+  /** Throws without archivers. */
+  get archive(): ArchiveDisk {
+    if (this.#options.archive === null) throw new Error('There is no archive.');
+    return this.#options.archive;
   }
 
   /** Of pushed items. */
@@ -138,9 +147,11 @@ export class Chaos extends Subject {
     writeFileSync(this.#clockOf(instance), `${offsetMs}`);
   }
 
-  /** Ends all faults: cuts, pauses, killed parts and shifted clocks. */
+  /** Ends all faults: cuts, pauses, killed parts, shifted clocks, and those of the archive's disk. */
   async recover(): Promise<void> {
     await this.#options.network?.heal();
+    this.#options.archive?.signals.reset();
+    this.#options.archive?.mount();
     this.receiver.manner = 'honest';
     for (const instance of this.instances) writeFileSync(this.#clockOf(instance), '0');
     for (const part of this.stack.parts) {

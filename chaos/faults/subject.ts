@@ -72,7 +72,7 @@ export class Subject {
 
   /** All parts with an address. */
   get hosts(): Host[] {
-    return [...this.servers, ...this.keepers, ...this.instances];
+    return [...this.servers, ...this.keepers, ...this.instances, ...this.stack.archivers];
   }
 
   rest(ms: number): Promise<void> {

@@ -43,3 +43,7 @@ export function bodyOf(content: string, otherwise: boolean): string {
   const members = Object.entries(JSON.parse(canonical) as object).toReversed();
   return JSON.stringify({ content: Object.fromEntries(members) }, null, 1);
 }
+
+/** An item as it is stored or shown. With a deduplication key, that key identifies it. */
+export const itemWrittenDown = (content: unknown, dedupKey: string | undefined): string =>
+  dedupKey === undefined ? writtenDown(content) : asKeyed(dedupKey);

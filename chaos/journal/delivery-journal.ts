@@ -1,10 +1,13 @@
 // What the consumers of a run saw: each delivery, and each confirmed acknowledgement.
 import type { Attempt } from './attempt.ts';
+import type { ShownItem } from './shown-items.ts';
 
 /** Times are those of `nowMs`. */
 export type Seen = {
   /** Each delivery: when the pull was sent, and when its response came. */
   readonly deliveries: { readonly askedAtMs: number; readonly atMs: number }[];
+  /** What the deliveries had, each different form once. */
+  readonly shown: ShownItem[];
   /** When `done` was sent first. */
   toldAtMs: number;
   /** When `done` was confirmed first. */
@@ -25,11 +28,16 @@ export const PLAIN = 'plain';
 /** Has an order key. */
 export const ORDERED = 'ordered';
 
+/** Is read only at the end of a run, when its items have left Redis. It has the order key, too. */
+export const LATE = 'late';
+
 /** Is pushed, and has only the events of orders. */
 export const PUSHED = 'pushed';
 
 /** A Redis Cluster cannot keep the order. */
-export const subscriptionsOf = (shards: number): readonly string[] => (shards === 1 ? [PLAIN, ORDERED] : [PLAIN]);
+export function subscriptionsOf(shards: number, trims = false): readonly string[] {
+  return [PLAIN, ...(shards === 1 ? [ORDERED] : []), ...(trims ? [LATE] : [])];
+}
 
 export const newDeliveryJournal = (
   subscriptions: readonly string[],
@@ -57,7 +65,7 @@ export function delaysOf({ seen }: DeliveryJournal, attempts: Iterable<Attempt>)
 
 /** What a subscription saw of an item; nothing yet if it is new. */
 export function seenOf(items: Map<string, Seen>, id: string): Seen {
-  const seen = items.get(id) ?? { deliveries: [], toldAtMs: Infinity, doneAtMs: Infinity };
+  const seen = items.get(id) ?? { deliveries: [], shown: [], toldAtMs: Infinity, doneAtMs: Infinity };
   items.set(id, seen);
   return seen;
 }

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline/promises';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Attempt, Outcome } from './attempt.ts';
+import type { ShownItem } from './shown-items.ts';
 import { StringPool } from './string-pool.ts';
 
 /** The reason for a missing outcome. */
@@ -17,6 +18,12 @@ const REFUSED = 4;
 const UNKNOWN = 5;
 const LINES_PER_WRITE = 1_000;
 
+/** For each item that a client has tried to erase, when that was confirmed; `Infinity` until then. */
+export type Erasures = ReadonlyMap<string, number>;
+
+/** A request for an acknowledged item. `shown` is null after a 404. */
+export type Read = { readonly id: string; readonly content: string; readonly shown: ShownItem | null };
+
 type Sent = Pick<Attempt, 'client' | 'content' | 'idempotencyKey' | 'sentAtMs'>;
 
 /**
@@ -24,6 +31,9 @@ type Sent = Pick<Attempt, 'client' | 'content' | 'idempotencyKey' | 'sentAtMs'>;
  * the attempts in the order of sending.
  */
 export class Journal implements Iterable<Attempt> {
+  /** See `Erasures`. */
+  readonly erased = new Map<string, number>();
+  readonly reads: Read[] = [];
   #sentAtMs = new Float64Array(1024);
   #answeredAtMs = new Float64Array(1024);
   #clients = new Uint32Array(1024);

@@ -7,7 +7,7 @@ import { event } from '../../stack/events.ts';
 import { asKeyed, dedupKeyIn } from './content-form.ts';
 
 export const WEBHOOK_SOURCE = 'events';
-const SECRET = 'the secret of the chaos suite';
+const SECRET = 'the-secret-of-the-chaos-suite';
 
 /** Returns the path of the sources file. The timeout lets a webhook wait as long as any other save. */
 export function writeSources(dir: string): string {
@@ -23,11 +23,19 @@ export const asWebhook = (seed: number, n: number): string => asKeyed(`webhook $
 
 export const isWebhook = (content: string): boolean => dedupKeyIn(content)?.startsWith('webhook ') === true;
 
+const numbersOf = (content: string): number[] => (dedupKeyIn(content) ?? '').split(' ').slice(1).map(Number);
+
+/** The text of the event, which becomes the content of its item. */
+export function eventOf(content: string): string {
+  const [seed = 0, n = 0] = numbersOf(content);
+  return event(n, 'mix', seed).body;
+}
+
 /** Some are compressed, and some begin with a byte order mark. Their content then differs from their bytes. */
 export function webhookOf(content: string): { readonly body: Buffer; readonly headers: Record<string, string> } {
   const key = dedupKeyIn(content) ?? '';
-  const [, seed = 0, n = 0] = key.split(' ').map(Number);
-  const text = event(n, 'mix', seed).body;
+  const [, n = 0] = numbersOf(content);
+  const text = eventOf(content);
   const isPacked = n % 4 === 1;
   const body = isPacked ? gzipSync(text) : Buffer.from(n % 4 === 2 ? `\ufeff${text}` : text);
   const signature = `sha256=${createHmac('sha256', SECRET).update(body).digest('hex')}`;

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../stack/wait.ts';
 import { nowMs } from '../journal/attempt.ts';
-import { type DeliveryJournal, type Seen, seenOf } from '../journal/delivery-journal.ts';
+import { type DeliveryJournal, LATE, type Seen, seenOf } from '../journal/delivery-journal.ts';
+import { type ItemJson, itemsShownIn, type ShownItem } from '../journal/shown-items.ts';
 import { seededRandom } from './random.ts';
 
 const WORKERS = 4;
@@ -12,10 +13,12 @@ const TIMEOUT_MS = 30_000;
 /** A worker that repeats a result gives up after this time, as a restarted one would. */
 const GIVE_UP_MS = 15_000;
 
-type Delivery = { readonly receipt: string; readonly item: { readonly id: string } };
+type Delivery = { readonly receipt: string; readonly item: ItemJson };
 type PullAnswer = { readonly deliveries: readonly Delivery[] };
 type HistoryAnswer = { readonly deliveries: readonly { readonly subscription: string; readonly state: string }[] };
 type SettleAnswer = { readonly results: readonly { readonly receipt: string; readonly outcome: string }[] };
+
+const isSame = (a: ShownItem, b: ShownItem): boolean => a.content === b.content && a.isAltered === b.isAltered;
 
 export class Consumers {
   readonly #url: string;
@@ -24,7 +27,7 @@ export class Consumers {
   readonly #giveUpMs: number;
   /** Items that are done, and no response said so. */
   readonly #unconfirmed: { readonly name: string; readonly id: string; readonly seen: Seen }[] = [];
-  readonly #workers: readonly Promise<void>[];
+  readonly #workers: Promise<void>[] = [];
   /** Workers make mistakes until the end of the load. */
   #isCareful = false;
   #isStopping = false;
@@ -35,14 +38,13 @@ export class Consumers {
     this.#journal = journal;
     this.#random = seededRandom(seed + 2);
     this.#giveUpMs = giveUpMs;
-    this.#workers = [...journal.seen].flatMap(([name, items]) =>
-      Array.from({ length: WORKERS }, () => this.#work(name, items)),
-    );
+    this.#startWorkers((name) => name !== LATE);
   }
 
   /** Waits until each subscription has acknowledged these items, but not for ever. Then stops. */
   async finish(saved: ReadonlySet<string>, timeoutMs: number): Promise<void> {
     this.#isCareful = true;
+    this.#startWorkers((name) => name === LATE);
     const isDone = async (): Promise<boolean> => {
       await this.#findFinished();
       return [...this.#journal.seen.values()].every((items) =>
@@ -52,6 +54,12 @@ export class Consumers {
     await waitFor(isDone, { timeoutMs, everyMs: 500, what: 'not all items were delivered' }).catch(() => {});
     this.#isStopping = true;
     await Promise.all(this.#workers);
+  }
+
+  #startWorkers(isWanted: (subscription: string) => boolean): void {
+    for (const [name, items] of this.#journal.seen) {
+      if (isWanted(name)) this.#workers.push(...Array.from({ length: WORKERS }, () => this.#work(name, items)));
+    }
   }
 
   /** If only the response was lost, the item never comes again, and nobody else learns that it is finished. */
@@ -74,7 +82,12 @@ export class Consumers {
         continue;
       }
       const atMs = nowMs();
-      for (const { item } of answer.deliveries) seenOf(items, item.id).deliveries.push({ askedAtMs, atMs });
+      const pulled = answer.deliveries.map(({ item }) => item);
+      for (const item of itemsShownIn(answer.text, pulled)) {
+        const { deliveries, shown } = seenOf(items, item.id);
+        deliveries.push({ askedAtMs, atMs });
+        if (!shown.some((earlier) => isSame(earlier, item))) shown.push(item);
+      }
       await this.#handle(name, items, answer.deliveries);
     }
   }
@@ -109,7 +122,7 @@ export class Consumers {
   }
 
   /** Null unless the response is a success. */
-  async #ask<T>(path: string, body?: object): Promise<T | null> {
+  async #ask<T>(path: string, body?: object): Promise<(T & { readonly text: string }) | null> {
     try {
       const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
       const answer = await fetch(`${this.#url}/v1/${path}`, {
@@ -117,7 +130,7 @@ export class Consumers {
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
       const text = await answer.text();
-      return answer.ok ? (JSON.parse(text) as T) : null;
+      return answer.ok ? { ...(JSON.parse(text) as T), text } : null;
     } catch {
       return null;
     }

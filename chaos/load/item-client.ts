@@ -54,6 +54,17 @@ export class ItemClient {
     return sent;
   }
 
+  /** The same as a promise. After this time, the outcome is unknown. */
+  postWithin(timeoutMs: number, content: string, idempotencyKey: string | null): Promise<Outcome> {
+    return new Promise((resolve) => {
+      const request = this.post(content, idempotencyKey, (outcome) => {
+        clearTimeout(timer);
+        resolve(outcome);
+      });
+      const timer = setTimeout(() => request.destroy(new Error('timeout')), timeoutMs);
+    });
+  }
+
   /** Closes the connections. */
   close(): void {
     this.#agent.destroy();

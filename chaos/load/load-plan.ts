@@ -20,8 +20,6 @@ const SAME_KEY_AT_ONCE = 0.03;
 const MAX_RACERS = 6;
 const WITH_KEY = 0.5;
 const WITH_RETRIES = 0.7;
-/** These are most of the bytes. With more of them, a whole run would not fit the small disks of the nodes. */
-const WEBHOOK_EVERY = 41;
 /** The number of recent contents that can be repeated. */
 const REMEMBERED = 10_000;
 
@@ -29,7 +27,7 @@ const REMEMBERED = 10_000;
 export function* planLoad(
   seed: number,
   clients: number,
-  withWebhooks = false,
+  webhookEvery = 0,
 ): Generator<readonly PlannedRequest[], never> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
@@ -45,7 +43,7 @@ export function* planLoad(
   });
   const fresh = (): string => {
     const [n, dice] = [contents++, random()];
-    return withWebhooks && n % WEBHOOK_EVERY === 0 ? asWebhook(seed, n / WEBHOOK_EVERY) : contentText(seed, n, dice);
+    return webhookEvery > 0 && n % webhookEvery === 0 ? asWebhook(seed, n / webhookEvery) : contentText(seed, n, dice);
   };
   const remember = (sent: PlannedRequest): void => {
     if (past.length < REMEMBERED) past.push(sent);

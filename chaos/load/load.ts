@@ -19,8 +19,8 @@ export type LoadOptions = {
   readonly journal: Journal;
   /** The number of Redis masters with partitions; one by default. */
   readonly shards?: number;
-  /** Whether some of the items are real events, for the source of webhooks.ts. */
-  readonly webhooks?: boolean;
+  /** One of so many new items is a real event, for the source of webhooks.ts. By default, none is. */
+  readonly webhookEvery?: number;
   /** Longer than SAVE_DEADLINE_MS, to receive a 503 of the service. */
   readonly timeoutMs?: number;
   /** The maximum number of concurrent requests. */
@@ -69,7 +69,7 @@ class RunningLoad {
   #due = 0;
 
   constructor(options: LoadOptions) {
-    this.#options = { timeoutMs: 20_000, maxInFlight: 1_000, maxRetries: 8, shards: 1, webhooks: false, ...options };
+    this.#options = { timeoutMs: 20_000, maxInFlight: 1_000, maxRetries: 8, shards: 1, webhookEvery: 0, ...options };
     this.counters = new LoadCounters(nowMs(), this.#options.shards);
     const { urls, clients, seed, maxInFlight } = this.#options;
     if (urls.length === 0) throw new Error('A load needs a URL.');
@@ -77,7 +77,7 @@ class RunningLoad {
       { length: clients },
       (_, i) => new ItemClient(urls[i % urls.length] as string, maxInFlight, options.ca),
     );
-    this.#steps = planLoad(seed, clients, this.#options.webhooks);
+    this.#steps = planLoad(seed, clients, this.#options.webhookEvery);
     this.#random = seededRandom(seed + 1);
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }

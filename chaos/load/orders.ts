@@ -1,6 +1,6 @@
 // Senders of orders: each event is saved before the next one is sent.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowMs, type Outcome } from '../journal/attempt.ts';
+import { nowMs } from '../journal/attempt.ts';
 import { asJson } from '../journal/content-form.ts';
 import type { Journal } from '../journal/journal.ts';
 import { ItemClient } from './item-client.ts';
@@ -9,22 +9,25 @@ const SENDERS = 4;
 const EVENTS = 10;
 /** A filter of a subscription for all events of orders. */
 export const IS_ORDER = { '/event': Array.from({ length: EVENTS }, (_, n) => n) };
-const PAUSE_MS = 20;
+/** Of the rate of the load, on a machine that answers at once. */
+const SHARE = 0.5;
 const TIMEOUT_MS = 20_000;
 
 export class Orders {
   readonly #client: ItemClient;
   readonly #journal: Journal;
   readonly #seed: number;
+  readonly #pauseMs: number;
   readonly #senders: readonly Promise<void>[];
   #next = 0;
   #isStopping = false;
 
   /** Starts at once. Adds the ids of each order to `orders`. */
-  constructor(url: string, journal: Journal, orders: string[][], seed: number) {
+  constructor(url: string, journal: Journal, orders: string[][], seed: number, rate: number) {
     this.#client = new ItemClient(url, SENDERS);
     this.#journal = journal;
     this.#seed = seed;
+    this.#pauseMs = (1_000 * SENDERS) / (SHARE * rate);
     this.#senders = Array.from({ length: SENDERS }, (_, client) => this.#send(client, orders));
   }
 
@@ -43,7 +46,7 @@ export class Orders {
         const content = asJson(JSON.stringify({ event: n, order }));
         const id = await this.#save(client, content, `${order}-event-${n}`);
         if (id !== null) ids.push(id);
-        await sleep(PAUSE_MS);
+        await sleep(this.#pauseMs);
       }
     }
   }
@@ -52,21 +55,11 @@ export class Orders {
   async #save(client: number, content: string, idempotencyKey: string): Promise<string | null> {
     for (;;) {
       const n = this.#journal.sent({ client, content, idempotencyKey, sentAtMs: nowMs() });
-      const outcome = await this.#post(content, idempotencyKey);
+      const outcome = await this.#client.postWithin(TIMEOUT_MS, content, idempotencyKey);
       this.#journal.answered(n, outcome, nowMs());
       if (outcome.kind === 'saved' || outcome.kind === 'duplicate') return outcome.id;
       if (this.#isStopping) return null;
       await sleep(100);
     }
-  }
-
-  #post(content: string, idempotencyKey: string): Promise<Outcome> {
-    return new Promise((resolve) => {
-      const request = this.#client.post(content, idempotencyKey, (outcome) => {
-        clearTimeout(timer);
-        resolve(outcome);
-      });
-      const timer = setTimeout(() => request.destroy(new Error('timeout')), TIMEOUT_MS);
-    });
   }
 }

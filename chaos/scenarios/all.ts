@@ -1,10 +1,12 @@
 // Every scenario in the order of the runs.
 import { isInNamespace } from '../system/namespace.ts';
+import { ARCHIVE_AND_REDIS } from './archive-and-redis.ts';
+import { ARCHIVERS } from './archivers.ts';
 import { CUTS } from './cuts.ts';
 import { INSTANCES } from './instances.ts';
 import { MANAGED } from './managed.ts';
 import { MASTERS } from './masters.ts';
-import { nemesis } from './nemesis.ts';
+import { archiveNemesis, nemesis } from './nemesis.ts';
 import { POWER } from './power.ts';
 import { PUSHES } from './pushes.ts';
 import { REPLICAS } from './replicas.ts';
@@ -26,5 +28,8 @@ export const SCENARIOS: readonly Scenario[] = [
   ...STORES,
   ...PUSHES,
   nemesis(isInNamespace()),
+  ...ARCHIVERS,
+  ...ARCHIVE_AND_REDIS,
+  archiveNemesis(isInNamespace()),
   ...MANAGED,
 ];

@@ -45,9 +45,25 @@ const CUT: readonly Trouble[] = [
   },
 ];
 
+const OF_THE_ARCHIVE: readonly Trouble[] = [
+  (chaos, ms) => pauseFor(chaos, chaos.dice.pick(chaos.stack.archivers), ms),
+  (chaos, ms) => killFor(chaos, chaos.dice.pick(chaos.stack.archivers), ms),
+  async (chaos, ms) => {
+    chaos.fault('cut every third upload short');
+    chaos.archive.signals.cutsUploads = true;
+    await chaos.rest(ms);
+    chaos.archive.signals.cutsUploads = false;
+  },
+  async (chaos) => {
+    await chaos.kill(...chaos.stack.archivers);
+    chaos.fault(`the archive loses power, and ${chaos.archive.losePower()} changes`);
+    await chaos.start(...chaos.stack.archivers);
+  },
+];
+
 /** The random mix, with network cuts if possible. */
-export function nemesis(canCut: boolean): Scenario {
-  const troubles = canCut ? [...PAUSE_OR_KILL, ...CUT] : PAUSE_OR_KILL;
+export function nemesis(canCut: boolean, more: readonly Trouble[] = []): Scenario {
+  const troubles = [...PAUSE_OR_KILL, ...(canCut ? CUT : []), ...more];
   return {
     name: 'random-mix',
     what: `random faults one after the other for ${TROUBLE_MS / 1000} s`,
@@ -61,6 +77,12 @@ export function nemesis(canCut: boolean): Scenario {
       }
     },
   };
+}
+
+/** The same while contents leave Redis. About half of the faults are those of the archive. */
+export function archiveNemesis(canCut: boolean): Scenario {
+  const mix = nemesis(canCut, [...OF_THE_ARCHIVE, ...OF_THE_ARCHIVE, ...OF_THE_ARCHIVE]);
+  return { ...mix, name: 'archive-random-mix', what: `${mix.what}, also of archivers and their disk`, trims: true };
 }
 
 async function pauseFor(chaos: Chaos, part: Part, ms: number): Promise<void> {

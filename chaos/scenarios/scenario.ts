@@ -15,6 +15,11 @@ export type Scenario = {
   readonly needs?: readonly Need[];
   /** It runs at an imitated provider of managed Redis, with this plan. */
   readonly plan?: Plan;
+  /**
+   * Two archivers move every content out of Redis within seconds, half of the load are real events, and items are erased and
+   * read meanwhile. The run is void unless its own items were trimmed.
+   */
+  readonly trims?: boolean;
   /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */
   readonly direct?: boolean;
   /** Clients may only notice a delay: no 5xx and no missing response. */

@@ -6,26 +6,17 @@ import { renderFindings } from '../check/findings.ts';
 import type { Control } from '../controls/controls.ts';
 import { type DeliveryJournal, newDeliveryJournal, subscriptionsOf } from '../journal/delivery-journal.ts';
 import { Journal } from '../journal/journal.ts';
-import type { Need, Scenario } from '../scenarios/scenario.ts';
-import { isInNamespace } from '../system/namespace.ts';
+import type { Scenario } from '../scenarios/scenario.ts';
 import { System } from '../system/system.ts';
-import type { NotRun } from './report.ts';
 import { runTrial, type TrialResult } from './trial.ts';
 
 /** How often to repeat a scenario whose fault had no effect, with another seed. */
 const RETRIES_OF_VOID = 2;
-/** The number of trials on one system. Reading back takes longer with more items. */
-const MAX_ATTEMPTS = 300_000;
+/** After so many requests, the next trial gets a new system. Reading back takes longer with more items. */
+const MAX_ATTEMPTS = { usual: 30_000, trimming: 7_000 };
 
-const NEEDS: Readonly<Record<Need | 'managed', { readonly what: string; isMet(shards: number): boolean }>> = {
-  namespace: {
-    what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
-    isMet: isInNamespace,
-  },
-  sentinels: { what: 'needs Sentinels (--shards 1)', isMet: (shards) => shards === 1 },
-  managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
-  shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
-};
+/** Consumers would wait in vain for the items that a control has lost. */
+const CONTROL_RECOVERY_MS = 15_000;
 
 export type CampaignOptions = {
   readonly seed: number;
@@ -41,13 +32,13 @@ type Current = {
   readonly journal: Journal;
   readonly deliveries: DeliveryJournal;
   readonly dir: string;
-  readonly plan: Scenario['plan'];
+  /** The scenario that it was started for. */
+  readonly first: Scenario;
 };
 
 /** Owns the running system and its data. Findings are kept. */
 export class Campaign implements AsyncDisposable {
   readonly results: TrialResult[] = [];
-  readonly notRun: NotRun[] = [];
   readonly #options: CampaignOptions;
   #seed: number;
   #current: Current | null = null;
@@ -57,53 +48,48 @@ export class Campaign implements AsyncDisposable {
     this.#seed = options.seed;
   }
 
-  /**
-   * Repeats a scenario until its fault has had an effect, a few times at most. Returns the last result, or null if it
-   * cannot run here.
-   */
+  /** Repeats a scenario until its fault has had an effect, a few times at most. Returns the last result. */
   async run(
     scenario: Scenario,
     isEnough = ({ verdict }: TrialResult): boolean => verdict !== 'void',
-  ): Promise<TrialResult | null> {
-    const { say, signal, rate, shards } = this.#options;
-    const { plan, needs = [] } = scenario;
-    const missing = [...needs, ...(plan === undefined ? [] : ['managed' as const])].find(
-      (need) => !NEEDS[need].isMet(shards),
-    );
-    if (missing !== undefined) {
-      this.#skip(scenario, NEEDS[missing].what);
-      return null;
-    }
-    if (this.#current?.plan !== plan) await this.#stop();
+  ): Promise<TrialResult> {
+    const { say, signal, rate } = this.#options;
+    const first = this.#current?.first;
+    if (first?.plan !== scenario.plan || first?.trims !== scenario.trims) await this.stop();
+    const patience = this.#options.control === undefined ? {} : { recoveryMs: CONTROL_RECOVERY_MS };
     for (let tries = 0; ; tries++) {
       signal.throwIfAborted();
-      const { system, journal, deliveries } = (this.#current ??= await this.#start(plan));
+      const { system, journal, deliveries } = (this.#current ??= await this.#start(scenario));
       const seed = this.#seed++;
       say(`--- ${scenario.name} (seed ${seed}): ${scenario.what}`);
-      const result = await runTrial(scenario, { system, journal, deliveries, seed, rate, say });
+      const result = await runTrial(scenario, { system, journal, deliveries, seed, rate, say, ...patience });
       this.results.push(result);
       say(`--- ${scenario.name}: ${[result.verdict, ...result.why].join('; ')}`);
       if (result.verdict === 'red' || result.verdict === 'dead') await this.#keep(result);
-      else if (journal.length > MAX_ATTEMPTS) await this.#stop();
+      else if (journal.length > MAX_ATTEMPTS[scenario.trims === true ? 'trimming' : 'usual']) await this.stop();
       if (isEnough(result) || tries === RETRIES_OF_VOID) return result;
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#stop();
+    await this.stop();
   }
 
-  async #start(plan: Scenario['plan']): Promise<Current> {
+  async #start(first: Scenario): Promise<Current> {
     const { control, shards, say, signal } = this.#options;
+    const { plan, trims } = first;
+    // An archive could bring back what a control loses.
+    const usual = control === undefined ? 'usual' : undefined;
+    const archivers = trims === true ? 'trimming' : usual;
     const dir = mkdtempSync(join(tmpdir(), 'items-chaos-'));
     try {
-      const system = await System.start({ dir, control, shards, plan, say, signal });
+      const system = await System.start({ dir, control, shards, plan, archivers, say, signal });
       return {
         system,
         journal: new Journal(),
-        deliveries: newDeliveryJournal(subscriptionsOf(shards), system.receiver.items),
+        deliveries: newDeliveryJournal(subscriptionsOf(shards, trims), system.receiver.items),
         dir,
-        plan,
+        first,
       };
     } catch (error) {
       rmSync(dir, { recursive: true, force: true });
@@ -111,7 +97,8 @@ export class Campaign implements AsyncDisposable {
     }
   }
 
-  async #stop(): Promise<void> {
+  /** Stops the system. The next scenario would start a new one. */
+  async stop(): Promise<void> {
     const current = this.#current;
     this.#current = null;
     if (current === null) return;
@@ -131,11 +118,6 @@ export class Campaign implements AsyncDisposable {
       say(`Journal, logs and data of ${scenario.name}, seed ${seed}: ${to}`);
     }
     if (findings !== null && !findings.clean) say(renderFindings(findings));
-    await this.#stop();
-  }
-
-  #skip(scenario: Scenario, why: string): void {
-    this.#options.say(`--- ${scenario.name}: not run, ${why}`);
-    if (!this.notRun.some((one) => one.scenario === scenario)) this.notRun.push({ scenario, why });
+    await this.stop();
   }
 }

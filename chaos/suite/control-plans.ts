@@ -65,6 +65,21 @@ export function planOf(control: Control): ControlPlan {
             ? `stolen locks that no save noticed (${why.join('; ')})`
             : null,
       };
+    case 'archive-no-read-back':
+      return {
+        scenario: named('archive-cut-uploads'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'archive-no-sync':
+      return {
+        scenario: named('archive-power-cut'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
+    case 'archive-acks-0':
+      return {
+        scenario: named('archive-unconfirmed'),
+        red: (result) => counted(result, 'stray', 'items archived that the failover removed'),
+      };
     case 'no-replay':
       return {
         scenario: named('reply-lost'),

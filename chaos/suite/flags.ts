@@ -8,14 +8,16 @@ export const CHAOS_HELP = `npm run chaos -- [options]
 
 Runs the whole system under load, causes faults, and compares the responses with the stored data.
 
-  --list          the scenarios
-  --only A,B      these scenarios and no others
-  --seed N        the seed of all random choices (by default random, and printed)
-  --minutes M     repeat the scenarios for this time, 1 to 1440 (one round)
-  --shards N      Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
-  --rate R        requests per second, 10 to 5000 (250)
-  --control C     remove a protection, which the checker must notice: ${CONTROLS.join(', ')}
-  --help          this text`;
+  --list           the scenarios
+  --only A,B       these scenarios and no others
+  --seed N         the seed of all random choices (by default random, and printed)
+  --minutes M      repeat the scenarios for this time, 1 to 1440 (one round)
+  --shards N       Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
+  --rate R         requests per second, 10 to 5000 (250)
+  --with-controls  after the scenarios, run the controls: each removes a protection, which the checker must notice
+  --control A,B    only these controls: ${CONTROLS.join(', ')}
+  --part K/N       only part K of N, such as 1/2, to run the parts side by side
+  --help           this text`;
 
 export type ChaosFlags = {
   readonly help: boolean;
@@ -25,7 +27,11 @@ export type ChaosFlags = {
   readonly minutes: number | null;
   readonly shards: number;
   readonly rate: number;
-  readonly control: Control | null;
+  /** With these, no scenarios run. */
+  readonly controls: readonly Control[] | null;
+  readonly withControls: boolean;
+  /** Counted from 1. */
+  readonly part: { readonly number: number; readonly of: number };
 };
 
 /** Throws an error with one sentence for invalid arguments. */
@@ -41,6 +47,8 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
       shards: { type: 'string', default: '1' },
       rate: { type: 'string', default: '250' },
       control: { type: 'string' },
+      'with-controls': { type: 'boolean', default: false },
+      part: { type: 'string', default: '1/1' },
       // Of earlier releases, which printed the table and also wrote it to a page.
       write: { type: 'boolean' },
     },
@@ -49,10 +57,6 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
   const names = SCENARIOS.map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`There is no scenario "${unknown}"; --list shows them.`);
-  const control = CONTROLS.find((name) => name === values.control) ?? null;
-  if (values.control !== undefined && control === null) {
-    throw new Error(`--control must be one of ${CONTROLS.join(', ')}, not "${values.control}".`);
-  }
   return {
     help: values.help,
     list: values.list,
@@ -61,6 +65,20 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
     minutes: values.minutes === undefined ? null : wholeNumber('--minutes', values.minutes, 1, 1440),
     shards: wholeNumber('--shards', values.shards, 1, 8),
     rate: wholeNumber('--rate', values.rate, 10, 5000),
-    control,
+    controls: values.control?.split(',').map(controlNamed) ?? null,
+    withControls: values['with-controls'],
+    part: partIn(values.part),
   };
+}
+
+function controlNamed(name: string): Control {
+  const control = CONTROLS.find((one) => one === name.trim());
+  if (control === undefined) throw new Error(`--control must be one of ${CONTROLS.join(', ')}, not "${name}".`);
+  return control;
+}
+
+function partIn(text: string): ChaosFlags['part'] {
+  const [number = 0, of = 0] = /^(\d+)\/(\d+)$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (number < 1 || number > of) throw new Error(`--part must be like 1/2 or 2/2, not "${text}".`);
+  return { number, of };
 }

@@ -1,5 +1,6 @@
 // The table of a run.
-import type { Scenario } from '../scenarios/scenario.ts';
+import type { Control } from '../controls/controls.ts';
+import type { NotRun } from './selection.ts';
 import { errorsOf, type TrialResult } from './trial.ts';
 
 const HEADS = [
@@ -14,19 +15,22 @@ const HEADS = [
   'longest gap',
   '5xx',
   'unknown',
+  'trimmed',
+  'time',
 ];
 
-export type NotRun = { readonly scenario: Scenario; readonly why: string };
+/** `seen` says how the checker has noticed the missing protection. Null means that it has not. */
+export type ControlResult = { readonly control: Control; readonly seen: string | null };
 type Row = readonly string[];
 
 /** One line for each scenario, its runs together; the worst verdict counts. */
 export function tableRows(results: readonly TrialResult[], notRun: readonly NotRun[]): Row[] {
   const rows = [...Map.groupBy(results, ({ scenario }) => scenario.name).values()].map(toRow);
-  for (const { scenario, why } of notRun) rows.push([scenario.name, '0', `not run: ${why}`]);
+  for (const { name, why } of notRun) rows.push([name, '0', `not run: ${why}`]);
   return rows;
 }
 
-/** Summarizes all runs in one sentence. */
+/** Summarizes all runs. */
 export function renderTotals(results: readonly TrialResult[]): string {
   const sum = (of: (result: TrialResult) => number): string =>
     results.reduce((total, one) => total + of(one), 0).toLocaleString('en');
@@ -34,7 +38,15 @@ export function renderTotals(results: readonly TrialResult[]): string {
     sum(({ findings }) => findings?.counts[kind] ?? 0);
   const work = `${sum(({ load }) => load.saved)} saves, ${sum(({ load }) => load.duplicates)} duplicates`;
   const harm = `${found('lost')} lost, ${found('duplicate')} doubled, ${found('falseDuplicate')} false duplicates`;
-  return `${work}, ${sum(({ faults }) => faults)} faults: ${harm}.`;
+  const archive = `${sum(({ trimmed }) => trimmed)} items left Redis for the archive, and ${sum(({ erased }) => erased)} were erased`;
+  const scenarios = new Set(results.map(({ scenario }) => scenario)).size;
+  return `${scenarios} scenarios, ${work}, ${sum(({ faults }) => faults)} faults: ${harm}.\n${archive}.`;
+}
+
+export function renderControl({ control, seen }: ControlResult): string {
+  return seen === null
+    ? `BLIND: with ${control}, the checker found nothing.`
+    : `RED, as it must be: with ${control}, ${seen}.`;
 }
 
 /** As aligned columns. */
@@ -74,5 +86,7 @@ function toRow(runs: readonly TrialResult[]): Row {
     `${(longestGapMs / 1_000).toFixed(1)} s`,
     sum(({ load }) => errorsOf(load)),
     sum(({ load }) => load.unknown),
+    sum(({ trimmed }) => trimmed),
+    `${sum(({ durationMs }) => Math.round(durationMs / 1_000))} s`,
   ];
 }

@@ -1,20 +1,24 @@
 // Runs one scenario: load, fault, recovery and check.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../stack/wait.ts';
+import { forgetErased } from '../check/check-archive.ts';
 import { check, savedIds } from '../check/checker.ts';
 import type { Findings } from '../check/findings.ts';
-import { readQuietly } from '../check/quiet.ts';
-import { readStack } from '../check/read-back.ts';
+import { ArchiveReader } from '../check/read-archive.ts';
+import { awaitSweep, readStack } from '../check/read-stack.ts';
+import { trimmedMore } from '../faults/archive.ts';
 import { Chaos } from '../faults/chaos.ts';
 import { type Evidence, Witness } from '../faults/evidence.ts';
 import { type DeliveryJournal, delaysOf } from '../journal/delivery-journal.ts';
 import type { Journal } from '../journal/journal.ts';
 import { Consumers } from '../load/consumers.ts';
 import { Dice } from '../load/dice.ts';
+import { Eraser } from '../load/eraser.ts';
 import { finishPushes } from '../load/finish-pushes.ts';
 import { type Load, startLoad } from '../load/load.ts';
 import type { LoadStats } from '../load/load-stats.ts';
 import { Orders } from '../load/orders.ts';
+import { Reader } from '../load/reader.ts';
 import { missingSigns, type Scenario } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
@@ -23,6 +27,8 @@ import type { System } from '../system/system.ts';
 const RECOVERY_MS = 60_000;
 const WARM_UP_SAVES = 100;
 const CLIENTS = 32;
+/** Real events are most of the bytes. Unless they leave Redis, more of them would not fit the small disks of the nodes. */
+const WEBHOOK_EVERY = { usual: 41, trimming: 2 };
 
 /** red: wrong data or responses; void: the fault had no effect; dead: no recovery. */
 export type Verdict = 'green' | 'red' | 'void' | 'dead';
@@ -37,6 +43,11 @@ export type TrialResult = {
   readonly load: LoadStats;
   readonly evidence: Evidence;
   readonly findings: Findings | null;
+  /** How many items of this run had left Redis at its end. */
+  readonly trimmed: number;
+  /** How many items it has erased. */
+  readonly erased: number;
+  readonly durationMs: number;
 };
 
 export type TrialOptions = {
@@ -54,6 +65,8 @@ export type TrialOptions = {
 export async function runTrial(scenario: Scenario, options: TrialOptions): Promise<TrialResult> {
   const { system, journal, deliveries, seed, rate, say, recoveryMs = RECOVERY_MS } = options;
   const { stack } = system;
+  const { trims = false } = scenario;
+  const [startedAtMs, erasedBefore] = [Date.now(), journal.erased.size];
   const why: string[] = [];
   let verdict: Verdict = 'green';
   const worse = (to: Verdict, reason: string): void => {
@@ -64,19 +77,26 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const shards = shardsOf(stack.redis).length;
   await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });
   const urls = [stack.url, ...(scenario.direct === true ? stack.instances.map(({ url }) => url) : [])];
-  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards, webhooks: true });
-  const orders = new Orders(stack.url, journal, deliveries.orders, seed);
+  const webhookEvery = trims ? WEBHOOK_EVERY.trimming : WEBHOOK_EVERY.usual;
+  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards, webhookEvery });
+  const orders = new Orders(stack.url, journal, deliveries.orders, seed, rate);
   const consumers = new Consumers(stack.url, deliveries, seed);
+  const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
+  let reader: Reader | null = null;
   const stopSaying = sayEverySecond(scenario, load, say);
-  const { network, clockDir, receiver } = system;
+  const { network, clockDir, receiver, archive } = system;
   const dice = new Dice(seed);
   const saved = (shard?: number): number => {
     const stats = load.stats();
     return shard === undefined ? stats.saved : (stats.savedIn[shard] ?? 0);
   };
-  const chaos = new Chaos({ stack, network, dice, witness, receiver, clockDir, saved, say });
+  const chaos = new Chaos({ stack, network, dice, witness, receiver, archive, clockDir, saved, say });
   try {
     await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
+    if (trims) {
+      await trimmedMore(chaos);
+      reader = new Reader(stack.url, journal, seed);
+    }
     await scenario.run(chaos);
   } catch (error) {
     worse('void', (error as Error).message);
@@ -95,8 +115,15 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     worse('dead', (error as Error).message);
   }
   stopSaying();
-  await Promise.all([load.stop(), orders.stop()]);
-  await Promise.all([consumers.finish(savedIds(journal), recoveryMs), finishPushes(stack.url, deliveries, recoveryMs)]);
+  await Promise.all([load.stop(), orders.stop(), eraser?.stop(recoveryMs), reader?.stop()]);
+  const { erased, reads } = journal;
+  const files = archive && new ArchiveReader(archive.path);
+  await Promise.all([
+    consumers.finish(savedIds(forgetErased(journal, erased)), recoveryMs),
+    finishPushes(stack.url, deliveries, recoveryMs),
+    ...stack.archivers.map((one) => one.ready(recoveryMs).catch((error: Error) => worse('dead', error.message))),
+  ]);
+  if (trims && files !== null) await awaitSweep(files, erased, recoveryMs);
   const { median, longest } = delaysOf(deliveries, journal);
   say(
     `delivered ${median.toFixed(0)} ms after the response to the save, at the latest ${(longest / 1_000).toFixed(1)} s`,
@@ -104,10 +131,11 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   say(`checking ${journal.length} requests`);
   // A wrong view of the master loses no data, but the next fault could.
   await stack.redis.settled(recoveryMs).catch((error: Error) => worse('dead', error.message));
-  const findings = await readBack(system, journal, deliveries).catch((error: Error) => {
+  const stored = await readStack(stack, files).catch((error: Error) => {
     worse('red', error.message);
     return null;
   });
+  const findings = stored && check({ ...stored, attempts: journal, deliveries, erased, reads });
   if (findings !== null && !findings.clean) worse('red', describe(findings));
   const stats = load.stats();
   const noticed = errorsOf(stats) + stats.unknown;
@@ -117,7 +145,16 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   for (const refused of await stack.redis.refused()) worse('red', `refused by ${refused}`);
   const { evidence } = witness;
   for (const sign of missingSigns(scenario, evidence)) worse('void', `not seen: ${sign}`);
-  return { scenario, seed, verdict, why, faults: chaos.faults, load: stats, evidence, findings };
+  // An id begins with the time of its save.
+  const trimmed = stored?.trimmed.filter((id) => Number.parseInt(id, 10) >= startedAtMs).length ?? 0;
+  if (trims && trimmed === 0) worse('void', 'not seen: items that left Redis');
+  const figures = {
+    faults: chaos.faults,
+    trimmed,
+    erased: erased.size - erasedBefore,
+    durationMs: Date.now() - startedAtMs,
+  };
+  return { scenario, seed, verdict, why, load: stats, evidence, findings, ...figures };
 }
 
 async function everybodySaves(
@@ -128,14 +165,6 @@ async function everybodySaves(
   const before = new Map(instances.map((instance) => [instance, witness.savedBy(instance)]));
   const haveSaved = (): boolean => instances.every((one) => witness.savedBy(one) > (before.get(one) ?? 0));
   await waitFor(haveSaved, { timeoutMs, what: 'not every instance saved something after healing' });
-}
-
-async function readBack({ stack }: System, journal: Journal, deliveries: DeliveryJournal): Promise<Findings> {
-  // They write even if there is nothing to push.
-  await Promise.all(stack.push.map((part) => part.stop()));
-  const copies = await readQuietly(stack, () => readStack(stack));
-  await Promise.all(stack.push.map((part) => part.start()));
-  return check({ attempts: journal, deliveries, ...copies });
 }
 
 function describe({ counts }: Findings): string {

@@ -7,10 +7,11 @@ import { startClusterStack, startManagedStack, type StackOptions, startStack } f
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { type Control, OF_INSTANCES } from '../controls/controls.ts';
 import { UnguardedLauncher } from '../controls/unguarded.ts';
-import { ORDERED, PUSHED, subscriptionsOf } from '../journal/delivery-journal.ts';
+import { ORDERED, PLAIN, PUSHED, subscriptionsOf } from '../journal/delivery-journal.ts';
 import { writeSources } from '../journal/webhooks.ts';
 import { IS_ORDER } from '../load/orders.ts';
 import { Receiver, TIMEOUT_SECONDS } from '../load/receiver.ts';
+import { ArchiveDisk } from './archiver/archive-disk.ts';
 import { isInNamespace } from './namespace.ts';
 import { Network } from './network.ts';
 import type { ChaosStack } from './servers.ts';
@@ -21,6 +22,8 @@ export type SystemOptions = {
   readonly shards: number;
   /** Starts an imitated provider instead of our own Redis. */
   readonly plan?: Plan | undefined;
+  /** `usual`: one archiver with its defaults. `trimming`: two that trim at once and can have faults. By default, there is none. */
+  readonly archivers?: 'usual' | 'trimming' | undefined;
   /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
   readonly downAfterMs?: number;
   readonly say: (line: string) => void;
@@ -34,6 +37,7 @@ const NETWORKS: Readonly<Record<string, string>> = {
   sentinel: '127.0.2',
   keeper: '127.0.3',
   instance: '127.0.4',
+  archiver: '127.0.6',
 };
 const PRELOADED = ['source-address.ts', 'shifted-clock.ts'];
 
@@ -43,14 +47,21 @@ export class System implements AsyncDisposable {
   readonly network: Network | null;
   /** Of pushed items. */
   readonly receiver: Receiver;
+  /** Null without archivers. */
+  readonly archive: ArchiveDisk | null;
   readonly clockDir: string;
   readonly logDir: string;
   readonly #dir: string;
   readonly #cleanup: AsyncDisposableStack;
 
-  private constructor(stack: ChaosStack, receiver: Receiver, dir: string, cleanup: AsyncDisposableStack) {
+  private constructor(
+    { stack, receiver, archive }: Pick<System, 'stack' | 'receiver' | 'archive'>,
+    dir: string,
+    cleanup: AsyncDisposableStack,
+  ) {
     this.stack = stack;
     this.receiver = receiver;
+    this.archive = archive;
     this.network = isInNamespace() ? new Network() : null;
     this.clockDir = clockDirOf(dir);
     this.logDir = join(dir, 'logs');
@@ -59,11 +70,13 @@ export class System implements AsyncDisposable {
   }
 
   /** Starts the system in a new directory. Stops everything if that fails. */
-  static async start({ dir, control, shards, plan, say, signal, ...given }: SystemOptions): Promise<System> {
+  static async start({ dir, control, shards, plan, archivers, say, signal, ...given }: SystemOptions): Promise<System> {
     await using cleanup = new AsyncDisposableStack();
     mkdirSync(clockDirOf(dir), { recursive: true });
     const receiver = cleanup.use(await Receiver.start());
-    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, shards, receiver);
+    const trims = archivers === 'trimming';
+    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims), receiver);
+    const archive = archivers === undefined ? null : new ArchiveDisk(dir);
     // The faults of a provider need neither addresses nor disks.
     const isolated = isInNamespace() && plan === undefined;
     if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
@@ -80,8 +93,11 @@ export class System implements AsyncDisposable {
         SHUTDOWN_GRACE_MS: '5000',
         SUBSCRIPTIONS_FILE,
         SOURCES_FILE: writeSources(dir),
-        ...controlled(control),
+        CHAOS_CONTROL: control ?? '',
+        CHAOS_SIGNALS: archive?.signals.dir ?? '',
       },
+      archivers: archive === null ? 0 : 1,
+      ...(trims ? { archivers: 2, archiverMain: 'chaos/system/archiver/main.ts' } : {}),
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
       ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),
@@ -92,12 +108,12 @@ export class System implements AsyncDisposable {
     const stack = cleanup.use(await startStackOf(options, shards, plan));
     // It accepts requests earlier, but without a promotable replica.
     await stack.redis.settled(LONGEST_MS, signal);
-    return new System(stack, receiver, dir, cleanup.move());
+    return new System({ stack, receiver, archive }, dir, cleanup.move());
   }
 
   /** Copies data and logs to a permanent directory. */
   keep(to: string): void {
-    cpSync(this.#dir, to, { recursive: true });
+    cpSync(this.#dir, to, { recursive: true, verbatimSymlinks: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -110,17 +126,14 @@ function startStackOf(options: StackOptions, shards: number, plan: Plan | undefi
   return shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
 }
 
-function writeSubscriptions(dir: string, shards: number, { url, secret }: Receiver): string {
-  const inOrder = { orderKey: '/order' };
-  const pulled = subscriptionsOf(shards).map((name) => [
-    name,
-    { from: 'beginning', ...(name === ORDERED ? inOrder : {}) },
-  ]);
+function writeSubscriptions(dir: string, names: readonly string[], { url, secret }: Receiver): string {
+  const inOrder = names.includes(ORDERED) ? { orderKey: '/order' } : {};
+  const pulled = names.map((name) => [name, { from: 'beginning', ...(name === PLAIN ? {} : inOrder) }]);
   writeFileSync(join(dir, 'pushed.secret'), secret.toString('base64'));
   const pushed = {
     from: 'beginning',
     where: IS_ORDER,
-    ...(shards === 1 ? inOrder : {}),
+    ...inOrder,
     retryAfter: ['1s'],
     push: { url, secretFile: 'pushed.secret', allow: ['127.0.0.1'], timeoutSeconds: TIMEOUT_SECONDS },
   };
@@ -141,10 +154,6 @@ function downAfterMs(control: Control | undefined, shards: number): number {
 function preloads(dir: string): Record<string, string> {
   const imports = PRELOADED.map((file) => `--import=${new URL(file, import.meta.url).href}`);
   return { NODE_OPTIONS: imports.join(' '), CHAOS_CLOCKS: clockDirOf(dir) };
-}
-
-function controlled(control: Control | undefined): Record<string, string> {
-  return control !== undefined && OF_INSTANCES.includes(control) ? { CHAOS_CONTROL: control } : {};
 }
 
 function clockDirOf(dir: string): string {

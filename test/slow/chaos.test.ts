@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { canCutNetworks } from '../../chaos/system/namespace.ts';
-import { CONTROLS, type Control } from '../../chaos/controls/controls.ts';
+import { CONTROLS, type Control, IN_CLUSTER } from '../../chaos/controls/controls.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const NEED_CUTS: readonly Control[] = ['acks-0', 'acks-1', 'no-replay', 'acks-0-deliveries'];
+const NEED_CUTS: readonly Control[] = ['acks-0', 'acks-1', 'no-replay', 'acks-0-deliveries', 'archive-acks-0'];
 
 type Run = { readonly code: number; readonly output: string };
 
@@ -18,9 +18,6 @@ function chaos(...flags: string[]): Promise<Run> {
     });
   });
 }
-
-/** Those that are different on a Redis Cluster. */
-const IN_CLUSTER: readonly Control[] = ['acks-1', 'no-marks', 'no-guard'];
 
 for (const [control, shards] of [
   ...CONTROLS.map((one) => [one, 1] as const),

@@ -9,7 +9,7 @@ import { type Copy, joinShards } from '../../chaos/check/copy.ts';
 import { renderFindings } from '../../chaos/check/findings.ts';
 import { Journal } from '../../chaos/journal/journal.ts';
 import { type Load, startLoad } from '../../chaos/load/load.ts';
-import { readCopy } from '../../chaos/check/read-back.ts';
+import { readCopy } from '../../chaos/check/read-node.ts';
 import { caOf, makeCertificates } from '../../stack/certificates.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { dockerAnswers } from './compose.ts';

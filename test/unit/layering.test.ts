@@ -23,8 +23,8 @@ test('tests from outside do not import its code', () => {
   const knowing = globSync('**/*.ts', { cwd: chaos }).filter((path) =>
     /from '[./]+\/src\//.test(readFileSync(join(chaos, path), 'utf8')),
   );
-  // It is an instance of the service without a check.
-  expect(knowing).toEqual(['controls/instance.ts']);
+  // They are programs of the service: an instance without a check, and an archiver with faults.
+  expect(knowing.toSorted()).toEqual(['controls/instance.ts', 'system/archiver/main.ts']);
 });
 
 /** What `items listen` shares with the push workers. */

@@ -4,6 +4,9 @@ import { Dice } from '../../../chaos/load/dice.ts';
 import type { Evidence } from '../../../chaos/faults/evidence.ts';
 import { parseChaosFlags } from '../../../chaos/suite/flags.ts';
 import { renderTable, tableRows } from '../../../chaos/suite/report.ts';
+import { select } from '../../../chaos/suite/selection.ts';
+import { POINTS } from '../../../chaos/system/archiver/signals.ts';
+import { FAULT_POINTS } from '../../../src/archiver/context.ts';
 import { missingSigns } from '../../../chaos/scenarios/scenario.ts';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
 
@@ -36,9 +39,25 @@ test('invalid flags are rejected by name', () => {
   expect(() => parseChaosFlags(['--only', 'master-kil'])).toThrow('There is no scenario "master-kil"');
   expect(() => parseChaosFlags(['--control', 'acks-2'])).toThrow('--control must be one of acks-0');
   expect(() => parseChaosFlags(['--rate', '5'])).toThrow('--rate must be a whole number from 10');
+  expect(() => parseChaosFlags(['--part', '3/2'])).toThrow('--part must be like 1/2');
   expect(parseChaosFlags(['--only', 'master-kill, minority']).only).toEqual(['master-kill', 'minority']);
 });
 
 test('the table shows skipped scenarios and the reason', () => {
-  expect(renderTable(tableRows([], [{ scenario: SCENARIOS[0]!, why: 'needs more' }]))).toContain('not run: needs more');
+  expect(renderTable(tableRows([], [{ name: 'minority', why: 'needs more' }]))).toContain('not run: needs more');
+});
+
+function namesWith(...args: string[]): string[] {
+  const { scenarios, controls } = select(parseChaosFlags(['--with-controls', ...args]));
+  return [...scenarios.map(({ name }) => name), ...controls];
+}
+
+test.each(['1', '3'])('with %s masters, two halves have each scenario and control once', (shards) => {
+  const halves = ['1/2', '2/2'].map((part) => namesWith('--shards', shards, '--part', part));
+  expect(halves.flat().toSorted()).toEqual(namesWith('--shards', shards).toSorted());
+  for (const half of halves) expect(half.length).toBeGreaterThan(10);
+});
+
+test('archivers are killed and frozen at each of their fault points', () => {
+  expect(POINTS).toEqual(expect.arrayContaining([...FAULT_POINTS]));
 });

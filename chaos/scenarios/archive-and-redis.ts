@@ -1,0 +1,122 @@
+// Faults of Redis and of whole machines, while contents leave Redis and items are erased.
+import { RedisSet } from '../../stack/redis-set.ts';
+import { savedAt } from '../faults/counts.ts';
+import { freezeAt, metricOf, trimmedMore } from '../faults/archive.ts';
+import { type Chaos, PACKETS_LOST } from '../faults/chaos.ts';
+import { noteLogSize } from '../faults/power.ts';
+import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
+
+const ONLY_ON_MASTER = 'items that only the master had';
+const UNSYNCED_LOST = 'files that a power cut took';
+const CAUGHT_UP = 'a Redis that got items from the archive';
+/** After all nodes of a cluster were down, its masters wait for half a minute. */
+const RETURN_TIMEOUT_MS = 180_000;
+
+export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
+  {
+    name: 'archive-master-kill',
+    what: 'master kill -9 while an archiver is about to seal, to trim and to delete; it goes on after the failover',
+    trims: true,
+    mustSee: [twoFailovers, unconfirmed],
+    async run(chaos) {
+      for (const point of ['segment-written', 'before-trim', 'before-removal'] as const) {
+        const master = await chaos.master();
+        const frozen = await freezeAt(chaos, point);
+        await chaos.kill(master);
+        await chaos.failedOver(master);
+        chaos.resume(frozen);
+        await chaos.start(master);
+        await chaos.settled();
+      }
+    },
+  },
+  {
+    name: 'archive-unconfirmed',
+    what: 'master, archivers and an instance cut off from the rest, so that the archivers see items that the failover removes',
+    trims: true,
+    needs: ['namespace'],
+    direct: true,
+    mustSee: [fact(PACKETS_LOST), fact(ONLY_ON_MASTER), failover],
+    async run(chaos) {
+      const { master, replicas } = await chaos.roles();
+      const side = [master, ...chaos.stack.archivers, ...chaos.instances.slice(0, 1)];
+      const cut = chaos.cutOff(side, 6_000);
+      await chaos.rest(900);
+      const [onReplica, onMaster] = [await savedAt(replicas[0]), await savedAt(master)];
+      if (onMaster > onReplica) chaos.fact(ONLY_ON_MASTER);
+      await cut;
+      await chaos.failedOver(master);
+    },
+  },
+  {
+    name: 'archive-power-cut',
+    what: 'the machine of the archive loses power at five points, and all that was not synced; twice it also has the master',
+    trims: true,
+    mustSee: [fact(UNSYNCED_LOST), twoFailovers],
+    async run(chaos) {
+      const { archivers } = chaos.stack;
+      for (const point of ['file-written', 'sealed', 'file-renamed', 'before-trim', 'before-removal'] as const) {
+        const masters = point === 'sealed' || point === 'before-trim' ? [await chaos.master()] : [];
+        const cutLogs = masters.map(noteLogSize);
+        await trimmedMore(chaos);
+        await freezeAt(chaos, point);
+        await chaos.kill(...archivers, ...masters);
+        const undone = chaos.archive.losePower();
+        chaos.fault(`the archive loses ${undone} changes`);
+        if (undone > 0) chaos.fact(UNSYNCED_LOST);
+        for (const cutLog of cutLogs) chaos.fault(`the master loses ${cutLog()} bytes of its log`);
+        await chaos.start(...archivers, ...masters);
+        for (const master of masters) await chaos.failedOver(master);
+        await chaos.settled();
+      }
+    },
+  },
+  {
+    name: 'archive-older-redis',
+    what: 'all Redis nodes go back by some seconds, as after a restore, and catch up from the archive',
+    trims: true,
+    mustSee: [fact(CAUGHT_UP)],
+    async run(chaos) {
+      const cutLogs = chaos.nodes.map(noteLogSize);
+      await chaos.savedMore(300);
+      await trimmedMore(chaos, 12);
+      await stopService(chaos);
+      await chaos.kill(...chaos.nodes);
+      chaos.fault(`the logs lose ${cutLogs.map((cutLog) => cutLog()).join(', ')} bytes`);
+      await chaos.start(...chaos.nodes);
+      await catchUp(chaos);
+    },
+  },
+  {
+    name: 'archive-rebuild',
+    what: 'all Redis nodes and Sentinels lose their disks, and the archive alone fills them; an archiver is killed meanwhile',
+    trims: true,
+    mustSee: [fact(CAUGHT_UP)],
+    async run(chaos) {
+      await chaos.savedMore(300);
+      await stopService(chaos);
+      await chaos.kill(...chaos.servers, ...chaos.keepers);
+      for (const node of chaos.servers) chaos.loseDisk(node);
+      const sentinelsFirst = chaos.stack.redis instanceof RedisSet ? chaos.servers.toReversed() : chaos.servers;
+      await chaos.start(...sentinelsFirst, ...chaos.keepers);
+      const frozen = freezeAt(chaos, 'file-renamed');
+      await chaos.start(...chaos.stack.archivers);
+      await chaos.kill(await frozen);
+      await catchUp(chaos);
+    },
+  },
+];
+
+/** Afterwards the archive has all that was acknowledged. A sudden loss of Redis would cost the items since the last journal file. */
+async function stopService(chaos: Chaos): Promise<void> {
+  chaos.fault('stop the instances, then the archivers');
+  for (const parts of [chaos.instances, chaos.stack.archivers]) await Promise.all(parts.map((part) => part.stop()));
+}
+
+/** Clients go on posting, so an instance that saves before Redis has caught up doubles items. */
+async function catchUp(chaos: Chaos): Promise<void> {
+  await chaos.start(...chaos.instances, ...chaos.stack.archivers);
+  for (const shard of chaos.shards) await chaos.savedMore(50, RETURN_TIMEOUT_MS, shard);
+  const restored = await Promise.all(chaos.stack.archivers.map((one) => metricOf(one, 'archive_restored_items_total')));
+  if (restored.some((items) => items > 0)) chaos.fact(CAUGHT_UP);
+}

@@ -1,0 +1,62 @@
+// Chooses the scenarios and controls of a command.
+import { type Control, CONTROLS, IN_CLUSTER } from '../controls/controls.ts';
+import { SCENARIOS } from '../scenarios/all.ts';
+import type { Need, Scenario } from '../scenarios/scenario.ts';
+import { isInNamespace } from '../system/namespace.ts';
+import { planOf } from './control-plans.ts';
+import type { ChaosFlags } from './flags.ts';
+
+/** On two cores that do nothing else, with the check. */
+const SECONDS_PER_RUN = 30;
+
+const NEEDS: Readonly<Record<Need | 'managed', { readonly what: string; isMet(shards: number): boolean }>> = {
+  namespace: {
+    what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
+    isMet: isInNamespace,
+  },
+  sentinels: { what: 'needs Sentinels (--shards 1)', isMet: (shards) => shards === 1 },
+  managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
+  shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
+};
+
+export type NotRun = { readonly name: string; readonly why: string };
+
+export type Selection = {
+  readonly scenarios: readonly Scenario[];
+  readonly controls: readonly Control[];
+  /** Those that cannot run here, in whichever part. */
+  readonly notRun: readonly NotRun[];
+  /** An estimate for one round. */
+  readonly minutes: number;
+};
+
+export function select(flags: ChaosFlags): Selection {
+  const { only, shards, part } = flags;
+  const notRun: NotRun[] = [];
+  const canRun = (name: string, scenario: Scenario): boolean => {
+    const why = unmetNeed(scenario, shards);
+    if (why !== null) notRun.push({ name, why });
+    return why === null;
+  };
+  // In turn, so that each part gets some of every kind, and takes about as long.
+  const isInPart = (_: unknown, i: number): boolean => i % part.of === part.number - 1;
+
+  const named = only?.map((name) => SCENARIOS.find((one) => one.name === name) as Scenario) ?? SCENARIOS;
+  const wanted = flags.controls === null ? named : [];
+  const scenarios = wanted.filter((scenario) => canRun(scenario.name, scenario)).filter(isInPart);
+  const controls = wantedControls(flags)
+    .filter((control) => canRun(control, planOf(control).scenario))
+    .filter(isInPart);
+  const minutes = Math.ceil(((scenarios.length + controls.length) * SECONDS_PER_RUN) / 60);
+  return { scenarios, controls, notRun, minutes };
+}
+
+function wantedControls({ controls, withControls, shards }: ChaosFlags): readonly Control[] {
+  if (controls !== null || !withControls) return controls ?? [];
+  return shards === 1 ? CONTROLS : IN_CLUSTER;
+}
+
+function unmetNeed({ plan, needs = [] }: Scenario, shards: number): string | null {
+  const all = plan === undefined ? needs : [...needs, 'managed' as const];
+  return all.map((need) => NEEDS[need]).find((need) => !need.isMet(shards))?.what ?? null;
+}

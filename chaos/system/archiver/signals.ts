@@ -1,0 +1,94 @@
+// How a scenario tells the running archivers which faults to have, and how they report back: through files in one folder.
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+
+/** Where an archiver can be frozen: in the middle of writing a file, and between its steps. */
+export const POINTS = [
+  'file-written',
+  'file-renamed',
+  'journal-written',
+  'segment-written',
+  'sealed',
+  'before-trim',
+  'rewritten',
+  'before-removal',
+] as const;
+export type Point = (typeof POINTS)[number];
+
+/** What an archiver does to its disk. `copy` has the bytes of a removed file. */
+export type DiskEvent =
+  | { readonly kind: 'created' | 'folder-created' | 'synced' | 'cut'; readonly path: string }
+  | { readonly kind: 'renamed'; readonly path: string; readonly from: string }
+  | { readonly kind: 'removed'; readonly path: string; readonly copy: string };
+
+const FROZEN = 'frozen-';
+const CUTS = 'cuts-uploads';
+const EVENTS = 'disk-events';
+
+export class Signals {
+  readonly dir: string;
+
+  constructor(dir: string) {
+    this.dir = dir;
+    mkdirSync(dir, { recursive: true });
+  }
+
+  /** The next archiver that comes to this point freezes there. */
+  arm(point: string): void {
+    writeFileSync(join(this.dir, point), '');
+  }
+
+  /** For archivers. Only one of them can rename the file. */
+  freezeIfArmed(point: string): void {
+    try {
+      renameSync(join(this.dir, point), join(this.dir, `${FROZEN}${process.pid}`));
+    } catch {
+      return;
+    }
+    process.kill(process.pid, 'SIGSTOP');
+  }
+
+  /** The process id of an archiver that has frozen since the last call, or null. */
+  takeFrozen(): number | null {
+    const name = readdirSync(this.dir).find((one) => one.startsWith(FROZEN));
+    if (name === undefined) return null;
+    rmSync(join(this.dir, name));
+    return Number(name.slice(FROZEN.length));
+  }
+
+  /** Whether the disk keeps only a part of some files, and confirms them all the same. */
+  get cutsUploads(): boolean {
+    return existsSync(join(this.dir, CUTS));
+  }
+
+  set cutsUploads(isOn: boolean) {
+    if (isOn) this.arm(CUTS);
+    else rmSync(join(this.dir, CUTS), { force: true });
+  }
+
+  record(event: DiskEvent): void {
+    appendFileSync(join(this.dir, EVENTS), `${JSON.stringify(event)}\n`);
+  }
+
+  /** Since the last `reset`, of all archivers. */
+  get diskEvents(): DiskEvent[] {
+    const text = readFileSync(join(this.dir, EVENTS), { encoding: 'utf8', flag: 'a+' });
+    const lines = text.split('\n').slice(0, -1);
+    return lines.map((line) => JSON.parse(line) as DiskEvent);
+  }
+
+  /** Ends all faults. What is in the archive now counts as being on disk. */
+  reset(): void {
+    for (const name of [...POINTS, CUTS, EVENTS]) rmSync(join(this.dir, name), { force: true });
+    this.takeFrozen();
+  }
+}
