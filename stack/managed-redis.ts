@@ -32,7 +32,8 @@ export async function startManagedRedis(options: RedisOptions & Plan): Promise<M
     `>${loginAs(secrets, role).password}`,
     ...rights,
   ];
-  const customer = user('service', [...CUSTOMER_RIGHTS, ...refuses.map((command) => `-${command}`)]);
+  const customerRights = [...CUSTOMER_RIGHTS, ...refuses.map((command) => `-${command}`)];
+  const customer = [...user('service', customerRights), ...user('archiver', customerRights)];
   const args = [...NODE_ARGS, ...customer, ...user('operator', ALL_RIGHTS), ...redisArgs];
   const nodes = (await portsFor('redis', replicas + 1, ports)).map(([name, port]) =>
     RedisNode.plain({ launcher, dir, secrets, name, port, env: {}, args }),
