@@ -179,6 +179,8 @@ export type ParkedItem = {
   readonly parkedAt: string;
   readonly attempts: number;
   readonly error: string;
+  /** The beginning of what the receiver answered last, if that is kept and your key has `items:read`. */
+  readonly answer?: string;
   /** Null if its content was erased or has expired. */
   readonly item: Item | null;
 };
@@ -219,5 +221,11 @@ export type ItemDelivery = {
   readonly outcome?: string | null;
   /** When the lease ends, or the next attempt begins. */
   readonly dueAt: string | null;
-  readonly attempts: readonly { readonly attempt: number; readonly at: string; readonly outcome: string }[];
+  readonly attempts: readonly {
+    readonly attempt: number;
+    readonly at: string;
+    readonly outcome: string;
+    /** As in `ParkedItem`. */
+    readonly answer?: string;
+  }[];
 };

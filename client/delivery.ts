@@ -11,7 +11,15 @@ export type Report = {
   readonly details?: { readonly afterSeconds?: number; readonly error?: string };
   /** No worker gets any item of the subscription for this long. */
   readonly pauseSeconds?: number;
+  /** The error of an attempt that does not count. */
+  readonly postponedBy?: string;
 };
+
+/**
+ * What the timeline of the item shows of an attempt.
+ * @internal
+ */
+export type Measured = { readonly durationMs: number; readonly status?: number; readonly answer?: string };
 
 /**
  * An entry of the response to a pull.
@@ -36,6 +44,10 @@ export class Delivery<I = Item> {
   readonly receipt: string;
   /** @internal */
   report: Report = { kind: 'done' };
+  /** @internal */
+  measured: Measured | null = null;
+  /** @internal When its handler began. */
+  startedMs: number | null = null;
   readonly #lost = new AbortController();
 
   /** @internal */

@@ -16,7 +16,7 @@ export type Access = {
   readonly may: Readonly<Record<'save' | 'read' | 'erase' | 'deliver' | 'manage' | 'watch', boolean>>;
 };
 
-/** The state of the whole service. The OpenAPI document describes the other members. */
+/** The state of the whole service. Its other members are for the console, and may change. */
 export type ServiceStatus = {
   /** What needs a person, one sentence each. */
   readonly problems: readonly {

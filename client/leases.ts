@@ -1,5 +1,5 @@
 // The items that one worker holds: takes them, and extends their leases until the service has confirmed what became of them.
-import { Delivery, type Given, type Report } from './delivery.ts';
+import { Delivery, type Given, type Measured, type Report } from './delivery.ts';
 import { ProblemError, UnreachableError } from './errors.ts';
 import { isRetryable, pause, pauseMs, type RetryOptions, withRetry } from './retry.ts';
 
@@ -38,7 +38,7 @@ export type LeaseOptions = {
 export type Wanted = { readonly max: number; readonly maxRetries?: number; readonly waitSeconds?: number };
 
 type Pulled<I> = { readonly deliveries: readonly Given<I>[]; readonly leaseSeconds?: number };
-type Reported = { readonly receipt: string; readonly report: Report };
+type Reported = { readonly receipt: string; readonly report: Report; readonly measured: Measured | null };
 
 export class Leases<I> {
   readonly #channel: Channel;
@@ -52,6 +52,8 @@ export class Leases<I> {
   #unsent: Reported[] = [];
   #extending: { readonly timer: ReturnType<typeof setInterval>; readonly everyMs: number } | null = null;
   #hasPulled = false;
+  /** Instances of earlier releases take no measurements, and name no lease. */
+  #takesMeasured = false;
 
   constructor(channel: Channel, options: LeaseOptions) {
     const { leaseSeconds, timeLimitSeconds } = options;
@@ -73,7 +75,10 @@ export class Leases<I> {
     if (!fitsIn) await this.report();
     const carried = fitsIn ? this.#unsent.splice(0) : [];
     const plain = { max, waitSeconds, ...this.#lease, done: carried.map(({ receipt }) => receipt) };
-    const newer = maxRetries === undefined ? plain : { ...plain, maxRetries };
+    const isPlain = maxRetries === undefined && carried.every(({ measured }) => measured === null);
+    const newer = isPlain
+      ? plain
+      : { ...plain, ...(maxRetries !== undefined && { maxRetries }), done: carried.map(shortest) };
     const pull = (): Promise<Pulled<I>> =>
       this.#pull(newer).catch((error: unknown) => {
         if (newer === plain || !isFromOlderInstance(error)) throw error;
@@ -81,6 +86,7 @@ export class Leases<I> {
       });
     const { deliveries, leaseSeconds } = await this.#persist(pull);
     this.#hasPulled = true;
+    this.#takesMeasured = leaseSeconds !== undefined;
     for (const one of carried) this.#unconfirmed.delete(one);
     const [first] = deliveries;
     if (first !== undefined) this.#extendEvery(leaseMsOf(first, leaseSeconds ?? this.#lease.leaseSeconds) / 3);
@@ -89,8 +95,9 @@ export class Leases<I> {
     return taken;
   }
 
-  /** Starts the time limit of an item; the result stops it. When it is over, the item has failed and `onOver` is called. */
+  /** Starts the clock and the time limit of an item; the result stops it. When it is over, the item has failed and `onOver` is called. */
   limitTime(delivery: Delivery<I>, onOver: () => void): () => void {
+    delivery.startedMs = performance.now();
     const { timeLimitSeconds } = this.#options;
     if (timeLimitSeconds === undefined) return () => {};
     const end = (): void => {
@@ -107,7 +114,11 @@ export class Leases<I> {
   /** Keeps the result of an item for the next request. Only the first result counts. */
   finish(delivery: Delivery<I>, report = delivery.report): void {
     if (!this.#open.delete(delivery.receipt)) return;
-    const reported = { receipt: delivery.receipt, report };
+    const reported = {
+      receipt: delivery.receipt,
+      report,
+      measured: this.#takesMeasured ? measuredOf(delivery, report) : null,
+    };
     this.#unconfirmed.add(reported);
     this.#unsent.push(reported);
   }
@@ -141,7 +152,8 @@ export class Leases<I> {
     await send(newer).catch(async (error: unknown) => {
       if (newer === older || !isFromOlderInstance(error)) throw error;
       // There, a released item comes again at once.
-      await pause(OLDER_RELEASE_MS, undefined);
+      if (reported.some(({ report }) => report.kind === 'release' && report.details !== undefined))
+        await pause(OLDER_RELEASE_MS, undefined);
       return await send(older);
     });
     for (const one of reported) this.#unconfirmed.delete(one);
@@ -205,20 +217,45 @@ function leaseMsOf({ leasedUntil }: Given<unknown>, leaseSeconds: number | undef
   return Math.max(MIN_LEASE_MS, Date.parse(leasedUntil) - Date.now());
 }
 
+/** Null if the item was given back without an attempt. */
+function measuredOf({ measured, startedMs }: Delivery<unknown>, { kind, postponedBy }: Report): Measured | null {
+  if (kind === 'release' && postponedBy === undefined) return null;
+  return measured ?? (startedMs === null ? null : { durationMs: Math.round(performance.now() - startedMs) });
+}
+
+/** An entry of a report: only the receipt, if there is no more to say. */
+function shortest({ receipt, report: { details, postponedBy }, measured }: Reported): string | object {
+  if (details === undefined && measured === null) return receipt;
+  return {
+    receipt,
+    ...details,
+    ...measured,
+    ...(measured !== null && postponedBy !== undefined && { error: postponedBy }),
+  };
+}
+
 /** The body of a settle request, and the same without what instances of earlier releases do not know. */
 function settlementOf(reported: readonly Reported[]): { readonly newer: object; readonly older: object } {
   const of = (wanted: Report['kind']) => reported.filter(({ report }) => report.kind === wanted);
   const plain = ({ receipt }: Reported) => receipt;
   const detailed = ({ receipt, report }: Reported) => ({ receipt, ...report.details });
-  const released = of('release');
+  const full = (one: Reported) => ({ ...detailed(one), ...one.measured });
+  const [done, release, retry, park] = [of('done'), of('release'), of('retry'), of('park')];
   const older = {
-    done: of('done').map(plain),
-    release: released.map(plain),
-    retry: of('retry').map(detailed),
-    park: of('park').map(detailed),
+    done: done.map(plain),
+    release: release.map(plain),
+    retry: retry.map(detailed),
+    park: park.map(detailed),
   };
-  if (released.every(({ report }) => report.details === undefined)) return { newer: older, older };
-  const release = released.map((one) => (one.report.details === undefined ? plain(one) : detailed(one)));
-  const pauseSeconds = Math.max(...released.map(({ report }) => report.pauseSeconds ?? 0));
-  return { newer: { ...older, release, ...(pauseSeconds > 0 && { pauseSeconds }) }, older };
+  const isPlain =
+    release.every(({ report }) => report.details === undefined) && reported.every(({ measured }) => measured === null);
+  if (isPlain) return { newer: older, older };
+  const pauseSeconds = Math.max(0, ...release.map(({ report }) => report.pauseSeconds ?? 0));
+  const newer = {
+    done: done.map(shortest),
+    release: release.map(shortest),
+    retry: retry.map(full),
+    park: park.map(full),
+  };
+  return { newer: { ...newer, ...(pauseSeconds > 0 && { pauseSeconds }) }, older };
 }

@@ -1,8 +1,8 @@
 // Sends items to the handler of a developer, and prints a line for each request.
 import type { Connection } from '../../src/push/connection.ts';
-import { type Destination, requestFor } from '../../src/push/outgoing-request.ts';
+import { credentialsIn, type Destination, requestFor } from '../../src/push/outgoing-request.ts';
 import type { PulledItem } from '../../src/push/pulled-items.ts';
-import { type Result, resultOf } from '../../src/push/result.ts';
+import { measuredOf, type Result, resultOf } from '../../src/push/result.ts';
 import type { Delivery } from '../delivery.ts';
 import type { Channel } from '../leases.ts';
 import { pause } from '../retry.ts';
@@ -34,10 +34,10 @@ export class Forwarder {
   async forward(delivery: Delivery<PulledItem>): Promise<void> {
     const { signal } = this.#deps;
     this.#last = delivery;
-    let result = await this.#send(delivery.item);
+    let result = await this.#send(delivery);
     while ((result.kind === 'unreached' || result.kind === 'limited') && !signal.aborted) {
       await pause(result.retryAfterMs ?? PAUSE_MS, signal).catch(() => {});
-      if (!signal.aborted) result = await this.#send(delivery.item);
+      if (!signal.aborted) result = await this.#send(delivery);
     }
     if (result.kind === 'delivered') return;
     if (signal.aborted) return delivery.release();
@@ -52,7 +52,7 @@ export class Forwarder {
     if (last === null) return output.say('No item has come yet.');
     this.#away = '';
     try {
-      const { kind } = await this.#send(last.item);
+      const { kind } = await this.#send(last);
       if (kind !== 'delivered' || last.report.kind === 'done') return;
       await channel.send('settle', { done: [last.receipt] }, {});
     } catch (error) {
@@ -60,7 +60,8 @@ export class Forwarder {
     }
   }
 
-  async #send(item: PulledItem): Promise<Result> {
+  async #send(delivery: Delivery<PulledItem>): Promise<Result> {
+    const { item } = delivery;
     const { connection, destination, output, signal } = this.#deps;
     const request = requestFor(item, destination, Date.now());
     if (request.unsigned !== null) this.#explainUnsigned(item, request.unsigned);
@@ -69,6 +70,7 @@ export class Forwarder {
     const answer = await connection.send(request);
     const result = resultOf(answer, []);
     const durationMs = Math.round(performance.now() - startedMs);
+    delivery.measured = measuredOf(answer, result, durationMs, credentialsIn(destination, []));
     const error = answer.status === null ? answer.reason : null;
     const isKnown = error !== null && (error === this.#away || signal.aborted);
     this.#away = result.kind === 'unreached' ? result.reason : '';

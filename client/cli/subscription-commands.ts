@@ -55,10 +55,12 @@ export const parked: Command = {
     }
     for await (const page of subscription.parked({ signal })) {
       for (const one of page.parked) {
-        const { id, parkedAt, attempts, error, item } = one;
+        const { id, parkedAt, attempts, error, answer, item } = one;
         if (output.isJson) await output.json(one);
         else
-          await output.line(`${id}  ${parkedAt}  ${attempts} attempts  ${error}\n  ${stringifyExactly(item?.content)}`);
+          await output.line(
+            `${id}  ${parkedAt}  ${attempts} attempts  ${error}${answerText(answer)}\n  ${stringifyExactly(item?.content)}`,
+          );
       }
     }
     return EXIT.ok;
@@ -68,9 +70,9 @@ export const parked: Command = {
 /** What each outcome of a resend means for the person who asked. */
 const RESENT: Readonly<Record<string, readonly [text: string, exitCode: number]>> = {
   resent: ['is delivered again now', EXIT.ok],
-  leased: ['was not sent again, because a worker has it now', EXIT.ok],
+  leased: ['was not sent again, because a worker has it now', EXIT.refused],
   unread: ['has not been taken yet, and comes in its turn', EXIT.ok],
-  queued: ['comes after an earlier item with the same order key', EXIT.ok],
+  queued: ['was not sent, because it waits for an earlier item with the same order key', EXIT.refused],
   'not-wanted': ['is not delivered, because the subscription does not want it', EXIT.refused],
   'not-found': ['does not exist, or its content has expired', EXIT.notFound],
 };
@@ -124,10 +126,14 @@ export const deliveries: Command = {
 const OUTCOMES: Readonly<Record<string, string>> = {
   done: 'its consumer confirmed it',
   filtered: 'the subscription does not want it',
-  dropped: 'it was parked, and somebody dropped it',
+  dropped: 'somebody dropped it',
   skipped: 'the subscription began later, or a seek passed it',
   expired: 'its content expired before it was done',
 };
+
+/** On one line, and without characters that a terminal would obey. */
+const answerText = (answer?: string): string =>
+  answer === undefined ? '' : `: ${answer.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()}`;
 
 function stateText({ state, outcome, dueAt }: ItemDelivery): string {
   if (state !== 'finished') return dueAt === null ? state : `${state} until ${dueAt}`;
@@ -144,7 +150,8 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory): 
   }
   for (const delivery of all) {
     lines.push(`${delivery.subscription}: ${stateText(delivery)}`);
-    for (const { attempt, at, outcome } of delivery.attempts) lines.push(`  ${attempt}  ${at}  ${outcome}`);
+    for (const { attempt, at, outcome, answer } of delivery.attempts)
+      lines.push(`  ${attempt}  ${at}  ${outcome}${answerText(answer)}`);
   }
   return lines.join('\n');
 }

@@ -3,6 +3,7 @@ import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } fro
 import { batchResult, batchTotals } from './batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
 import { eventOperations } from './event-operations.ts';
+import { evidenceOperations } from './evidence-operations.ts';
 import { itemOperations } from './item-operations.ts';
 import { problemResponses, responseOf } from './problem-responses.ts';
 import { serviceOperations } from './service-operations.ts';
@@ -67,6 +68,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       ...sourceOperations,
       ...subscriptionOperations,
       ...eventOperations,
+      ...evidenceOperations,
       ...serviceOperations,
     }),
     components: {

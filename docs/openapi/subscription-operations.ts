@@ -3,6 +3,7 @@ import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
 import { matchesQuery, parkedQuery } from '../../src/http/request/queries.ts';
 import {
+  idsBody,
   pullBody,
   receiverBody,
   resendBody,
@@ -11,7 +12,7 @@ import {
   seekBody,
   settleBody,
 } from '../../src/http/subscriptions/subscription-bodies.ts';
-import { OUTCOMES, RESEND_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
+import { OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
 import { LIMITS } from '../../src/subscriptions/subscription-status.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
@@ -19,14 +20,14 @@ import { BODY_CODES } from './item-operations.ts';
 import { item, itemId } from './item-schemas.ts';
 import { problemResponses } from './problem-responses.ts';
 
-const header = z.object({ 'X-Request-Id': REQUEST_HEADERS['X-Request-Id'] });
-const name = z.string().meta({ description: 'The name in the subscriptions file.' });
-const inSubscription = { path: z.object({ name }), header };
+export const header = z.object({ 'X-Request-Id': REQUEST_HEADERS['X-Request-Id'] });
+export const name = z.string().meta({ description: 'The name in the subscriptions file.' });
+export const inSubscription = { path: z.object({ name }), header };
 
-const time = z.iso
+export const time = z.iso
   .datetime({ precision: 3 })
   .meta({ description: 'RFC 3339 in UTC with milliseconds.', override: { pattern: String.raw`\.\d{3}Z$` } });
-const count = (description: string) => z.int().min(0).meta({ description });
+export const count = (description: string) => z.int().min(0).meta({ description });
 const receipt = z
   .string()
   .meta({ description: 'Proves that you got the item. Send it back in `done`, `retry` and so on.' });
@@ -74,6 +75,8 @@ const failure = z.strictObject({ id: itemId, at: time, error: z.string() });
 const state = z
   .strictObject({
     name,
+    kind: z.enum(['push', 'pull']).nullable().meta({ description: 'Null if it is not in the subscriptions file.' }),
+    sources: z.array(z.string()).nullable().meta({ description: 'The only sources that it takes; null for all.' }),
     state: z.enum(['active', 'blocked', 'paused', 'stopped']).meta({
       description:
         '`blocked`: too many items wait or are parked, so new ones are not delivered. `paused`: it is not in the subscriptions file. `stopped`: nothing is pushed.',
@@ -104,6 +107,8 @@ const state = z
   .meta({ id: 'Subscription' });
 const STATE = {
   name: 'billing',
+  kind: 'pull',
+  sources: ['stripe'],
   state: 'active',
   problem: null,
   limit: null,
@@ -122,12 +127,17 @@ const STATE = {
   lastFailure: { id: ITEM.id, at: ITEM.createdAt, error: 'no such customer' },
 };
 
+const answer = z.string().optional().meta({
+  description: 'The beginning of what the receiver answered, if that is kept and your API key has `items:read`.',
+});
+
 const parkedItem = z
   .strictObject({
     id: itemId,
     parkedAt: time,
     attempts: z.int().min(0),
     error: z.string(),
+    answer,
     item: item.nullable().meta({ description: 'Null if the content was erased or has expired.' }),
   })
   .meta({ id: 'ParkedItem' });
@@ -152,10 +162,10 @@ const history = z
         state: z.enum(['unread', 'leased', 'waiting', 'parked', 'finished']),
         outcome: z.enum(OUTCOMES).nullable().meta({
           description:
-            'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: when it was parked. `skipped`: the subscription began or continued after it. `expired`: its content expired first. Null if it is not finished, or if that is no longer known.',
+            'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: by an operator. `skipped`: the subscription began or continued after it. `expired`: its content expired first. Null if it is not finished, or if that is no longer known.',
         }),
         dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
-        attempts: z.array(z.strictObject({ attempt: z.int(), at: time, outcome: z.string() })),
+        attempts: z.array(z.strictObject({ attempt: z.int(), at: time, outcome: z.string(), answer })),
       }),
     ),
   })
@@ -186,12 +196,31 @@ const resent = z
   })
   .meta({ id: 'Resent' });
 
-const ok = (description: string, schema: z.ZodType, example: unknown) => ({
+export const ok = (description: string, schema: z.ZodType, example: unknown) => ({
   description,
   headers: headersOf(['Cache-Control']),
   content: jsonOf(schema, { example }),
 });
-const READ_CODES = ['not-found', 'store-unavailable', 'not-replicated', 'draining'] as const;
+export const READ_CODES = ['not-found', 'store-unavailable', 'not-replicated', 'draining'] as const;
+
+const setAside = (verb: 'park' | 'drop', outcome: string, description: string) => ({
+  post: {
+    operationId: `${verb}Items`,
+    tags: ['subscriptions'],
+    summary: verb === 'park' ? 'Park items' : 'Drop items',
+    description,
+    requestParams: inSubscription,
+    requestBody: { required: true, content: jsonOf(idsBody, { some: { ids: [ITEM.id] } }) },
+    responses: {
+      200: ok(
+        `For each item \`${outcome}\` if it is so now, or else why it was left as it is.`,
+        z.strictObject({ results: z.array(z.strictObject({ id: itemId, outcome: z.enum(SET_ASIDE_OUTCOMES) })) }),
+        { results: [{ id: ITEM.id, outcome }] },
+      ),
+      ...problemResponses(...BODY_CODES, ...READ_CODES),
+    },
+  },
+});
 
 export const subscriptionOperations: ZodOpenApiPathsObject = {
   '/v1/subscriptions': {
@@ -364,7 +393,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       tags: ['subscriptions'],
       summary: 'Deliver items again now',
       description:
-        'With `ids`: these items, whether they wait, are parked or are finished. With `all`: all that wait for a retry; it also ends a pause.',
+        'With `ids`: these items, whether they wait, are parked or are finished. With `group`: the items of this group of errors. With `all`: all that wait for a retry; it also ends a pause.',
       requestParams: inSubscription,
       requestBody: { required: true, content: jsonOf(resendBody, { some: { ids: [ITEM.id] }, all: { all: true } }) },
       responses: {
@@ -376,6 +405,12 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       },
     },
   },
+  '/v1/subscriptions/{name}/park': setAside('park', 'parked', 'Sets items aside that wait for their next attempt.'),
+  '/v1/subscriptions/{name}/drop': setAside(
+    'drop',
+    'dropped',
+    'Gives up items that wait or are parked. The items themselves stay, and a resend request can still deliver them.',
+  ),
   '/v1/subscriptions/{name}/seek': {
     post: {
       operationId: 'seekSubscription',

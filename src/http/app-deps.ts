@@ -1,5 +1,7 @@
 // What the applications need from outside. Each route takes its part.
 import type { KeyCheck } from '../access/keyring.ts';
+import type { Recorder } from '../evidence/recorder.ts';
+import type { EvidenceStore } from '../evidence/store.ts';
 import type { SaveRequest, Waiter } from '../items/save.ts';
 import type { ItemErasure, ItemFeed, ItemStore } from '../items/ports.ts';
 import type { AuditLog } from '../observability/audit-log.ts';
@@ -14,6 +16,7 @@ import type { SourceWatch } from '../sources/source-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 import type { StatusBoard } from '../status/board.ts';
+import type { Snapshot } from '../status/report.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
 import type { ENDLESS_TIMES } from './limits/limits.ts';
 import type { RateLimit } from './limits/rate-limit.ts';
@@ -71,6 +74,9 @@ export type AppDeps = OpsDeps &
     /** Null turns subscriptions off. */
     readonly subscriptions: SubscriptionDeps | null;
     readonly sourceWatch: SourceWatch;
+    readonly evidence: { readonly recorder: Recorder; readonly store: EvidenceStore };
+    /** The figures of the status page. Null while this instance shuts down. */
+    readonly snapshot: () => Promise<Snapshot | null>;
     /** All names that the `source` of an item can have, with their spaces. */
     readonly senders: () => readonly string[];
     /** Whether this application serves /metrics. Otherwise `buildOpsApp` does, on its own port. */

@@ -13,6 +13,8 @@ import { consoleRoutes, fontRoutes } from './pages/console-routes.ts';
 import { documentRoutes } from './pages/document-routes.ts';
 import { problemPages } from './pages/problem-pages.ts';
 import { statusRoutes } from './pages/status-routes.ts';
+import { accessRoutes } from './evidence/access-routes.ts';
+import { sourceRoutes } from './evidence/source-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
 import { feedRoute } from './routes/feed-route.ts';
 import { itemRoutes } from './routes/item-routes.ts';
@@ -63,6 +65,8 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   itemRoutes(app, deps);
   originalRoutes(app, deps);
   feedRoute(app, deps);
+  sourceRoutes(app, deps);
+  accessRoutes(app, deps);
   eventRoutes(app, deps);
   await subscriptionRoutes(app, deps);
   documentRoutes(app);

@@ -146,7 +146,7 @@ export function contentDiffers(sent: NewItem, saved: NewItem): boolean | undefin
 export const IMPORTED = 'import';
 
 /** An imported event has no query of its own. */
-function queryDiffers(a: Original | undefined, b: Original | undefined): boolean {
+export function queryDiffers(a: Original | undefined, b: Original | undefined): boolean {
   if (a === undefined || b === undefined) return false;
   return a.query !== b.query && a.proof?.way !== IMPORTED && b.proof?.way !== IMPORTED;
 }

@@ -23,6 +23,7 @@ import type { OpenTracing } from '../observability/tracing-export.ts';
 import { openArchiveFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
 import { openKeys } from './open-keys.ts';
+import { openRecorder } from './open-recorder.ts';
 import { openSources, watchSources } from './open-sources.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
 import { LOCK_OUTCOMES } from '../redis/save/content-locks.ts';
@@ -32,6 +33,7 @@ import { CONNECTIONS, openStore, type StoreSettings } from '../redis/store.ts';
 import { SETUP_PROBLEMS } from '../redis/setup/setup-problem.ts';
 import { EventFinder } from '../search/event-finder.ts';
 import { StatusBoard } from '../status/board.ts';
+import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
 import { saveTotals, sourceTotals } from './status-totals.ts';
 import { watchStore } from './store-watch.ts';
@@ -108,6 +110,8 @@ export async function start(
   addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);
   undo.defer(subscriptions.stop);
+  const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries);
+  undo.defer(closeRecorder);
   const queue: SaveQueue = new SaveQueue(
     { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
     { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
@@ -159,6 +163,8 @@ export async function start(
     },
     sources: { get: (name) => sources.entries().get(name) },
     sourceWatch,
+    evidence: { recorder, store: store.evidence },
+    snapshot: latestSnapshots(status),
     senders: () => [ANONYMOUS, ...keys.clients(), ...sourceNames()],
     auditLog,
     rateLimit: openRateLimit(config),

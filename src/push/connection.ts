@@ -1,4 +1,4 @@
-// Sends requests to one receiver over connections that stay open, and reads only the head of each response.
+// Sends requests to one receiver over connections that stay open, and reads only the beginning of each response.
 // `items listen` uses it too, so it imports no package.
 import { type Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -13,7 +13,8 @@ export type OutgoingRequest = {
 };
 
 export type Answer =
-  | { readonly status: number; readonly retryAfter: string | undefined }
+  /** `body` is its beginning. */
+  | { readonly status: number; readonly retryAfter: string | undefined; readonly body: Buffer }
   /** `wasReached` is false if the receiver cannot have seen the request. */
   | { readonly status: null; readonly reason: string; readonly wasReached: boolean };
 
@@ -23,9 +24,15 @@ export type Answer =
  */
 export const AGENT_OPTIONS = { keepAlive: true, timeout: 4_000, autoSelectFamilyAttemptTimeout: 2_000 } as const;
 
-/** Bodies of responses are read and dropped, so that the connection can be used again. Beyond these limits it is closed. */
+/** Bodies of responses are read to their end, so that the connection can be used again. Beyond these limits it is closed. */
 const MAX_BODY_BYTES = 65_536;
 const MAX_OPEN_REQUESTS = 200;
+
+/** More than is shown, so that a credential near the end of that is still recognised. */
+const KEPT_BODY_BYTES = 4_096;
+/** The status decides, so a slow body must not hold up deliveries. */
+const BODY_WAIT_MS = { success: 50, failure: 500 } as const;
+const NO_BODY: Buffer = Buffer.alloc(0);
 
 const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
 
@@ -42,7 +49,7 @@ export class Connection {
     this.#timeoutSeconds = timeoutSeconds;
   }
 
-  /** Resolves when the head of the response has arrived. Never rejects. */
+  /** Resolves soon after the head of the response has arrived. Never rejects. */
   async send(outgoing: OutgoingRequest): Promise<Answer> {
     const endMs = performance.now() + this.#timeoutSeconds * 1_000;
     const first = await this.#attempt(outgoing, endMs);
@@ -61,8 +68,10 @@ export class Connection {
 
   #attempt(outgoing: OutgoingRequest, endMs: number): Promise<{ readonly answer: Answer; readonly wasStale: boolean }> {
     return new Promise((resolve) => {
-      const fail = (reason: string, wasReached: boolean, wasStale = false): void =>
-        resolve({ answer: { status: null, reason, wasReached }, wasStale });
+      let hasHead = false;
+      const fail = (reason: string, wasReached: boolean, wasStale = false): void => {
+        if (!hasHead) resolve({ answer: { status: null, reason, wasReached }, wasStale });
+      };
       const request = this.#start(outgoing);
       // The item may be at fault, so this does not count as a receiver that is away.
       if (request === null) return fail('the request has a header that HTTP does not allow', true);
@@ -73,10 +82,11 @@ export class Connection {
         request.destroy();
       }, endMs - performance.now());
       request.on('response', (response) => {
-        const answer = { status: response.statusCode ?? 0, retryAfter: response.headers['retry-after'] };
-        this.#hasAnswered = true;
-        resolve({ answer, wasStale: false });
-        this.#drop(response);
+        const { statusCode: status = 0, headers } = response;
+        hasHead = this.#hasAnswered = true;
+        this.#read(response, (body) =>
+          resolve({ answer: { status, retryAfter: headers['retry-after'], body }, wasStale: false }),
+        );
       });
       request.on('error', (error: NodeJS.ErrnoException) => {
         const mayRejectUs = outgoing.url.protocol === 'https:' && !this.#hasAnswered;
@@ -104,11 +114,21 @@ export class Connection {
     }
   }
 
-  /** Some receivers do their work after the head, and stop it if the connection is closed. */
-  #drop(response: IncomingMessage): void {
+  /** Reads to the end: some receivers do their work after the head, and stop it if the connection is closed. */
+  #read(response: IncomingMessage, onBeginning: (body: Buffer) => void): void {
     let bytes = 0;
-    response.on('error', () => {});
+    let beginning = NO_BODY;
+    const finish = (): void => {
+      clearTimeout(timer);
+      onBeginning(beginning);
+    };
+    const timer = setTimeout(finish, BODY_WAIT_MS[(response.statusCode ?? 0) < 300 ? 'success' : 'failure']);
+    response.on('error', finish).on('end', finish);
     response.on('data', (chunk: Buffer) => {
+      if (bytes < KEPT_BODY_BYTES) {
+        beginning = (bytes === 0 ? chunk : Buffer.concat([beginning, chunk])).subarray(0, KEPT_BODY_BYTES);
+        if (beginning.length === KEPT_BODY_BYTES) finish();
+      }
       bytes += chunk.length;
       if (bytes > MAX_BODY_BYTES) response.destroy();
     });

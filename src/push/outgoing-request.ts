@@ -60,3 +60,17 @@ function withSignature(request: Prepared, destination: Destination): Prepared {
   const signed = signature === '' ? headers : { ...headers, 'webhook-signature': signature };
   return { ...request, headers: { ...signed, ...destination.headers } };
 }
+
+/** A shorter value could be a part of any answer. */
+const MIN_SECRET_LENGTH = 8;
+/** Parts of a path are mostly words. */
+const MIN_PATH_SECRET_LENGTH = 20;
+
+/** What a receiver could repeat of our credentials, the longest first. Error pages often quote the address or a header. */
+export function credentialsIn({ url, headers }: Destination, secrets: readonly string[]): string[] {
+  const values = Object.values(headers).flatMap((value) => [value, value.split(' ').at(-1) ?? '']);
+  const written = url.search.split(/[?&]/).map((field) => field.slice(field.indexOf('=') + 1));
+  const inPath = url.pathname.split('/').filter((part) => part.length >= MIN_PATH_SECRET_LENGTH);
+  const all = [...secrets, ...values, url.password, ...url.searchParams.values(), ...written, ...inPath];
+  return [...new Set(all)].filter(({ length }) => length >= MIN_SECRET_LENGTH).toSorted((a, b) => b.length - a.length);
+}

@@ -5,14 +5,14 @@ import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Connection } from './connection.ts';
-import { type Destination, keyIn, requestFor } from './outgoing-request.ts';
+import { credentialsIn, type Destination, keyIn, requestFor } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
 import type { Receiver } from './read-receivers.ts';
 import { agentFor, type Network } from './receiver-agent.ts';
 import { ReceiverHealth } from './receiver-health.ts';
 import type { ReceiverReports } from './receiver-reports.ts';
-import { type Result, resultOf } from './result.ts';
+import { measuredOf, type Result, resultOf } from './result.ts';
 import type { ServiceChannels } from './service-channel.ts';
 
 type Deps = {
@@ -42,6 +42,7 @@ export class PushWorker {
   readonly #deps: Deps;
   readonly #destination: Destination;
   readonly #connection: Connection;
+  readonly #credentials: readonly string[];
   readonly #health: ReceiverHealth;
   /** How often each item got 429, by id. */
   readonly #limited = new Map<string, number>();
@@ -62,6 +63,10 @@ export class PushWorker {
     const signerOf = ({ source }: PulledItem) => signers.get(source) ?? null;
     this.#destination = { url, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
+    this.#credentials = credentialsIn(this.#destination, [
+      ...secrets,
+      ...[...signers.values()].flatMap((signer) => signer.secrets),
+    ]);
     this.#health = new ReceiverHealth(concurrency, () => performance.now());
     deps.reports.set(name, '');
     this.#running = this.#run();
@@ -102,23 +107,27 @@ export class PushWorker {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
     const request = requestFor(delivery.item, this.#destination, Date.now());
+    const startedMs = performance.now();
     const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null) return delivery.release();
     const result = resultOf(answer, this.#receiver.accept);
+    delivery.measured = measuredOf(answer, result, performance.now() - startedMs, this.#credentials);
     this.#health.record(result, delivery.redelivered);
     this.#report(result);
-    if (result.kind === 'limited') return this.#slowDown(delivery);
+    if (result.kind === 'limited') return this.#slowDown(delivery, result.reason);
     this.#limited.delete(delivery.item.id);
     if (result.kind === 'delivered') return;
     const after = result.retryAfterMs === null ? {} : { afterSeconds: result.retryAfterMs / 1_000 };
     const remark = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
+    const error = result.reason + remark;
+    if (!this.#health.isDown) return delivery.retry({ error, ...after });
     // While the receiver is down, no item is to blame.
-    if (this.#health.isDown) delivery.release({ afterSeconds: 0, ...after });
-    else delivery.retry({ error: result.reason + remark, ...after });
+    delivery.release({ afterSeconds: 0, ...after });
+    delivery.report = { ...delivery.report, postponedBy: error };
   }
 
   /** Pauses the subscription in all processes. The attempt does not count. */
-  #slowDown(delivery: Pushed): void {
+  #slowDown(delivery: Pushed, error: string): void {
     const { id } = delivery.item;
     const times = (this.#limited.get(id) ?? 0) + 1;
     if (this.#limited.size >= MAX_LIMITED_ITEMS) this.#limited.clear();
@@ -126,7 +135,7 @@ export class PushWorker {
     const pauseSeconds = this.#health.pauseMs / 1_000;
     const ownSeconds = times > USUAL_LIMITS ? pauseSeconds * 2 ** Math.min(12, times - USUAL_LIMITS) : 0;
     const afterSeconds = Math.min(LONGEST_WAIT_SECONDS, Math.ceil(ownSeconds));
-    delivery.report = { kind: 'release', details: { afterSeconds }, pauseSeconds };
+    delivery.report = { kind: 'release', details: { afterSeconds }, pauseSeconds, postponedBy: error };
   }
 
   #report(result: Result): void {

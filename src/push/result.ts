@@ -1,4 +1,5 @@
 // What the answer of a receiver means.
+import type { Measured } from '../../client/delivery.ts';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import type { Answer } from './connection.ts';
 
@@ -40,4 +41,28 @@ function kindOf(status: number): 'rejected' | 'failed' | 'limited' | 'gone' {
   if (status === 429) return 'limited';
   if (status === 410) return 'gone';
   return REJECTIONS.has(status) ? 'rejected' : 'failed';
+}
+
+/** The service keeps no more, and marks a longer one as cut. */
+const MAX_ANSWER_LENGTH = { success: 201, failure: 1_001 } as const;
+const CONTROL_CHARACTERS = /[^\P{Cc}\t\n\r]/gu;
+
+/** What the timeline of an item shows of a request. */
+export function measuredOf(
+  answer: Answer,
+  result: Result,
+  durationMs: number,
+  credentials: readonly string[],
+): Measured {
+  const rounded = Math.round(durationMs);
+  if (answer.status === null) return { durationMs: rounded };
+  const text = answerText(answer.body, result.kind === 'delivered', credentials);
+  return { durationMs: rounded, status: answer.status, answer: text };
+}
+
+function answerText(body: Buffer, isSuccess: boolean, credentials: readonly string[]): string {
+  if (body.length === 0) return '';
+  let text = body.toString();
+  for (const credential of credentials) text = text.replaceAll(credential, '(withheld)');
+  return text.slice(0, MAX_ANSWER_LENGTH[isSuccess ? 'success' : 'failure']).replaceAll(CONTROL_CHARACTERS, '\uFFFD');
 }

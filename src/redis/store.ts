@@ -1,5 +1,6 @@
 // Opens and closes everything that uses Redis.
 import type { FileStore } from '../archive/file-store.ts';
+import type { EvidenceStore } from '../evidence/store.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { StoreReports } from '../status/board.ts';
@@ -14,6 +15,7 @@ import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
+import { openEvidence } from './evidence/open-evidence.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
@@ -53,6 +55,7 @@ export type StoreObservers = TopologyObserver &
 export type RedisStore = OpenStore & {
   readonly reports: StoreReports;
   readonly deliveries: Deliveries;
+  readonly evidence: EvidenceStore;
   readonly eventLog: EventLog;
   readonly lastBackup: () => number;
   /** Why Redis would reject the commands of subscriptions, or null. */
@@ -90,6 +93,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const items = new RedisItemStore(shards, logs, deadlineMs);
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
+  const evidence = openEvidence(shards, items);
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers) : null;
   const expiry =
     contentRetentionMs === undefined
@@ -109,6 +113,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
     items,
     deliveries,
+    evidence,
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: observers, deadlineMs }),
     erasure: {
       async erase(position, ofSpace) {
@@ -144,6 +149,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         if (mismatch !== null) return mismatch;
         setup.hasLayout(null);
         expiry?.run();
+        evidence.run(expiry !== null);
         archive.watch.run();
         return null;
       } catch (error) {
@@ -155,6 +161,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       feed.close();
       deliveries.close();
       expiry?.close();
+      evidence.close();
       archive.watch.close();
       tally.close();
       await topology.close(graceMs);

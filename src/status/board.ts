@@ -1,6 +1,7 @@
 // Publishes the figures of this instance once a second, and combines those of all instances for viewers.
 import { PollLoop } from '../poll-loop.ts';
 import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
+import { problemsIn } from './problems.ts';
 import {
   type InstanceReport,
   MAX_PROBLEM_LENGTH,
@@ -161,12 +162,16 @@ export class StatusBoard {
       }),
     );
     const savedPerSecond = past.reduce((total, [saved = 0]) => total + saved, 0) / past.length;
-    return {
+    const figures = {
       at: Date.now(),
-      reporterId,
       instances,
       sources: sumBySource(responding.flatMap(({ sources }) => sources)),
       subscriptions: this.#deps.subscriptions(),
+    };
+    return {
+      ...figures,
+      reporterId,
+      problems: problemsIn(figures),
       sets: this.#deps.sets(),
       failover: latest(instances.map(({ failover }) => failover)),
       past,

@@ -120,11 +120,19 @@ export type SubscriptionCounts = {
   readonly missed: number;
 };
 
+/** Something that needs a person. `name` is that of its source or subscription. */
+export type Problem = {
+  readonly kind: 'setup' | 'source' | 'subscription' | 'parked';
+  readonly name: string | null;
+  readonly text: string;
+};
+
 /** A complete snapshot, as one instance sees it. */
 export type Snapshot = {
   /** In milliseconds since 1970. */
   readonly at: number;
   readonly reporterId: string;
+  readonly problems: readonly Problem[];
   readonly instances: readonly (Omit<InstanceReport, 'past'> & { readonly silentMs: number })[];
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];

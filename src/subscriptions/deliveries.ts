@@ -153,7 +153,7 @@ export type ItemRepeat = {
 
 /**
  * How an item was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: an operator
- * dropped it when it was parked. `skipped`: the subscription began or continued after it. `expired`: its content expired first.
+ * dropped it. `skipped`: the subscription began or continued after it. `expired`: its content expired first.
  */
 export const OUTCOMES = ['done', 'filtered', 'dropped', 'skipped', 'expired'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
@@ -192,6 +192,9 @@ export type Trouble = {
   readonly failure: { readonly atMs: number; readonly reason: string } | null;
 };
 
+/** The reason of an item that `park` has set aside, as in manage.lua. */
+export const PARKED_BY_OPERATOR = 'parked by an operator';
+
 /** `parked` and `dropped`: it is so now. The others say why an item was left as it is, see `RESEND_OUTCOMES`. */
 export const SET_ASIDE_OUTCOMES = [
   'parked',
@@ -227,6 +230,8 @@ export interface Deliveries {
     subscription: Pick<Subscription, 'name' | 'whenParked'>,
     settlements: readonly Settlement[],
   ): Promise<readonly SettleOutcome[]>;
+  /** The item of an attempt. Throws like `settle`. */
+  itemOf(attempt: string): ItemPosition;
   /** Hands out no item for so long. It never shortens a pause. */
   pause(name: string, ms: number): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */
@@ -238,8 +243,12 @@ export interface Deliveries {
   /** Keeps what the push workers say about its receiver. `problem` is empty if there is none. */
   reportReceiver(name: string, problem: string): Promise<void>;
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage>;
-  /** Makes parked items due now, as if they were new. Returns how many. */
-  retryParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number>;
+  /** Makes parked items due now, as if they were new. Returns how many, and names them to `onRetried`. */
+  retryParked(
+    name: string,
+    which: readonly ItemPosition[] | 'all',
+    onRetried?: (some: readonly ItemPosition[]) => void,
+  ): Promise<number>;
   /** Finishes parked items without delivering them. Returns how many. */
   dropParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number>;
   /** Makes an item due now, whether it waits, is parked or is finished. A finished one waits for no order key. */

@@ -1,15 +1,23 @@
 // Gives items to workers, and takes their receipts back.
+import type { ItemPosition } from '../items/item.ts';
 import type { Deliveries, Delivery, SettleOutcome, Settlement, TakeOptions } from './deliveries.ts';
-import { readReceipt, receiptOf } from './receipt.ts';
+import { readReceipt, type Receipted as Proven, receiptOf } from './receipt.ts';
 import { isHopeless, isLastAttempt, pauseAfter } from './retry-rules.ts';
 import type { Consumer } from './subscription-file.ts';
 
 export type Receipted = Delivery & { readonly receipt: string };
 
+/** What a worker has measured, and what its receiver has answered. */
+export type AttemptDetails = {
+  readonly durationMs?: number | undefined;
+  readonly status?: number | undefined;
+  readonly answer?: string | undefined;
+};
+
 /** What a worker reports. Without `afterMs`, the subscription decides when an item comes again. */
-export type Report = { readonly receipt: string } & (
+export type Report = { readonly receipt: string; readonly details?: AttemptDetails } & (
   | { readonly verdict: 'done' }
-  | { readonly verdict: 'release'; readonly afterMs?: number | undefined }
+  | { readonly verdict: 'release'; readonly afterMs?: number | undefined; readonly reason?: string | undefined }
   | { readonly verdict: 'retry'; readonly afterMs?: number | undefined; readonly reason: string }
   | { readonly verdict: 'park'; readonly reason: string }
   | { readonly verdict: 'extend'; readonly leaseMs?: number | undefined }
@@ -18,8 +26,26 @@ export type Report = { readonly receipt: string } & (
 /** `invalid`: the receipt is not one of this subscription. */
 export type ReportOutcome = SettleOutcome | 'invalid';
 
+/** An attempt that a worker has made, even if its report comes too late to change anything. */
+export type EndedAttempt = {
+  readonly position: ItemPosition;
+  readonly receipt: string;
+  readonly attemptNumber: number;
+  readonly result: 'delivered' | 'failed' | 'parked' | 'postponed';
+  readonly error: string | null;
+  readonly details: AttemptDetails | undefined;
+  /** It replaces what was said about this attempt before. */
+  readonly isCorrection?: true;
+};
+
+type Checked = { readonly settlement: Settlement; readonly ended: EndedAttempt | null };
+
+const RESULTS = { done: 'delivered', retry: 'failed', park: 'parked', release: 'postponed' } as const;
+
 type Deps = {
   readonly deliveries: Deliveries;
+  /** Must not throw. */
+  readonly onEnded?: (consumer: Consumer, ended: readonly EndedAttempt[]) => void;
   /** The time of day. */
   readonly nowMs: () => number;
   readonly random: () => number;
@@ -64,16 +90,39 @@ export class Dispatcher {
   async report(consumer: Consumer, reports: readonly Report[]): Promise<readonly ReportOutcome[]> {
     if (reports.length === 0) return [];
     const secret = await this.#receiptSecret();
-    const settlements = reports.map((report) => this.#settlement(consumer, report, secret));
-    const valid = settlements.filter((one) => one !== null);
-    const outcomes = valid.length === 0 ? [] : await this.#deps.deliveries.settle(consumer, valid);
+    const { deliveries, onEnded = () => {} } = this.#deps;
+    const checked = reports.map((report) => this.#check(consumer, report, secret));
+    const valid = checked.filter((one) => one !== null);
+    // First, so that whoever sees a failure finds its answer.
+    onEnded(
+      consumer,
+      valid.flatMap(({ ended }) => ended ?? []),
+    );
+    const settlements = valid.map(({ settlement }) => settlement);
+    const outcomes = valid.length === 0 ? [] : await deliveries.settle(consumer, settlements);
+    valid.forEach(({ ended }, i) => {
+      if (ended?.result === 'parked' && outcomes[i] !== 'settled')
+        onEnded(consumer, [{ ...ended, result: 'failed', isCorrection: true }]);
+    });
     let next = 0;
-    return settlements.map((one) => (one === null ? 'invalid' : (outcomes[next++] ?? 'taken-over')));
+    return checked.map((one) => (one === null ? 'invalid' : (outcomes[next++] ?? 'taken-over')));
   }
 
-  #settlement(consumer: Consumer, report: Report, secret: Buffer): Settlement | null {
-    const receipted = readReceipt(report.receipt, consumer.name, secret);
+  /** Null for a receipt that is not valid. */
+  #check(consumer: Consumer, report: Report, secret: Buffer): Checked | null {
+    const { receipt, details } = report;
+    const receipted = readReceipt(receipt, consumer.name, secret);
     if (receipted === null) return null;
+    const settlement = this.#settlement(consumer, report, receipted);
+    const { verdict, attempt } = settlement;
+    const error = ('reason' in report ? report.reason : null) ?? null;
+    if (verdict === 'extend' || (verdict === 'release' && error === null)) return { settlement, ended: null };
+    const position = this.#deps.deliveries.itemOf(attempt);
+    const { attemptNumber } = receipted;
+    return { settlement, ended: { position, receipt, attemptNumber, result: RESULTS[verdict], error, details } };
+  }
+
+  #settlement(consumer: Consumer, report: Report, receipted: Proven): Settlement {
     const { attempt, attemptNumber } = receipted;
     switch (report.verdict) {
       case 'done':

@@ -23,18 +23,20 @@ const RULES: Readonly<Record<string, Rule>> = {
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
+  evidence: { ours: ['items', 'subscriptions'], packages: [] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
   redis: {
-    ours: ['archive', 'items', 'search', 'status', 'subscriptions'],
+    ours: ['evidence', 'archive', 'items', 'search', 'status', 'subscriptions'],
     packages: ['ioredis', 'p-limit', 'redlock'],
   },
   http: {
-    ours: ['access', 'items', 'observability', 'search', 'sources', 'status', 'subscriptions'],
+    ours: ['evidence', 'access', 'items', 'observability', 'search', 'sources', 'status', 'subscriptions'],
     packages: ['fastify', 'ipaddr.js', 'p-limit', 'zod', '@fastify/cors'],
   },
   process: {
     ours: [
+      'evidence',
       'access',
       'archive',
       'http',
@@ -68,7 +70,7 @@ const ROOMS = [
   ['masters'],
   ['confirm'],
   ['data'],
-  ['save', 'read', 'deliver', 'setup'],
+  ['save', 'read', 'deliver', 'evidence', 'setup'],
   ['archive'],
   ['topology'],
 ];

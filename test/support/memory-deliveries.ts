@@ -109,6 +109,10 @@ export class MemoryDeliveries implements Deliveries {
     return this.#change(name, (known) => settlements.map((one) => known?.settle(one, whenParked) ?? 'settled'));
   }
 
+  itemOf(attempt: string): ItemPosition {
+    return parseItemId(attempt.split('.')[0] ?? '') as ItemPosition;
+  }
+
   async pause(name: string, ms: number): Promise<void> {
     const known = this.known.get(name);
     if (known !== undefined) known.pausedUntilMs = Math.max(known.pausedUntilMs, this.nowMs + ms);

@@ -3,6 +3,7 @@ import type { FastifyInstance, LightMyRequestResponse } from 'fastify';
 import { afterAll, beforeEach } from 'vitest';
 import type { Scope } from '../../src/access/key-file.ts';
 import type { KeyCheck } from '../../src/access/keyring.ts';
+import { Recorder } from '../../src/evidence/recorder.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
 import { buildApp } from '../../src/http/app.ts';
 import { contentDiffers } from '../../src/items/content.ts';
@@ -30,6 +31,7 @@ import { holdToContract } from './checked-inject.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
+import { NO_EVIDENCE } from './no-evidence.ts';
 
 export const PARTITIONS = 16;
 export const SAVE_DEADLINE_MS = 12_000;
@@ -222,6 +224,8 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     maxContentLevels: 96,
     admission: new BatchAdmission(MAX_PENDING_SAVES),
     sourceWatch: watchSources(metrics, logger),
+    evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
+    snapshot: async () => null,
     servesMetrics: true,
     corsOrigins: null,
     ...overrides,

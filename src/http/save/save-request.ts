@@ -81,8 +81,14 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
     }
     metrics.itemSaves.inc({ outcome, mode });
     metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
+    if (outcome === 'duplicate') noteDifferences(result, item, deps);
     waiter(result);
   });
+}
+
+function noteDifferences(result: SaveOutcome | Error, sent: ItemToSave['item'], { evidence }: AppDeps): void {
+  if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
+    evidence.recorder.repeated(result.item, sent);
 }
 
 export const unsavedProblem = (kind: 'busy' | 'key_reused'): ProblemError =>

@@ -1,9 +1,13 @@
 // One item: how often it was sent again, and what became of it in each subscription.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Note } from '../../evidence/store.ts';
+import { notesFor } from '../../evidence/timeline.ts';
 import { eventWith, identityOf, NO_DETAILS, type NewItem } from '../../items/content.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.ts';
 import { spaceOf } from '../../items/space.ts';
+import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
+import { hasScope } from '../evidence/access-routes.ts';
 import { dedupKey } from '../save/item-body.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -42,10 +46,11 @@ export type ItemHistory = Awaited<ReturnType<typeof historyOf>>;
 
 export async function historyOf(request: FastifyRequest, deps: Deps, position: ItemPosition) {
   const { deliveries } = deps;
-  const [repeats, all, names] = await Promise.all([
+  const [repeats, all, names, kept] = await Promise.all([
     deliveries.repeatsOf(position),
     deliveries.historyOf(position),
     visibleNames(request, deps),
+    hasScope(request, 'items:read') ? deps.evidence.store.notesOf(position).catch(() => null) : null,
   ]);
   const visible = all.filter(({ subscription }) => names.has(subscription));
   return {
@@ -57,13 +62,20 @@ export async function historyOf(request: FastifyRequest, deps: Deps, position: I
       state,
       outcome: ending,
       dueAt: timeOf(dueMs),
-      attempts: attempts.map(({ atMs, attemptNumber, outcome }) => ({
-        attempt: attemptNumber,
-        at: timeOf(atMs),
-        outcome,
-      })),
+      attempts: attemptsJson(
+        attempts,
+        kept?.notes.filter((note) => note.kind === 'attempt' && note.subscription === subscription),
+      ),
     })),
   };
+}
+
+function attemptsJson(attempts: ItemDelivery['attempts'], notes: readonly Note[] = []) {
+  const matched = notesFor(attempts, notes);
+  return attempts.map(({ atMs, attemptNumber, outcome }, i) => {
+    const answer = matched[i]?.answer;
+    return { attempt: attemptNumber, at: timeOf(atMs), outcome, ...(answer && { answer }) };
+  });
 }
 
 /** Finds items of the space by their id, deduplication key or content, from any sender. */

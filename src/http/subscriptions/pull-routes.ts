@@ -1,6 +1,7 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
+import { recordAttempts } from '../../evidence/attempts.ts';
 import { itemPieces, joinPieces } from '../../items/item.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../subscriptions/dispatcher.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
@@ -18,7 +19,12 @@ const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
 export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
   const { deliveries, keys } = deps;
-  const dispatcher = new Dispatcher({ deliveries, nowMs: Date.now, random: Math.random });
+  const dispatcher = new Dispatcher({
+    deliveries,
+    nowMs: Date.now,
+    random: Math.random,
+    onEnded: (consumer, ended) => recordAttempts(deps.evidence.recorder, consumer, ended),
+  });
   const waitingPulls = new WaitingPulls(deps);
 
   app.post(
@@ -40,7 +46,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
           return current?.space === consumer.space ? current : undefined;
         },
       };
-      const reports = done.map((receipt) => ({ receipt, verdict: 'done' }) as const);
+      const reports = done.map(doneReport);
       const release = (taken: readonly Receipted[]): void => {
         const released = taken.map(({ receipt }) => ({ receipt, verdict: 'release' }) as const);
         // If this fails, somebody else gets them after the lease.
@@ -94,21 +100,27 @@ const resultsOf = (reports: readonly Report[], outcomes: readonly ReportOutcome[
 const msOf = (seconds: number | undefined): number | undefined =>
   seconds === undefined ? undefined : Math.ceil(seconds * 1_000);
 
-function reportsIn({ done, release, retry, park, extend }: z.output<typeof settleBody>): Report[] {
+type Settle = z.output<typeof settleBody>;
+
+const doneReport = (one: Settle['done'][number]): Report =>
+  typeof one === 'string' ? { receipt: one, verdict: 'done' } : { receipt: one.receipt, verdict: 'done', details: one };
+
+function reportsIn({ done, release, retry, park, extend }: Settle): Report[] {
   return [
-    ...done.map((receipt) => ({ receipt, verdict: 'done' }) as const),
-    ...release.map((one) =>
-      typeof one === 'string'
-        ? ({ receipt: one, verdict: 'release' } as const)
-        : ({ receipt: one.receipt, verdict: 'release', afterMs: msOf(one.afterSeconds) } as const),
-    ),
-    ...retry.map(({ receipt, afterSeconds, error }) => ({
+    ...done.map(doneReport),
+    ...release.map((one): Report => {
+      if (typeof one === 'string') return { receipt: one, verdict: 'release' };
+      const { receipt, afterSeconds, error, ...details } = one;
+      return { receipt, verdict: 'release', afterMs: msOf(afterSeconds), reason: error, details };
+    }),
+    ...retry.map(({ receipt, afterSeconds, error, ...details }) => ({
       receipt,
       verdict: 'retry' as const,
       afterMs: msOf(afterSeconds),
       reason: error,
+      details,
     })),
-    ...park.map(({ receipt, error }) => ({ receipt, verdict: 'park', reason: error }) as const),
+    ...park.map(({ receipt, error, ...details }) => ({ receipt, verdict: 'park', reason: error, details }) as const),
     ...extend.map(({ receipt, leaseSeconds }) => ({
       receipt,
       verdict: 'extend' as const,

@@ -27,6 +27,13 @@ export async function visibleNames(
   return new Set([...spaces.keys()].filter((name) => isVisible(request, name, spaces.get(name))).toSorted());
 }
 
+/** The name of a subscription that is in the file or was. Throws like `consumerOf`. */
+export async function knownName(request: FastifyRequest, deps: SubscriptionDeps): Promise<string> {
+  const name = nameIn(request);
+  if ((await visibleNames(request, deps)).has(name)) return name;
+  throw noSubscription();
+}
+
 /** The subscription in the file. Throws `not-found` if there is none, or if the API key may not use it. */
 export function consumerOf(request: FastifyRequest, { consumers }: SubscriptionDeps): Consumer {
   const consumer = consumers().get(nameIn(request));

@@ -1,5 +1,6 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
+import { MAX_ANSWER_LENGTH } from '../../evidence/attempts.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, MAX_LEASE_SECONDS } from '../../subscriptions/subscription-file.ts';
 import { readJson } from '../save/item-body.ts';
@@ -14,9 +15,10 @@ const MAX_WAIT_SECONDS = 20;
 const MAX_RETRY_SECONDS = 2_592_000;
 const MAX_PAUSE_SECONDS = 86_400;
 const MAX_REASON_LENGTH = 500;
-const MAX_RESENT = 100;
+const MAX_IDS = 100;
+const MAX_DURATION_MS = 2_592_000_000;
 
-/** Far more than the largest valid body has. */
+/** More than the largest valid body has. */
 const MAX_VALUES = 8_192;
 
 /** Parses and validates a body. Throws a problem. */
@@ -33,7 +35,22 @@ const receipt = z
   .string('must be a receipt')
   .max(MAX_RECEIPT_LENGTH, 'is not a receipt')
   .meta({ description: 'Of a delivery of this subscription.' });
-const receipts = z.array(receipt).max(MAX_RECEIPTS).default([]);
+/** What a worker can add to its report, for the timeline of the item. */
+const details = {
+  durationMs: z.number().min(0).max(MAX_DURATION_MS).optional().meta({ description: 'How long the attempt took.' }),
+  status: z.int().min(0).max(999).optional().meta({ description: 'The HTTP status of the receiver, if there is one.' }),
+  answer: z
+    .string()
+    .optional()
+    .meta({
+      description: `The body that the receiver sent. The first ${MAX_ANSWER_LENGTH.failure} characters are kept, or ${MAX_ANSWER_LENGTH.success} after a success.`,
+    }),
+};
+const RECEIPT_OR_OBJECT = 'must be a receipt, or an object with one';
+const receipts = z
+  .array(z.union([receipt, z.strictObject({ receipt, ...details })], RECEIPT_OR_OBJECT))
+  .max(MAX_RECEIPTS)
+  .default([]);
 const leaseSeconds = z.int().min(1).max(MAX_LEASE_SECONDS).optional();
 
 export const pullBody = z
@@ -63,9 +80,8 @@ const entryOf = <T extends z.ZodRawShape>(members: T) =>
     .max(MAX_RECEIPTS)
     .default([]);
 const afterSeconds = z.number().min(0).max(MAX_RETRY_SECONDS).optional();
-const error = z
-  .string()
-  .transform((text) => text.slice(0, MAX_REASON_LENGTH).toWellFormed())
+const errorText = z.string().transform((text) => text.slice(0, MAX_REASON_LENGTH).toWellFormed());
+const error = errorText
   .default('')
   .meta({ description: `Why it failed. The first ${MAX_REASON_LENGTH} characters are kept and shown.` });
 
@@ -73,19 +89,25 @@ export const settleBody = z
   .strictObject(
     {
       done: receipts.meta({ description: 'These items never come again.' }),
-      retry: entryOf({ afterSeconds, error }).meta({
+      retry: entryOf({ afterSeconds, error, ...details }).meta({
         description: 'These come again, by default after the pause of the subscription.',
       }),
-      park: entryOf({ error }).meta({ description: 'These are set aside until somebody retries or drops them.' }),
+      park: entryOf({ error, ...details }).meta({
+        description: 'These are set aside until somebody retries or drops them.',
+      }),
       extend: entryOf({ leaseSeconds }).meta({ description: 'The leases of these end later, counted from now.' }),
       release: z
         .array(
-          z.union([receipt, z.strictObject({ receipt, afterSeconds })], 'must be a receipt, or an object with one'),
+          z.union(
+            [receipt, z.strictObject({ receipt, afterSeconds, error: errorText.optional(), ...details })],
+            RECEIPT_OR_OBJECT,
+          ),
         )
         .max(MAX_RECEIPTS)
         .default([])
         .meta({
-          description: 'Somebody else gets these at once, or after `afterSeconds`. The attempt does not count.',
+          description:
+            'Somebody else gets these at once, or after `afterSeconds`. The attempt does not count. With an `error`, the timeline shows it.',
         }),
       pauseSeconds: z.number().min(0).max(MAX_PAUSE_SECONDS).optional().meta({
         description: 'No worker of this subscription gets an item for so long. A longer pause stays.',
@@ -99,14 +121,20 @@ export const settleBody = z
   )
   .meta({ id: 'Settle' });
 
-const idsOrAll = (most: number) =>
-  z.union(
-    [z.strictObject({ ids: z.array(itemPosition).min(1).max(most) }), z.strictObject({ all: z.literal(true) })],
-    `must be {"ids": […]} with up to ${most} ids of items, or {"all": true}`,
-  );
+const idsUpTo = (most: number) => z.strictObject({ ids: z.array(itemPosition).min(1).max(most) }, OBJECT);
+const all = z.strictObject({ all: z.literal(true) });
+const group = z.strictObject({ group: z.string().regex(/^[0-9a-f]{16}$/) });
 
-export const retryBody = idsOrAll(MAX_RECEIPTS).meta({ id: 'RetryParked' });
-export const resendBody = idsOrAll(MAX_RESENT).meta({ id: 'Resend' });
+export const retryBody = z
+  .union([idsUpTo(MAX_RECEIPTS), all], `must be {"ids": […]} with up to ${MAX_RECEIPTS} ids of items, or {"all": true}`)
+  .meta({ id: 'RetryParked' });
+export const resendBody = z
+  .union(
+    [idsUpTo(MAX_IDS), all, group],
+    `must be {"ids": […]} with up to ${MAX_IDS} ids of items, {"group": …} with the id of a group of errors, or {"all": true}`,
+  )
+  .meta({ id: 'Resend' });
+export const idsBody = idsUpTo(MAX_IDS).meta({ id: 'Ids' });
 
 export const searchBody = z
   .strictObject(

@@ -2,6 +2,9 @@
 import type { FastifyInstance } from 'fastify';
 import { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { errorRoutes } from '../evidence/error-routes.ts';
+import { timelineRoute } from '../evidence/timeline-route.ts';
+import { actionRoutes } from './action-routes.ts';
 import { historyRoutes } from './item-history.ts';
 import { itemPage } from '../pages/item-page.ts';
 import { logWarnings } from './log-warnings.ts';
@@ -15,6 +18,9 @@ export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): P
   app.addHook('onClose', async () => stopLogging());
   pullRoutes(app, all);
   stateRoutes(app, all);
+  actionRoutes(app, all);
+  errorRoutes(app, all);
   historyRoutes(app, all);
+  timelineRoute(app, all);
   await app.register(itemPage, all);
 }

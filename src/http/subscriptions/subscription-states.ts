@@ -1,6 +1,6 @@
 // How far subscriptions are, as clients see it.
 import type { FastifyRequest } from 'fastify';
-import { spaceOf } from '../../items/space.ts';
+import { nameIn, spaceOf } from '../../items/space.ts';
 import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
 import { isSelective } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
@@ -39,6 +39,8 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
   return {
     name,
     ...statusOf(consumer, state),
+    kind: consumer === undefined ? null : kindOf(consumer),
+    sources: consumer?.sources?.map(nameIn) ?? null,
     limit: state && limitOf(consumer, state),
     pausedUntil: timeOf(pausedUntilMs),
     warnings,
@@ -59,6 +61,8 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     },
   };
 }
+
+const kindOf = ({ push }: Consumer): string => (push === undefined ? 'pull' : 'push');
 
 /** The figures that can include items which the subscription does not want, or that are guessed. */
 function estimatesIn(state: SubscriptionState, consumer: Consumer | undefined, senders: readonly string[]) {

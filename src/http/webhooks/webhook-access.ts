@@ -8,8 +8,9 @@ import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
+import { noteRefusal } from './rejections.ts';
 
-const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
+export const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
 
 export const findSource = ({ params }: FastifyRequest, { sources }: AppDeps): Source | undefined =>
   sources.get((params as { readonly source: string }).source);
@@ -47,6 +48,7 @@ export function proofOf(webhook: Webhook, { signer, name }: Source, request: Fas
   if (signer === null) return undefined;
   const result = verify(signer, webhook, Date.now());
   if (typeof result !== 'string') return result;
+  noteRefusal(request, result, signer.ways, webhook);
   // RFC 9110, section 11.3.
   const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
   throw request.server.failedLogin(request, new ProblemError('unauthorized', REFUSALS[result], { headers }), name);

@@ -6,6 +6,7 @@ import { itemsOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
+import { recordRejection } from './rejections.ts';
 import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
 import { recordRejected } from './webhook-records.ts';
@@ -35,6 +36,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     },
     errorHandler(error, request, reply) {
       const source = findSource(request, deps);
+      if (source !== undefined) recordRejection(error, source, request, deps);
       if (request.saveLog === null && source !== undefined) recordRejected(error, source, request, deps);
       if (source?.sender.wantsEmpty401 !== true || !isUnauthorized(error)) throw error;
       void sendText(reply.code(401).header('www-authenticate', 'Bearer realm="items"'), '');

@@ -155,6 +155,10 @@ export const subscriptionsKey = (keyspace: Keyspace, partition: number): string 
 export const repeatsKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}repeats`;
 
+/** The beginning of the keys of evidence, see `evidence/notes.lua`. Their rights are those of subscriptions. */
+export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string =>
+  `${subscriptionsKey(keyspace, partition)}evidence.`;
+
 /** All keys of a subscription in a partition. `orderQueues` exists only in partition 0 of a Sentinel set. */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;

@@ -25,6 +25,7 @@ import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { metaKey, subscriptionsKey } from '../data/keys.ts';
 import { type LogReader, redisLogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
+import { positionOf } from '../data/stream-entry.ts';
 import { parseAttempt } from './attempt.ts';
 import type { ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';
@@ -109,6 +110,11 @@ export class RedisDeliveries implements Deliveries {
     return this.#settle(subscription, asked);
   }
 
+  itemOf(attempt: string): ItemPosition {
+    const { id, partition } = parseAttempt(attempt);
+    return positionOf(id, partition);
+  }
+
   async pause(name: string, ms: number): Promise<void> {
     await this.#masters.ofAll('pause', { name, ms });
   }
@@ -151,8 +157,8 @@ export class RedisDeliveries implements Deliveries {
     return parkedPage(this.#deps, name, after, limit);
   }
 
-  retryParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number> {
-    return unpark(this.#masters, name, which, true);
+  retryParked(...[name, which, onRetried]: Parameters<Deliveries['retryParked']>): Promise<number> {
+    return unpark(this.#masters, name, which, true, onRetried);
   }
 
   dropParked(name: string, which: readonly ItemPosition[] | 'all'): Promise<number> {

@@ -78,7 +78,7 @@ export type DeliveryCalls = {
   receiver: { args: { name: string; problem: string }; reply: 1 };
   unpark: {
     args: OfPart & { isRetry: boolean } & ({ ids: readonly string[] } | { after: string });
-    reply: [count: number, last?: string];
+    reply: [ids: string[], last?: string];
   };
   resend: { args: OfItem & { mayReopen: boolean }; reply: ItemState };
   park: { args: OfItem & { holdsKey: boolean }; reply: SetAsideOutcome };

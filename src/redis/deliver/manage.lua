@@ -100,7 +100,7 @@ end
 
 local CHANGED_AT_ONCE = 100
 
--- Retries or drops parked items: those with these ids, or the next ones after `after`. Returns how many, and the last one if
+-- Retries or drops parked items: those with these ids, or the next ones after `after`. Returns their ids, and the last one if
 -- there can be more.
 function run.unpark(call)
   local part = adopt(partOf(logAt(call.partition), call.name))
@@ -112,10 +112,12 @@ function run.unpark(call)
     for i, record in ipairs(records) do items[i] = parkedIn(part, record) end
     last = #records == CHANGED_AT_ONCE and items[#items].id or nil
   end
-  for _, item in ipairs(items) do
+  local ids = {}
+  for i, item in ipairs(items) do
     if call.isRetry then reopen(item) else finish(item, 'dropped') end
+    ids[i] = item.id
   end
-  return { #items, last }
+  return { ids, last }
 end
 
 local function hurry(item)

@@ -51,13 +51,18 @@ export async function unpark(
   name: string,
   which: readonly ItemPosition[] | 'all',
   isRetry: boolean,
+  onChanged: (some: readonly ItemPosition[]) => void = () => {},
 ): Promise<number> {
+  const counted = (ids: readonly string[], partition: number): number => {
+    onChanged(ids.map((id) => positionOf(id, partition)));
+    return ids.length;
+  };
   const unparkAll = async (partition: number): Promise<number> => {
     let total = 0;
     // In the order of ids, so that an item that is parked again meanwhile is not retried twice.
     for (let after: string | undefined = '0-0'; after !== undefined;) {
-      const reply: [number, string?] = await masters.at(partition, 'unpark', { name, partition, isRetry, after });
-      total += reply[0];
+      const reply: [string[], string?] = await masters.at(partition, 'unpark', { name, partition, isRetry, after });
+      total += counted(reply[0], partition);
       after = reply[1];
     }
     return total;
@@ -67,7 +72,8 @@ export async function unpark(
     let total = 0;
     for (let from = 0; from < all.size; from += CHANGED_AT_ONCE) {
       const ids = [...all].slice(from, from + CHANGED_AT_ONCE);
-      total += (await masters.at(partition, 'unpark', { name, partition, isRetry, ids }))[0];
+      const [changed] = await masters.at(partition, 'unpark', { name, partition, isRetry, ids });
+      total += counted(changed, partition);
     }
     return total;
   };

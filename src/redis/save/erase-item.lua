@@ -15,6 +15,7 @@
 --   1 id      the entry to erase
 --   2 digest  20 bytes, binary: of its content as the caller read it, or what find-expired.lua found; empty without either
 --   3 erased  set     ids that the archiver removes from its files. No KEY, because the users.acl of 0.3.0 does not allow it
+--   4 evidence        the beginning of the keys of notes, see evidence/notes.lua
 --
 -- Returns one of:
 --   'erased'    the item is erased
@@ -22,7 +23,7 @@
 --   'disagree'  the log has the item, but the index has another one or none for this digest; nothing was erased
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local id, digest, erased = ARGV[1], ARGV[2], ARGV[3]
+local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
 local function sortable(one) return string.format('%015.0f-%015.0f', (one or '0-0'):match('(%d+)-(%d+)')) end
 
@@ -32,6 +33,18 @@ local function tellArchiver(wasInLog)
   if not archive then return end
   if not wasInLog and sortable(id) > sortable(expired) then redis.call('HINCRBY', counts, 'archived', -1) end
   if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
+end
+
+-- Notes can quote the content. A user that may not read them has written none.
+local function eraseNotes()
+  local state = evidence .. 'state'
+  local pools, erasedMs = unpack(redis.pcall('HMGET', state, 'pools', 'erasedMs'))
+  if not pools then return end
+  for pool, generations in pairs(cjson.decode(pools)) do
+    for _, generation in ipairs(generations) do redis.call('HDEL', evidence .. pool .. '.' .. generation.slot, id) end
+  end
+  if tonumber(id:match('%d+')) > tonumber(erasedMs) then redis.call('HSET', state, 'erasedMs', id:match('%d+')) end
+  redis.call('HINCRBY', state, 'deleted', 1)
 end
 
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
@@ -47,4 +60,5 @@ redis.call('HDEL', index, digest)
 tellArchiver(redis.call('XDEL', items, id) == 1)
 if redis.call('HGET', counts, 'moving') then redis.call('HSET', counts, 'erased ' .. id, digest) end
 redis.call('HINCRBY', counts, 'deleted', 1)
+eraseNotes()
 return 'erased'

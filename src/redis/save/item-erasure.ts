@@ -11,7 +11,16 @@ import { retryUntil } from '../../items/retry.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import type { TrimmedKeys } from '../data/trimmed-keys.ts';
-import { archiveKeys, countsKey, indexKey, itemsKey, partitionKeys, partitionLockKey, placeOf } from '../data/keys.ts';
+import {
+  archiveKeys,
+  countsKey,
+  evidenceKeyStart,
+  indexKey,
+  itemsKey,
+  partitionKeys,
+  partitionLockKey,
+  placeOf,
+} from '../data/keys.ts';
 import { isBefore, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
 import type { Shards } from '../data/shards.ts';
@@ -95,6 +104,7 @@ export class RedisItemErasure {
       isForeign ? NO_ITEM : `${ms}-${seq}`,
       erasable?.digest ?? '',
       archiveKeys(keyspace, partition).erased,
+      evidenceKeyStart(keyspace, partition),
     ];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {

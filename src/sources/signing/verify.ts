@@ -152,7 +152,7 @@ function urlsOf({ url, bodyHashIn }: Signature, webhook: Webhook): string[] {
 }
 
 /** Unix time in seconds or milliseconds, or ISO 8601. NaN for other texts. */
-function timeMs(text = ''): number {
+export function timeMs(text = ''): number {
   if (!/^\d+$/.test(text)) return Date.parse(text);
   return Number(text) * (text.length > 11 ? 1 : 1_000);
 }

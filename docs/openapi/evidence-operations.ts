@@ -1,0 +1,337 @@
+// Operations that explain what happened, and what an API key may do.
+import type { ZodOpenApiPathsObject } from 'zod-openapi';
+import { z } from 'zod';
+import { SCOPES } from '../../src/access/key-file.ts';
+import { MAX_CHANGES } from '../../src/evidence/differences.ts';
+import { ACTIONS, ATTEMPT_RESULTS } from '../../src/evidence/store.ts';
+import { trafficQuery } from '../../src/http/evidence/responses.ts';
+import { OUTCOMES } from '../../src/subscriptions/deliveries.ts';
+import { ITEM } from './examples.ts';
+import { itemId } from './item-schemas.ts';
+import { problemResponses } from './problem-responses.ts';
+import { count, header, inSubscription, name, ok, READ_CODES, time } from './subscription-operations.ts';
+
+const text = (description: string) => z.string().meta({ description });
+const STORE_CODES = ['store-unavailable', 'not-replicated', 'draining'] as const;
+const AT = '2025-11-21T08:00:10.000Z';
+const FAILURE = { error: 'status 500', status: 500, answer: '{"error":"unknown currency"}' };
+
+const failure = {
+  status: z.int().nullable().meta({ description: 'The HTTP status of the receiver.' }),
+  answer: text('The beginning of its body. A cut one ends with `…`. Null if none was reported or kept.').nullable(),
+};
+
+const value = text('JSON for a JSON body, else text. Null if it is missing there. `…` marks a cut.').nullable();
+const change = z.strictObject({
+  in: z.enum(['body', 'query']),
+  path: text('A JSON pointer for JSON, the name of a field for a form or query, and empty for other text.'),
+  offset: count('Only for other text: where these two parts begin.').optional(),
+  saved: value,
+  repeated: value,
+});
+
+const entry = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('received'), at: time }),
+  z.strictObject({
+    kind: z.literal('repeated'),
+    at: time,
+    count: count('Requests of the sender within about a second.'),
+    differs: z.boolean(),
+    changes: z.array(change).max(MAX_CHANGES).nullable().meta({ description: 'Null if they were not kept.' }),
+    hasMoreChanges: z.boolean(),
+  }),
+  z.strictObject({
+    kind: z.literal('attempt'),
+    at: time,
+    subscription: name,
+    attempt: z.int(),
+    result: z.enum(ATTEMPT_RESULTS).meta({
+      description: '`postponed`: it failed and does not count, because the receiver was down or asked for a pause.',
+    }),
+    error: z.string().nullable(),
+    durationMs: z.number().nullable(),
+    ...failure,
+  }),
+  z.strictObject({
+    kind: z.literal('action'),
+    at: time,
+    subscription: name,
+    action: z.enum(ACTIONS),
+    by: text('The client of the API key. Null without keys.').nullable(),
+  }),
+]);
+
+const timeline = z
+  .strictObject({
+    id: itemId,
+    deliveries: z.array(
+      z.strictObject({
+        subscription: name,
+        state: z.enum(['unread', 'leased', 'waiting', 'parked', 'finished']),
+        outcome: z.enum(OUTCOMES).nullable().meta({
+          description: 'As in ItemHistory. Also `filtered` for an unread item that the subscription does not want.',
+        }),
+        isFailing: z.boolean().meta({ description: 'An attempt has failed or was put off, and more will follow.' }),
+        dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
+        actions: z.array(z.enum(ACTIONS)).meta({ description: 'What your API key can do with it now.' }),
+      }),
+    ),
+    entries: z.array(entry).meta({ description: 'Oldest first.' }),
+    gap: text('A sentence if entries or their details may be missing. `deliveries` is true either way.').nullable(),
+  })
+  .meta({ id: 'Timeline' });
+const TIMELINE = {
+  id: ITEM.id,
+  deliveries: [
+    {
+      subscription: 'billing',
+      state: 'parked',
+      outcome: null,
+      isFailing: false,
+      dueAt: null,
+      actions: ['resend', 'drop'],
+    },
+  ],
+  entries: [
+    { kind: 'received', at: ITEM.createdAt },
+    { kind: 'attempt', at: AT, subscription: 'billing', attempt: 1, result: 'parked', durationMs: 38, ...FAILURE },
+  ],
+  gap: null,
+};
+
+const errorGroups = z
+  .strictObject({
+    groups: z.array(
+      z.strictObject({
+        id: text('For `group` in a resend request.'),
+        error: text('Of the latest failure, like `status` and `answer`.'),
+        ...failure,
+        failing: count('Items that wait for another attempt.'),
+        parked: count('Items that were set aside.'),
+        lastAt: time.nullable(),
+        items: z
+          .array(z.strictObject({ id: itemId, state: z.enum(['failing', 'parked']) }))
+          .meta({ description: 'Up to 100, newest first.' }),
+      }),
+    ),
+    isComplete: z.boolean().meta({
+      description: 'False with more than 100 groups, or more than about 10,000 failing or parked items.',
+    }),
+  })
+  .meta({ id: 'ErrorGroups' });
+const GROUP = { id: '5f1d3c0a9b8e7d6c', ...FAILURE, failing: 0, parked: 1, lastAt: AT };
+
+const trafficOf = (counts: z.ZodRawShape) =>
+  z.strictObject({
+    stepSeconds: z.int(),
+    points: z
+      .array(z.strictObject({ at: time, ...counts }))
+      .meta({ description: 'Oldest first. `at` is the start of a step; the last one is not over yet.' }),
+  });
+const attempts = { delivered: count('Attempts that succeeded.'), failed: count('Attempts that failed.') };
+const webhooks = {
+  saved: count('Webhooks with a new item.'),
+  duplicate: count('Webhooks with only existing items.'),
+  rejected: count('Webhooks that got an error.'),
+};
+const WEBHOOKS = { saved: 84, duplicate: 3, rejected: 1 };
+
+const rejection = z
+  .strictObject({
+    at: time,
+    reason: text('`signature-missing`, `signature-wrong`, `signature-stale`, or the code of a problem.'),
+    detail: z.string(),
+    status: z.int().meta({ description: 'Of the response.' }),
+    count: count('Requests with this reason within about a second. The other members are those of the first one.'),
+    requestId: z.string(),
+    method: z.string(),
+    address: z.string(),
+    userAgent: z.string().nullable(),
+    contentType: z.string().nullable(),
+    bodyBytes: count('Its Content-Length.').nullable(),
+    headerNames: z.array(z.string()),
+  })
+  .meta({ id: 'Rejection' });
+const REJECTION = {
+  at: AT,
+  reason: 'signature-missing',
+  detail: 'the request has no signature in the header stripe-signature',
+  status: 401,
+  count: 1,
+  requestId: 'a1b2c3',
+  method: 'POST',
+  address: '192.0.2.7',
+  userAgent: 'curl/8.14.1',
+  contentType: 'application/json',
+  bodyBytes: 2_412,
+  headerNames: ['host', 'user-agent', 'content-type', 'content-length'],
+};
+
+const source = z
+  .strictObject({
+    name: z.string(),
+    path: text('Its address after the base URL.'),
+    asksFor: z.enum(['signature', 'api-key', 'nothing']),
+    checks: z.array(text('`hmac`, `public-key`, `basic`, `token` or `client-state`.')),
+    lastEventAt: time.nullable().meta({ description: 'The last accepted webhook, to within a few seconds.' }),
+    expectEverySeconds: z.number().nullable(),
+    lastHour: z.strictObject(webhooks),
+    lastRejection: rejection.nullable(),
+  })
+  .meta({ id: 'Source' });
+const SOURCE = {
+  name: 'stripe',
+  path: '/v1/sources/stripe',
+  asksFor: 'signature',
+  checks: ['hmac'],
+  lastEventAt: AT,
+  expectEverySeconds: null,
+  lastHour: WEBHOOKS,
+  lastRejection: REJECTION,
+};
+const inSource = { path: z.object({ source: text('The name in the sources file.') }), header };
+
+const may = z.boolean();
+const access = z
+  .strictObject({
+    needsKey: z.boolean().meta({ description: 'False if the service has no API keys.' }),
+    client: z.string().nullable(),
+    keyId: z.string().nullable(),
+    space: z.string().nullable(),
+    scopes: z.array(z.enum(SCOPES)),
+    subscriptions: z.array(name).nullable().meta({ description: 'The only ones that it may use; null for all.' }),
+    may: z.strictObject({ save: may, read: may, erase: may, deliver: may, manage: may, watch: may }),
+  })
+  .meta({ id: 'Access' });
+const ACCESS = {
+  needsKey: true,
+  client: 'support',
+  keyId: 'k3x9a1b7c2d4',
+  space: null,
+  scopes: ['items:read'],
+  subscriptions: null,
+  may: { save: false, read: true, erase: false, deliver: false, manage: false, watch: false },
+};
+
+const status = z
+  .looseObject({
+    problems: z.array(
+      z.strictObject({
+        kind: z.enum(['setup', 'source', 'subscription', 'parked']),
+        name: text('Of the source or subscription.').nullable(),
+        text: z.string(),
+      }),
+    ),
+  })
+  .meta({ id: 'Status' });
+
+export const evidenceOperations: ZodOpenApiPathsObject = {
+  '/v1/items/{id}/timeline': {
+    get: {
+      operationId: 'getItemTimeline',
+      tags: ['subscriptions'],
+      summary: 'What happened to an item',
+      description: 'When it came and came again, each attempt to deliver it, and what people did.',
+      requestParams: { path: z.object({ id: itemId }), header },
+      responses: {
+        200: ok('Its timeline.', timeline, TIMELINE),
+        ...problemResponses('item-not-found', ...STORE_CODES),
+      },
+    },
+  },
+  '/v1/subscriptions/{name}/errors': {
+    get: {
+      operationId: 'listErrorGroups',
+      tags: ['subscriptions'],
+      summary: 'Failing and parked items, grouped by their last error',
+      description: 'Errors that differ only in ids, numbers and times are one group.',
+      requestParams: inSubscription,
+      responses: {
+        200: ok('The largest group first.', errorGroups, {
+          groups: [{ ...GROUP, items: [{ id: ITEM.id, state: 'parked' }] }],
+          isComplete: true,
+        }),
+        ...problemResponses(...READ_CODES),
+      },
+    },
+  },
+  '/v1/subscriptions/{name}/traffic': {
+    get: {
+      operationId: 'getSubscriptionTraffic',
+      tags: ['subscriptions'],
+      summary: 'Attempts over time',
+      requestParams: { ...inSubscription, query: trafficQuery },
+      responses: {
+        200: ok('The counts.', trafficOf(attempts), {
+          stepSeconds: 60,
+          points: [{ at: AT, delivered: 41, failed: 2 }],
+        }),
+        ...problemResponses('validation-failed', ...READ_CODES),
+      },
+    },
+  },
+  '/v1/sources': {
+    get: {
+      operationId: 'listSources',
+      tags: ['sources'],
+      summary: 'List the sources of your space',
+      requestParams: { header },
+      responses: {
+        200: ok('Ordered by name.', z.strictObject({ sources: z.array(source) }), { sources: [SOURCE] }),
+        ...problemResponses(...STORE_CODES),
+      },
+    },
+  },
+  '/v1/sources/{source}/rejections': {
+    get: {
+      operationId: 'listRejections',
+      tags: ['sources'],
+      summary: 'Recent rejected webhooks, with their reasons',
+      description: 'Bodies, queries and credentials are not kept.',
+      requestParams: inSource,
+      responses: {
+        200: ok('Up to 20, newest first.', z.strictObject({ rejections: z.array(rejection) }), {
+          rejections: [REJECTION],
+        }),
+        ...problemResponses(...READ_CODES),
+      },
+    },
+  },
+  '/v1/sources/{source}/traffic': {
+    get: {
+      operationId: 'getSourceTraffic',
+      tags: ['sources'],
+      summary: 'Webhooks over time',
+      requestParams: { ...inSource, query: trafficQuery },
+      responses: {
+        200: ok('The counts.', trafficOf(webhooks), { stepSeconds: 60, points: [{ at: AT, ...WEBHOOKS }] }),
+        ...problemResponses('validation-failed', ...READ_CODES),
+      },
+    },
+  },
+  '/v1/access': {
+    get: {
+      operationId: 'getAccess',
+      tags: ['operation'],
+      summary: 'What your API key is and may do',
+      requestParams: { header },
+      responses: { 200: ok('Its rights.', access, ACCESS), ...problemResponses('store-unavailable', 'draining') },
+    },
+  },
+  '/v1/status': {
+    get: {
+      operationId: 'getStatus',
+      tags: ['operation'],
+      summary: 'The figures of the status page',
+      description:
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `problems` are for the console, and may change.',
+      requestParams: { header },
+      responses: {
+        200: ok('The latest figures.', status, {
+          problems: [{ kind: 'parked', name: 'billing', text: 'Subscription billing: 33 items are parked.' }],
+        }),
+        ...problemResponses('store-unavailable', 'draining'),
+      },
+    },
+  },
+};

@@ -1,0 +1,36 @@
+// Counts the webhooks of each source over time. It reads totals that exist anyway, so a save does nothing for it.
+import { PollLoop } from '../poll-loop.ts';
+import type { Recorder } from './recorder.ts';
+
+const INTERVAL_MS = 1_000;
+
+/** Webhooks since the start of this instance. `name` includes the space. */
+export type SourceTotal = {
+  readonly name: string;
+  readonly saved: number;
+  readonly duplicate: number;
+  readonly rejected: number;
+};
+
+/** Returns a function that counts a last time, and stops. */
+export function countSourceTraffic(
+  totals: () => Promise<readonly SourceTotal[]>,
+  recorder: Pick<Recorder, 'count'>,
+): () => Promise<void> {
+  const before = new Map<string, SourceTotal>();
+  const count = async (): Promise<void> => {
+    for (const total of await totals()) {
+      const since = (what: 'saved' | 'duplicate' | 'rejected'): number =>
+        Math.max(0, total[what] - (before.get(total.name)?.[what] ?? 0));
+      const [saved, duplicate, rejected] = [since('saved'), since('duplicate'), since('rejected')];
+      before.set(total.name, total);
+      if (saved + duplicate + rejected > 0)
+        recorder.count({ kind: 'source', name: total.name }, [saved, duplicate, rejected], saved + duplicate > 0);
+    }
+  };
+  const polls = new PollLoop(count, INTERVAL_MS);
+  return () => {
+    polls.close();
+    return count();
+  };
+}

@@ -1,0 +1,122 @@
+// What is kept as evidence, and what a store must do with it. Times are in ms since 1970.
+import type { ItemPosition } from '../items/item.ts';
+
+/** Nothing is kept longer. */
+export const MAX_AGE_MS = 30 * 86_400_000;
+
+/** `postponed`: it failed, and does not count. */
+export const ATTEMPT_RESULTS = ['delivered', 'failed', 'parked', 'postponed'] as const;
+export const ACTIONS = ['resend', 'park', 'drop'] as const;
+export type Action = (typeof ACTIONS)[number];
+
+export type AttemptNote = {
+  readonly kind: 'attempt';
+  readonly subscription: string;
+  readonly atMs: number;
+  /** The same if a worker repeats its report. */
+  readonly tag: string;
+  readonly attempt: number;
+  readonly result: (typeof ATTEMPT_RESULTS)[number];
+  readonly error: string | null;
+  readonly durationMs: number | null;
+  readonly status: number | null;
+  readonly answer: string | null;
+};
+
+export type ActionNote = {
+  readonly kind: 'action';
+  readonly subscription: string;
+  readonly atMs: number;
+  readonly action: Action;
+  readonly by: string | null;
+};
+
+/** See `Change` in the client. */
+export type Change = {
+  readonly in: 'body' | 'query';
+  readonly path: string;
+  readonly offset?: number;
+  readonly saved: string | null;
+  readonly repeated: string | null;
+};
+
+export type RepeatNote = {
+  readonly kind: 'repeat';
+  readonly atMs: number;
+  readonly changes: readonly Change[];
+  readonly hasMoreChanges: boolean;
+};
+
+export type Note = AttemptNote | ActionNote | RepeatNote;
+export type ItemNote = { readonly position: ItemPosition; readonly note: Note };
+
+export type KeptNotes = {
+  readonly notes: readonly Note[];
+  /** Whether some may have been removed or never written. That of a successful attempt can be missing anyway. */
+  readonly mayLackSome: boolean;
+};
+
+/** A rejected webhook. It has no body, no query and no credentials. */
+export type Rejection = {
+  readonly atMs: number;
+  readonly reason: string;
+  readonly detail: string;
+  readonly status: number;
+  readonly count: number;
+  readonly requestId: string;
+  readonly method: string;
+  readonly address: string;
+  readonly userAgent: string | null;
+  readonly contentType: string | null;
+  readonly bodyBytes: number | null;
+  readonly headerNames: readonly string[];
+};
+
+export const RANGES = {
+  hour: { stepMs: 60_000, steps: 60 },
+  day: { stepMs: 900_000, steps: 96 },
+  week: { stepMs: 7_200_000, steps: 84 },
+} as const;
+export type Range = keyof typeof RANGES;
+
+/** What is counted, in the order of `Counts`. */
+export const COUNTED = {
+  subscription: ['delivered', 'failed'],
+  source: ['saved', 'duplicate', 'rejected'],
+} as const;
+export type Counts = readonly number[];
+
+/** `name` includes the space, so that nothing is shown to another one if the file changes. */
+export type Series = { readonly kind: keyof typeof COUNTED; readonly name: string };
+
+export type Tallies = {
+  readonly atMs: number;
+  /** `isEvent`: this time becomes its `lastEventMs`. */
+  readonly counts: readonly { readonly series: Series; readonly counts: Counts; readonly isEvent: boolean }[];
+  readonly rejections: readonly { readonly source: string; readonly rejection: Rejection }[];
+};
+
+export type SeriesReading = {
+  /** Of each step up to the current one, oldest first. */
+  readonly points: readonly { readonly atMs: number; readonly counts: Counts }[];
+  readonly lastEventMs: number | null;
+};
+
+/** Writes never throw, and may be dropped. Reads throw `ServiceFailure`. */
+export interface EvidenceStore {
+  /** Notes of erased and expired items are dropped. */
+  addNotes(notes: readonly ItemNote[]): Promise<void>;
+  /** A note of this item was dropped before it came here. */
+  markLost(position: ItemPosition): void;
+  addTallies(tallies: Tallies): Promise<void>;
+  notesOf(position: ItemPosition): Promise<KeptNotes>;
+  /** For each item, its last attempt in this subscription that did not succeed. */
+  lastFailures(subscription: string, positions: readonly ItemPosition[]): Promise<(AttemptNote | null)[]>;
+  read(series: Series, range: Range, nowMs: number): Promise<SeriesReading>;
+  /** Newest first. */
+  rejectionsOf(source: string): Promise<Rejection[]>;
+}
+
+/** At most `length` characters. A cut text ends with `…`. */
+export const cut = (text: string, length: number): string =>
+  (text.length > length ? `${text.slice(0, length - 1)}…` : text).toWellFormed();

@@ -1,0 +1,50 @@
+// GET /v1/access: what an API key may do. GET /v1/status: the figures of the status page, for the key of an operator.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { type Scope, SCOPES } from '../../access/key-file.ts';
+import { nameIn } from '../../items/space.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { ProblemError } from '../response/problems.ts';
+import { sendFresh } from './responses.ts';
+
+const statusCodes = [200, 401, 403, 429, 500, 503];
+
+/** Whether the request has this scope. Without API keys, it has all. */
+export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
+
+/** The status names Redis nodes, and the sources and subscriptions of all spaces. */
+const mayWatch = (request: FastifyRequest): boolean =>
+  hasScope(request, 'subscriptions:manage') && spaceIn(request) === '' && request.caller?.subscriptions === undefined;
+
+export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps): void {
+  app.get('/v1/access', { config: { scope: SCOPES, statusCodes } }, async (request, reply) => {
+    const { caller } = request;
+    const has = (scope: Scope): boolean => hasScope(request, scope);
+    return sendFresh(reply, {
+      needsKey: keys?.areRequired() === true,
+      client: caller && nameIn(caller.client),
+      keyId: caller?.keyId ?? null,
+      space: spaceIn(request) || null,
+      scopes: SCOPES.filter(has),
+      subscriptions: caller?.subscriptions === undefined ? null : [...caller.subscriptions],
+      may: {
+        save: has('items:write'),
+        read: has('items:read'),
+        erase: has('items:delete'),
+        deliver: has('items:deliver'),
+        manage: has('subscriptions:manage'),
+        watch: mayWatch(request),
+      },
+    });
+  });
+
+  app.get('/v1/status', { config: { scope: 'subscriptions:manage', statusCodes } }, async (request, reply) => {
+    if (!mayWatch(request)) {
+      const headers = { 'www-authenticate': 'Bearer realm="items"' };
+      throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
+    }
+    const current = await snapshot();
+    if (current === null) throw new ProblemError('draining', 'this instance is shutting down');
+    return sendFresh(reply, current);
+  });
+}

@@ -1,0 +1,39 @@
+// What fails in a subscription, and its attempts over time.
+import type { FastifyInstance } from 'fastify';
+import { seriesOf } from '../../evidence/attempts.ts';
+import { type ErrorGroup, errorGroups } from '../../evidence/error-groups.ts';
+import { formatItemId } from '../../items/item.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
+import { parseQuery } from '../request/validation.ts';
+import { timeOf } from '../subscriptions/item-history.ts';
+import { knownName } from '../subscriptions/subscription-access.ts';
+import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery } from './responses.ts';
+
+type Deps = AppDeps & SubscriptionDeps;
+
+const MAX_GROUPS = 100;
+const MAX_ITEMS = 100;
+
+export const groupsOf = ({ deliveries, evidence, partitions }: Deps, name: string): ReturnType<typeof errorGroups> =>
+  errorGroups({ deliveries, store: evidence.store, partitions: partitions() }, name);
+
+export function errorRoutes(app: FastifyInstance, deps: Deps): void {
+  app.get('/v1/subscriptions/:name/errors', READ_EVIDENCE, async (request, reply) => {
+    const { groups, isComplete } = await groupsOf(deps, await knownName(request, deps));
+    const shown = groups.slice(0, MAX_GROUPS).map(groupJson);
+    return sendFresh(reply, { groups: shown, isComplete: isComplete && shown.length === groups.length });
+  });
+
+  app.get('/v1/subscriptions/:name/traffic', READ_EVIDENCE, async (request, reply) => {
+    const { range } = parseQuery(trafficQuery, request.query);
+    const series = seriesOf({ name: await knownName(request, deps), space: spaceIn(request) });
+    return sendFresh(reply, await trafficOf(deps.evidence.store, series, range));
+  });
+}
+
+function groupJson({ id, latest: { error, status, answer, atMs }, members }: ErrorGroup) {
+  const parked = members.filter(({ state }) => state === 'parked').length;
+  const items = members.slice(0, MAX_ITEMS).map(({ position, state }) => ({ id: formatItemId(position), state }));
+  return { id, error, status, answer, failing: members.length - parked, parked, lastAt: timeOf(atMs), items };
+}

@@ -1,0 +1,60 @@
+// What came to the webhook sources of a space, and what was rejected.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { EvidenceStore, Series } from '../../evidence/store.ts';
+import { inSpace, nameIn } from '../../items/space.ts';
+import type { Source } from '../../sources/source.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { parseQuery } from '../request/validation.ts';
+import { timeOf } from '../subscriptions/item-history.ts';
+import { findSource, noSource } from '../webhooks/webhook-access.ts';
+import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
+
+const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
+
+const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
+  source !== undefined && (source.space ?? '') === spaceIn(request);
+
+export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { store } = deps.evidence;
+  const named = (request: FastifyRequest): Series => {
+    const source = findSource(request, deps);
+    if (!isVisible(request, source)) throw noSource();
+    return seriesOf(source);
+  };
+
+  app.get('/v1/sources', READ_EVIDENCE, async (request, reply) => {
+    const names = [...new Set(deps.senders().map(nameIn))].toSorted();
+    const sources = names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
+    return sendFresh(reply, { sources: await Promise.all(sources.map((source) => stateOf(store, source))) });
+  });
+
+  app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
+    const rejections = await store.rejectionsOf(named(request).name);
+    return sendFresh(reply, { rejections: rejections.map(withTime) });
+  });
+
+  app.get('/v1/sources/:source/traffic', READ_EVIDENCE, async (request, reply) => {
+    const { range } = parseQuery(trafficQuery, request.query);
+    return sendFresh(reply, await trafficOf(store, named(request), range));
+  });
+}
+
+async function stateOf(store: EvidenceStore, source: Source) {
+  const series = seriesOf(source);
+  const [{ points, lastEventMs }, [lastRejection]] = await Promise.all([
+    store.read(series, 'hour', Date.now()),
+    store.rejectionsOf(series.name),
+  ]);
+  const sum = (i: number): number => points.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
+  return {
+    name: source.name,
+    path: `/v1/sources/${source.name}`,
+    asksFor: source.asksFor,
+    checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],
+    lastEventAt: timeOf(lastEventMs),
+    expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
+    lastHour: { saved: sum(0), duplicate: sum(1), rejected: sum(2) },
+    lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
+  };
+}

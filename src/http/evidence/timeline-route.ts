@@ -1,0 +1,63 @@
+// GET /v1/items/{id}/timeline: what happened to one item.
+import type { FastifyInstance } from 'fastify';
+import type { Action } from '../../evidence/store.ts';
+import { timelineOf } from '../../evidence/timeline.ts';
+import { type ExpiredItem, type Item, parseItemId } from '../../items/item.ts';
+import type { ItemState } from '../../subscriptions/deliveries.ts';
+import { refusalToResend, wants } from '../../subscriptions/selection.ts';
+import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
+import { ProblemError } from '../response/problems.ts';
+import { timeOf } from '../subscriptions/item-history.ts';
+import { visibleNames } from '../subscriptions/subscription-access.ts';
+import { hasScope } from './access-routes.ts';
+import { READ_EVIDENCE, sendFresh, withTime } from './responses.ts';
+
+export function timelineRoute(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
+  const { deliveries, consumers, store, evidence } = deps;
+
+  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_EVIDENCE, async (request, reply) => {
+    const position = parseItemId(request.params.id);
+    const item = position && (await store.find(position, spaceIn(request)));
+    if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
+    const names = await visibleNames(request, deps);
+    const [[states = []], histories, repeats, kept] = await Promise.all([
+      deliveries.statesOf([...names], [item]),
+      deliveries.historyOf(position),
+      deliveries.repeatsOf(position),
+      evidence.store.notesOf(position).catch(() => null),
+    ]);
+    const { entries, gap } = timelineOf({
+      createdMs: position.ms,
+      nowMs: Date.now(),
+      hasExpired: 'contentExpired' in item,
+      deliveries: histories.filter(({ subscription }) => names.has(subscription)),
+      repeats,
+      kept,
+    });
+    const mayAct = hasScope(request, 'subscriptions:manage');
+    const shown = states.map((state) => {
+      const consumer = consumers().get(state.subscription);
+      const isUnwanted = state.state === 'unread' && consumer && !('contentExpired' in item) && !wants(consumer, item);
+      return {
+        subscription: state.subscription,
+        state: state.state,
+        outcome: isUnwanted ? 'filtered' : state.outcome,
+        isFailing: state.isFailing,
+        dueAt: timeOf(state.dueMs),
+        actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item) : [],
+      };
+    });
+    return sendFresh(reply, { id: item.id, deliveries: shown, entries: entries.map(withTime), gap });
+  });
+}
+
+/** Those that would have an effect. */
+function actionsFor({ state, outcome, isQueued }: ItemState, consumer: Consumer, item: Item | ExpiredItem): Action[] {
+  if (state === 'unread' || state === 'leased') return [];
+  if (isQueued) return ['drop'];
+  if (state === 'finished') return refusalToResend(consumer, item, outcome) === null ? ['resend'] : [];
+  const resend: Action[] = 'contentExpired' in item ? [] : ['resend'];
+  return state === 'parked' ? [...resend, 'drop'] : [...resend, 'park', 'drop'];
+}

@@ -1,0 +1,164 @@
+// Operators: send items again, park and drop them, and move or delete a subscription. Each action is in the audit log.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Action } from '../../evidence/store.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { nameIn } from '../../items/space.ts';
+import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { audit } from '../access/audit.ts';
+import { spaceIn } from '../access/authentication.ts';
+import { rejectOtherWebsites } from '../access/other-websites.ts';
+import { groupsOf } from '../evidence/error-routes.ts';
+import { sendFresh } from '../evidence/responses.ts';
+import { ProblemError } from '../response/problems.ts';
+import { consumerOf, knownName } from './subscription-access.ts';
+import { idsBody, readBody, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
+import { type StateDeps, stateOf } from './subscription-states.ts';
+
+const config = {
+  scope: 'subscriptions:manage' as const,
+  statusCodes: [200, 204, 400, 401, 403, 404, 409, 413, 415, 422, 429, 500, 503],
+};
+const SUCCESSES: Readonly<Record<Action, string>> = { resend: 'resent', park: 'parked', drop: 'dropped' };
+/** A response does not wait longer for its notes. */
+const NOTE_WAIT_MS = 500;
+
+export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
+  const { deliveries, consumers, store } = deps;
+  const options = {
+    config,
+    preHandler: async (request: FastifyRequest) => rejectOtherWebsites(request, deps.corsOrigins),
+  };
+  const actingFor = async (request: FastifyRequest) => new Acting(request, await knownName(request, deps), deps);
+
+  /** One after the other, because each reads its content. */
+  const actOnEach = async (
+    request: FastifyRequest,
+    action: Action,
+    ids: readonly ItemPosition[],
+    act: (consumer: Consumer, position: ItemPosition) => Promise<string>,
+  ) => {
+    const consumer = consumerOf(request, deps);
+    const acting = await actingFor(request);
+    const results = [];
+    for (const [id, position] of new Map(ids.map((one) => [formatItemId(one), one]))) {
+      acting.audit(action, [position]);
+      const outcome = await act(consumer, position);
+      if (outcome === SUCCESSES[action]) acting.note(action, [position]);
+      results.push({ id, outcome });
+    }
+    await acting.written();
+    return results;
+  };
+
+  app.post('/v1/subscriptions/:name/resend', options, async (request, reply) => {
+    const wanted = readBody(resendBody, request.body);
+    if ('ids' in wanted) {
+      const results = await actOnEach(request, 'resend', wanted.ids, (...one) => deliveries.resend(...one));
+      return sendFresh(reply, { resent: results.filter(({ outcome }) => outcome === 'resent').length, results });
+    }
+    const { name } = consumerOf(request, deps);
+    const acting = await actingFor(request);
+    if ('all' in wanted) {
+      acting.audit('resend');
+      return sendFresh(reply, { resent: await deliveries.resendWaiting(name) });
+    }
+    const group = (await groupsOf(deps, name)).groups.find(({ id }) => id === wanted.group);
+    const positions = group?.members.map(({ position }) => position) ?? [];
+    acting.audit('resend', positions);
+    const resent = await deliveries.resendUnfinished(name, positions);
+    acting.note('resend', resent);
+    await acting.written();
+    return sendFresh(reply, { resent: resent.length });
+  });
+
+  for (const action of ['park', 'drop'] as const) {
+    app.post(`/v1/subscriptions/:name/${action}`, options, async (request, reply) => {
+      const act = async (consumer: Consumer, position: ItemPosition): Promise<string> => {
+        if ((await store.find(position, spaceIn(request))) === null) return 'not-found';
+        return action === 'park' ? deliveries.park(consumer, position) : deliveries.drop(consumer.name, position);
+      };
+      return sendFresh(reply, { results: await actOnEach(request, action, readBody(idsBody, request.body).ids, act) });
+    });
+  }
+
+  app.post('/v1/subscriptions/:name/parked/retry', options, async (request, reply) => {
+    const wanted = readBody(retryBody, request.body);
+    const acting = await actingFor(request);
+    acting.audit('retry', 'ids' in wanted ? wanted.ids : []);
+    const noteRetried = (positions: readonly ItemPosition[]): void => acting.note('resend', positions);
+    const retried = await deliveries.retryParked(
+      acting.subscription,
+      'ids' in wanted ? wanted.ids : 'all',
+      noteRetried,
+    );
+    await acting.written();
+    return sendFresh(reply, { retried });
+  });
+
+  app.delete<{ Params: { id: string } }>('/v1/subscriptions/:name/parked/:id', options, async (request, reply) => {
+    const position = parseItemId(request.params.id);
+    const positions = position === null ? [] : [position];
+    const acting = await actingFor(request);
+    acting.audit('drop', positions);
+    if ((await deliveries.dropParked(acting.subscription, positions)) === 0)
+      throw new ProblemError('item-not-found', 'no parked item has this id');
+    acting.note('drop', positions);
+    await acting.written();
+    return reply.code(204).send();
+  });
+
+  app.post('/v1/subscriptions/:name/seek', options, async (request, reply) => {
+    const { to } = readBody(seekBody, request.body);
+    const acting = await actingFor(request);
+    acting.audit('seek');
+    await deliveries.seek(acting.subscription, to);
+    return sendFresh(reply, await stateOf(request, deps, acting.subscription));
+  });
+
+  app.delete('/v1/subscriptions/:name', options, async (request, reply) => {
+    const acting = await actingFor(request);
+    acting.audit('delete');
+    if (consumers().has(acting.subscription))
+      throw new ProblemError('subscription-in-use', 'remove it from the subscriptions file first');
+    await deliveries.remove(acting.subscription);
+    return reply.code(204).send();
+  });
+}
+
+/** Records what one request does to a subscription. */
+class Acting {
+  readonly subscription: string;
+  readonly #request: FastifyRequest;
+  readonly #deps: StateDeps;
+  /** From before the action, so that a timeline shows it before the attempt that it causes. */
+  readonly #atMs = Date.now();
+
+  constructor(request: FastifyRequest, subscription: string, deps: StateDeps) {
+    this.#request = request;
+    this.subscription = subscription;
+    this.#deps = deps;
+  }
+
+  /** Call it before the action, which can have an effect even if it fails. A line for each item, or one without an item. */
+  audit(outcome: string, positions: readonly ItemPosition[] = []): void {
+    const { subscription } = this;
+    for (const itemId of positions.length === 0 ? [undefined] : positions.map(formatItemId))
+      audit(this.#deps.auditLog, this.#request, { event: 'subscription', outcome, subscription, itemId });
+  }
+
+  /** For the timelines of the items. */
+  note(action: Action, positions: readonly ItemPosition[]): void {
+    const { caller } = this.#request;
+    const by = caller && nameIn(caller.client);
+    const note = { kind: 'action', subscription: this.subscription, atMs: this.#atMs, action, by } as const;
+    for (const position of positions) this.#deps.evidence.recorder.note(position, note);
+  }
+
+  /** Whoever has acted looks at the timeline next. */
+  async written(): Promise<void> {
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, NOTE_WAIT_MS);
+    await Promise.race([this.#deps.evidence.recorder.writeNotes(), late.promise]);
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,92 @@
+// Keeps why a webhook was rejected, for those who may read its source. They learn more than the sender.
+import type { FastifyRequest } from 'fastify';
+import { cut } from '../../evidence/store.ts';
+import { inSpace } from '../../items/space.ts';
+import { signaturesOf, slotText, textAt } from '../../sources/signing/signed-text.ts';
+import { type Refusal, timeMs } from '../../sources/signing/verify.ts';
+import { isSignature, timesOf, type Way } from '../../sources/signing/way.ts';
+import type { Source } from '../../sources/source.ts';
+import { headerOf, type Webhook } from '../../sources/webhook.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { toProblem } from '../response/error-handler.ts';
+import { PROBLEMS } from '../response/problems.ts';
+
+const MAX_HEADER_NAMES = 30;
+const MAX_NAME_LENGTH = 40;
+const MAX_VALUE_LENGTH = 120;
+const MAX_DETAIL_LENGTH = 300;
+
+type Reason = { readonly reason: string; readonly detail: () => string };
+
+/** The response can be a 429, and says the same for a missing and a wrong signature. */
+const refusals = new WeakMap<FastifyRequest, Reason>();
+
+/** Call it before the problem is thrown. */
+export function noteRefusal(request: FastifyRequest, refusal: Refusal, ways: readonly Way[], webhook: Webhook): void {
+  refusals.set(request, reasonFor(refusal, ways, webhook));
+}
+
+export function recordRejection(error: Error, source: Source, request: FastifyRequest, { evidence }: AppDeps): void {
+  const { code, message } = toProblem(error);
+  const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
+  const { headers } = request;
+  const secrets = source.signer?.secrets.map((secret) => secret.toLowerCase()) ?? [];
+  const shown = (text: string, length: number): string =>
+    secrets.some((secret) => text.toLowerCase().includes(secret)) ? '(withheld)' : cut(text, length);
+  const valueOf = (name: string): string | null => {
+    const value = source.secretPlaces.has(`header:${name}`) ? undefined : headers[name];
+    return value === undefined ? null : shown(String(value), MAX_VALUE_LENGTH);
+  };
+  evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
+    detail: cut(detail(), MAX_DETAIL_LENGTH),
+    status: PROBLEMS[code].status,
+    requestId: shown(request.id, MAX_VALUE_LENGTH),
+    method: request.method,
+    address: shown(request.ip ?? '', MAX_VALUE_LENGTH),
+    userAgent: valueOf('user-agent'),
+    contentType: valueOf('content-type'),
+    bodyBytes: /^\d{1,15}$/.test(headers['content-length'] ?? '') ? Number(headers['content-length']) : null,
+    headerNames: Object.keys(headers)
+      .slice(0, MAX_HEADER_NAMES)
+      .map((name) => shown(name, MAX_NAME_LENGTH)),
+  }));
+}
+
+function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Reason {
+  if (refusal === 'stale') return { reason: 'signature-stale', detail: () => staleDetail(ways, webhook) };
+  const present = ways.find((way) => isPresent(way, webhook));
+  if (present === undefined) {
+    const expected = (): string => [...new Set(ways.map(placeOf))].join(' or ');
+    return { reason: 'signature-missing', detail: () => `the request has no ${expected()}` };
+  }
+  const cause = isSignature(present)
+    ? 'the sender has another secret, or something on the way has changed the request'
+    : 'the sender has another secret';
+  return { reason: 'signature-wrong', detail: () => `the ${placeOf(present)} is wrong: ${cause}` };
+}
+
+function isPresent(way: Way, webhook: Webhook): boolean {
+  if (way.kind === 'client-state') return true;
+  if (way.kind === 'basic') return headerOf(webhook, 'authorization') !== undefined;
+  const places = isSignature(way) ? signaturesOf(way, webhook) : [way];
+  return places.some((one) => textAt(webhook, one.in) !== undefined);
+}
+
+function placeOf(way: Way): string {
+  if (way.kind === 'client-state') return 'clientState in the body';
+  if (way.kind === 'basic') return 'password in the header authorization';
+  const what = isSignature(way) ? 'signature' : 'token';
+  return way.in.place === 'header' ? `${what} in the header ${way.in.name}` : `${what} in the ${way.in.place}`;
+}
+
+function staleDetail(ways: readonly Way[], webhook: Webhook): string {
+  for (const way of ways.filter((one) => isSignature(one))) {
+    for (const slot of timesOf(way)) {
+      const ageSeconds = Math.round((Date.now() - timeMs(slotText(slot, way, webhook))) / 1_000);
+      if (Number.isNaN(ageSeconds)) continue;
+      const when = ageSeconds < 0 ? `${-ageSeconds} s in the future` : `${ageSeconds} s old`;
+      return `the signature is right, but ${when}, and ${way.toleranceMs / 1_000} s are allowed: an old request was sent again, or a clock is wrong`;
+    }
+  }
+  return 'the signature is right, but its time is missing or cannot be read';
+}

@@ -1,0 +1,29 @@
+// Collects the evidence of this instance.
+import { setTimeout } from 'node:timers/promises';
+import { Recorder } from '../evidence/recorder.ts';
+import { countSourceTraffic, type SourceTotal } from '../evidence/source-traffic.ts';
+import type { EvidenceStore } from '../evidence/store.ts';
+import { inSpace } from '../items/space.ts';
+import type { Metrics } from '../observability/metrics.ts';
+import type { Source } from '../sources/source.ts';
+import { sourceTotals } from './status-totals.ts';
+
+/** A shutdown does not wait longer for the last evidence. */
+const GRACE_MS = 250;
+
+export function openRecorder(store: EvidenceStore, metrics: Metrics, sources: () => ReadonlyMap<string, Source>) {
+  const recorder = new Recorder(store, Date.now);
+  const totals = async (): Promise<SourceTotal[]> =>
+    (await sourceTotals(metrics)).flatMap(({ name, saved, duplicate, invalid, failed }) => {
+      const source = sources().get(name);
+      return source === undefined
+        ? []
+        : [{ name: inSpace(source.space, name), saved, duplicate, rejected: invalid + failed }];
+    });
+  const stopCounting = countSourceTraffic(totals, recorder);
+  const close = async (): Promise<void> => {
+    await stopCounting();
+    await Promise.race([recorder.flush(), setTimeout(GRACE_MS, undefined, { ref: false })]);
+  };
+  return { recorder, close };
+}

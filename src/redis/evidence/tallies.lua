@@ -1,0 +1,65 @@
+#!lua flags=allow-oom
+-- Keeps counts over time, and the recent rejected webhooks of each source. Both have a fixed size.
+--
+-- A range of a series is a hash that is used as a ring: number of a step modulo their count -> "STEP COUNT COUNT…". The field
+-- `last` is the time of the last event. The rejections of a source are a string with a line for each, "TIME REASON JSON",
+-- oldest first.
+--
+-- KEYS:
+--   1 lock  string  of partition 0, see keys.ts
+--
+-- ARGV:
+--   1 json  the call, see `Calls` in tallies.ts. It names the keys, see notes.lua
+--
+-- Returns the reply of the call, or nil if the user may not use these keys.
+
+local lock = KEYS[1]
+local json = ARGV[1]
+
+local call = cjson.decode(json)
+local MAX_REJECTIONS = 20
+
+local function may(...)
+  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
+  return not isKnown or isAllowed
+end
+
+if not may('GET', call.start) then return false end
+if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
+if call.kind == 'ring' then return redis.call('HMGET', call.key, unpack(call.fields)) end
+if call.kind == 'rejections' then return redis.call('GET', call.key) or '' end
+
+local function addTo(ring)
+  local numbers = {}
+  for word in (redis.call('HGET', ring.key, ring.field) or ''):gmatch('%d+') do numbers[#numbers + 1] = tonumber(word) end
+  if numbers[1] ~= ring.step then numbers = { ring.step } end
+  for i, count in ipairs(ring.counts) do numbers[i + 1] = (numbers[i + 1] or 0) + count end
+  redis.call('HSET', ring.key, ring.field, table.concat(numbers, ' '))
+  if ring.last then redis.call('HSET', ring.key, 'last', ring.last) end
+  if may('PEXPIREAT', ring.key, '1') then redis.pcall('PEXPIREAT', ring.key, call.expiresAtMs) end
+end
+
+-- The oldest one of the most frequent reason, so that a flood leaves the others.
+local function leastNeeded(lines)
+  local counts, firsts, most = {}, {}, nil
+  for i, line in ipairs(lines) do
+    local reason = line:match('^%d+ (%S+)')
+    counts[reason], firsts[reason] = (counts[reason] or 0) + 1, firsts[reason] or i
+    if not most or counts[reason] > counts[most] then most = reason end
+  end
+  return firsts[most]
+end
+
+local function reject(rejection)
+  local lines = {}
+  for line, atMs in (redis.call('GET', rejection.key) or ''):gmatch('((%d+) [^\n]+)') do
+    if tonumber(atMs) > call.oldestMs then lines[#lines + 1] = line end
+  end
+  lines[#lines + 1] = rejection.line
+  if #lines > MAX_REJECTIONS then table.remove(lines, leastNeeded(lines)) end
+  redis.call('SET', rejection.key, table.concat(lines, '\n'), 'PXAT', call.expiresAtMs)
+end
+
+for _, ring in ipairs(call.rings) do addTo(ring) end
+for _, rejection in ipairs(call.rejections) do reject(rejection) end
+return 1

@@ -1,0 +1,97 @@
+// Writes and reads counts over time and rejected webhooks, see tallies.lua. All are in partition 0.
+import { readFileSync } from 'node:fs';
+import {
+  MAX_AGE_MS,
+  type Range,
+  RANGES,
+  type Rejection,
+  type Series,
+  type SeriesReading,
+  type Tallies,
+} from '../../evidence/store.ts';
+import { evidenceKeyStart, partitionLockKey } from '../data/keys.ts';
+import type { Shards } from '../data/shards.ts';
+import type { Budget } from './budget.ts';
+import { EvidenceScript } from './script.ts';
+
+const SOURCE = readFileSync(new URL('tallies.lua', import.meta.url), 'utf8');
+/** The range whose hash has the time of the last event. */
+const WITH_LAST_EVENT: Range = 'hour';
+
+type Ring = { key: string; field: string; step: number; counts: readonly number[]; last: string | undefined };
+type Calls = {
+  add: {
+    args: { rings: Ring[]; rejections: { key: string; line: string }[]; oldestMs: number; expiresAtMs: string };
+    reply: 1;
+  };
+  ring: { args: { key: string; fields: string[] }; reply: (string | null)[] };
+  rejections: { args: { key: string }; reply: string };
+};
+
+export class RedisTallies {
+  readonly #shards: Shards;
+  readonly #budget: Budget;
+  readonly #script: EvidenceScript;
+
+  constructor(shards: Shards, budget: Budget) {
+    this.#shards = shards;
+    this.#budget = budget;
+    this.#script = new EvidenceScript(shards, SOURCE);
+  }
+
+  async add({ atMs, counts: counted, rejections }: Tallies): Promise<void> {
+    if (!(await this.#budget.roomIn(0)).mayWrite) return;
+    const rings = counted.flatMap(({ series, counts, isEvent }) =>
+      Object.entries(RANGES).map(([range, { stepMs, steps }]): Ring => {
+        const step = Math.floor(atMs / stepMs);
+        const last = isEvent && range === WITH_LAST_EVENT ? String(atMs) : undefined;
+        return { key: this.#ringKey(series, range), field: String(step % steps), step, counts, last };
+      }),
+    );
+    const lines = rejections.map(({ source, rejection }) => ({
+      key: this.#rejectionsKey(source),
+      line: `${rejection.atMs} ${rejection.reason} ${JSON.stringify(rejection)}`,
+    }));
+    const ages = { oldestMs: atMs - MAX_AGE_MS, expiresAtMs: String(atMs + MAX_AGE_MS) };
+    await this.#run('add', { rings, rejections: lines, ...ages });
+  }
+
+  /** `lastEventMs` is null for other ranges than the hour. */
+  async read(series: Series, range: Range, nowMs: number): Promise<SeriesReading> {
+    const { stepMs, steps } = RANGES[range];
+    const wanted = Array.from({ length: steps }, (_, i) => Math.floor(nowMs / stepMs) - steps + 1 + i);
+    const fields = ['last', ...wanted.map((step) => String(step % steps))];
+    const [last = null, ...values] = await this.#run('ring', { key: this.#ringKey(series, range), fields });
+    const points = wanted.map((step, i) => {
+      const [storedStep, ...counts] = (values[i] ?? '').split(' ').map(Number);
+      return { atMs: step * stepMs, counts: storedStep === step ? counts : [] };
+    });
+    return { points, lastEventMs: last === null ? null : Number(last) };
+  }
+
+  async rejectionsOf(source: string): Promise<Rejection[]> {
+    const lines = (await this.#run('rejections', { key: this.#rejectionsKey(source) })).split('\n');
+    return lines
+      .filter((line) => line !== '')
+      .map((line) => JSON.parse(line.slice(line.indexOf('{'))) as Rejection)
+      .filter(({ atMs }) => Date.now() - atMs < MAX_AGE_MS)
+      .toSorted((a, b) => b.atMs - a.atMs);
+  }
+
+  get #start(): string {
+    return evidenceKeyStart(this.#shards.keyspace, 0);
+  }
+
+  #ringKey({ kind, name }: Series, range: string): string {
+    return `${this.#start}${range}.${kind}.${name}`;
+  }
+
+  #rejectionsKey(source: string): string {
+    return `${this.#start}rejections.${source}`;
+  }
+
+  async #run<K extends keyof Calls>(kind: K, args: Calls[K]['args']): Promise<Calls[K]['reply']> {
+    const call = JSON.stringify({ kind, start: this.#start, ...args });
+    return (await this.#script.run(0, [partitionLockKey(this.#shards.keyspace, 0)], [call])) as Calls[K]['reply'];
+  }
+}

@@ -1,0 +1,32 @@
+// Snapshots for clients that ask again and again instead of keeping a connection.
+import type { StatusBoard, Watch } from './board.ts';
+import type { Snapshot } from './report.ts';
+
+/** The board listens to other instances only while it has a viewer. */
+const KEEP_WATCHING_MS = 30_000;
+
+/** The returned function resolves with the latest snapshot, or with null when this instance shuts down. */
+export function latestSnapshots(board: Pick<StatusBoard, 'watch'>): () => Promise<Snapshot | null> {
+  let latest: Promise<Snapshot | null> | null = null;
+  let askedMs = 0;
+
+  const follow = async (watch: Watch, first: Promise<Snapshot | null>): Promise<void> => {
+    for (let snapshot = await first; snapshot !== null; snapshot = await watch.next()) {
+      if (performance.now() - askedMs > KEEP_WATCHING_MS) break;
+      latest = Promise.resolve(snapshot);
+    }
+    latest = null;
+    watch.close();
+  };
+
+  return async () => {
+    askedMs = performance.now();
+    if (latest !== null) return latest;
+    const watch = board.watch();
+    if (watch === null) return null;
+    // By the second one, every instance has sent its figures.
+    latest = watch.next().then(() => watch.next());
+    void follow(watch, latest);
+    return latest;
+  };
+}

@@ -1,0 +1,12 @@
+// A store of evidence that keeps nothing, as when Redis is short of memory. Tests of evidence use Redis.
+import type { EvidenceStore } from '../../src/evidence/store.ts';
+
+export const NO_EVIDENCE: EvidenceStore = {
+  addNotes: async () => {},
+  markLost: () => {},
+  addTallies: async () => {},
+  notesOf: async () => ({ notes: [], mayLackSome: true }),
+  lastFailures: async (_subscription, positions) => positions.map(() => null),
+  read: async () => ({ points: [], lastEventMs: null }),
+  rejectionsOf: async () => [],
+};

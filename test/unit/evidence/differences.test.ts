@@ -1,0 +1,74 @@
+// What a timeline shows of a repeated request.
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { differences, MAX_CHANGES } from '../../../src/evidence/differences.ts';
+import { contentDiffers, type NewItem } from '../../../src/items/content.ts';
+import { event } from '../../../stack/events.ts';
+
+const itemOf = (text: string, kind: 'json' | 'string' = 'json'): NewItem => ({
+  content: { kind, text },
+  details: { dedupKey: 'a' },
+});
+const between = (a: string, b: string, kind?: 'string') =>
+  differences(itemOf(a, kind), itemOf(b, kind)).changes.map(({ path, saved, repeated }) => [path, saved, repeated]);
+
+test.each([
+  ['a value', '{"a":{"b":2},"c":1}', '{"c":1, "a":{"b":1}}', [['/a/b', '2', '1']]],
+  [
+    'members that come and go',
+    '{"a/b":1}',
+    '{"c":null}',
+    [
+      ['/a~1b', '1', null],
+      ['/c', null, 'null'],
+    ],
+  ],
+  ['an inserted element', '[1,2,3]', '[1,9,2,3]', [['/1', null, '9']]],
+  [
+    'the last digit of a long id',
+    '[9007199254740993]',
+    '[9007199254740992]',
+    [['/0', '9007199254740993', '9007199254740992']],
+  ],
+  ['a number that became text', '{"a":1,"b":1.0}', '{"a":"1","b":1}', [['/a', '1', '"1"']]],
+])('in JSON: %s', (_what, saved, repeated, expected) => {
+  expect(between(saved, repeated)).toEqual(expected);
+});
+
+test('forms are compared by field, other texts from their first difference', () => {
+  expect(between('name=J%C3%BCrgen&n=1', 'name=J%C3%B6rg&n=1', 'string')).toEqual([['name', 'Jürgen', 'Jörg']]);
+  const [before, after] = [`<a>${'x'.repeat(500)}`, `${'y'.repeat(500)}</a>`];
+  const { changes } = differences(itemOf(`${before}paid${after}`, 'string'), itemOf(`${before}open${after}`, 'string'));
+  expect(changes).toEqual([
+    {
+      in: 'body',
+      path: '',
+      offset: 483,
+      saved: expect.stringMatching(/^x{20}paidy{20}$/),
+      repeated: expect.stringMatching(/^x{20}openy{20}$/),
+    },
+  ]);
+});
+
+test('the result is bounded for two different events, and for deep nesting', () => {
+  const found = differences(itemOf(event(1, 'shop').body), itemOf(event(2, 'shop').body));
+  expect(found.changes).toHaveLength(MAX_CHANGES);
+  expect(found.hasMoreChanges).toBe(true);
+  const [saved = '', repeated = ''] = [1, 2].map((n) => `${'['.repeat(50_000)}${n}${']'.repeat(50_000)}`);
+  expect(between(saved, repeated)).toEqual([
+    [expect.any(String), expect.stringMatching(/^…\[+1\]+…$/), expect.stringMatching(/^…\[+2\]+…$/)],
+  ]);
+});
+
+test('changes are found exactly if the contents differ, and each has two different sides', () => {
+  const json = fc.json({ maxDepth: 3 });
+  fc.assert(
+    fc.property(json, json, json, (common, a, b) => {
+      const [saved, repeated] = [itemOf(`[${common},${a}]`), itemOf(`[${common},${b}]`)];
+      const { changes } = differences(saved, repeated);
+      expect(changes.length > 0).toBe(contentDiffers(repeated, saved));
+      for (const change of changes) expect(change.saved).not.toBe(change.repeated);
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});

@@ -1,0 +1,42 @@
+// A flood costs bounded work and memory, also while the store does not respond.
+import { beforeEach, expect, test, vi } from 'vitest';
+import { Recorder } from '../../../src/evidence/recorder.ts';
+import type { AttemptNote, EvidenceStore, ItemNote, Rejection } from '../../../src/evidence/store.ts';
+import { itemAt } from '../../../src/items/item.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+
+beforeEach(() => useFakeTime());
+const POSITION = { ms: 1, seq: 0, partition: 0 };
+const contentOf = (text: string) => ({ content: { kind: 'json', text } as const, details: {} });
+
+test('while writes hang, notes are dropped, successes first', () => {
+  const sent: ItemNote[] = [];
+  const markLost = vi.fn<EvidenceStore['markLost']>();
+  const addNotes = (notes: readonly ItemNote[]): Promise<void> => new Promise(() => sent.push(...notes));
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes, markLost }, Date.now);
+  for (const result of ['delivered', 'failed']) {
+    for (let n = 0; n < 20_000; n++) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
+    void recorder.writeNotes();
+  }
+  expect(sent).toHaveLength(10_000);
+  expect(markLost).toHaveBeenCalledTimes(15_000);
+});
+
+test('of a flood of differing repeats, few are compared', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  for (let n = 0; n < 1_000; n++) recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
+  await recorder.flush();
+  expect(addNotes.mock.calls.flat(2)).toHaveLength(50);
+});
+
+test('of a flood of rejected webhooks, one is described and all are counted', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const describe = vi.fn<() => Rejection>(() => ({ detail: 'wrong' }) as Rejection);
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  for (let n = 0; n < 1_000; n++) recorder.rejected('shop', 'signature-wrong', describe);
+  await recorder.flush();
+  expect(describe).toHaveBeenCalledOnce();
+  expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ rejection: { count: 1_000 } }] }]]);
+});
