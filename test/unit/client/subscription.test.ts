@@ -177,6 +177,12 @@ test('an item is sent again whether it is finished, parked or waits, and each sa
   expect(await runTo(2, ['resend', 'shop'], 'stderr')).toMatch(/Give NAME, and ids or "all"/);
 });
 
+test('items resend fails for an item that a worker has', async () => {
+  const { id } = deliveries.save('1');
+  await deliveries.take(consumers.get('shop')!, { max: 1, leaseMs: 60_000, waitMs: 0 });
+  expect(await runTo(5, ['resend', 'shop', id])).toMatch(/was not sent again/);
+});
+
 test('without --yes, items seek says what would be skipped, and does nothing', async () => {
   save(1, 2);
   const skipped = await runTo(0, ['seek', 'shop', 'now'], 'stderr');
