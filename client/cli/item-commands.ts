@@ -127,7 +127,7 @@ async function bodyOf(context: Context): Promise<string> {
 }
 
 /** The text of a file, or of standard input for `-`. */
-async function textIn(path: string, signal: AbortSignal): Promise<string> {
+export async function textIn(path: string, signal: AbortSignal): Promise<string> {
   const name = path === '-' ? 'Standard input' : path;
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

@@ -9,6 +9,7 @@ import { importItems } from './import-command.ts';
 import { erase, find, get, post, stats } from './item-commands.ts';
 import { listen } from './listen-command.ts';
 import { Output } from './output.ts';
+import { search } from './search-command.ts';
 import { deliveries, parked, resend, seek, subscriptions } from './subscription-commands.ts';
 import { undoImport } from './undo-command.ts';
 
@@ -19,6 +20,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   post,
   get,
   find,
+  search,
   delete: erase,
   tail,
   stats,

@@ -1,0 +1,112 @@
+// items search: any text in any event.
+import type { EventState, FoundEvent, SearchCall, SearchPage } from '../events.ts';
+import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
+import { textIn } from './item-commands.ts';
+
+const PAGE_EVENTS = 200;
+const CLEAR_LINE = '\r\u001B[K';
+
+export const search: Command = {
+  summary: 'Finds any text in any event, also in the archive. Newest first.',
+  usage: '(TEXT | -) [options]',
+  help: `  TEXT                such as an order number, an e-mail address, an id or JSON; - reads standard input
+  --anywhere          also inside longer numbers and codes. Use it to find a person's data for erasure
+  --source NAME       only events of this source
+  --since TIME        only events from then on, such as 2027-01-31 or 2027-01-31T12:00:00Z
+  --until TIME        only events before then
+  --state STATE       only events that are parked, failing, done, … in a subscription
+  --subscription NAME only events of this subscription
+  --ids               print only the ids
+  --after CURSOR      continue after the cursor that a stopped search has printed`,
+  options: {
+    anywhere: { type: 'boolean', default: false },
+    source: { type: 'string' },
+    since: { type: 'string' },
+    until: { type: 'string' },
+    state: { type: 'string' },
+    subscription: { type: 'string' },
+    ids: { type: 'boolean', default: false },
+    after: { type: 'string' },
+  },
+  deadlineSeconds: 120,
+  async run(context) {
+    const { client, output, signal } = context;
+    const argument = onlyArgument(context, 'TEXT');
+    const text = argument === '-' ? await textIn('-', signal) : argument;
+    if (text.trim() === '') throw new UsageError('The text is empty.');
+    const call = callOf(context);
+    let { cursor } = call;
+    let last: SearchPage | undefined;
+    let found = 0;
+    let isComplete = true;
+    try {
+      for await (const page of client.searchEvents(text, call)) {
+        showProgress('');
+        for (const event of page.events) await print(context, event);
+        for (const { since, until, detail } of page.unreadable) {
+          output.say(`Not searched: some events from ${since ?? 'the beginning'} to ${until}, because ${detail}.`);
+        }
+        if (last?.match === 'whole' && page.match === 'anywhere') {
+          output.say('Not found as a whole number or code. Looking inside longer ones.');
+        }
+        found += page.events.length;
+        isComplete &&= page.unreadable.length === 0;
+        cursor = page.nextCursor ?? undefined;
+        last = page;
+        if (page.reachedAt !== null) showProgress(`${Math.floor(100 * page.progress)} %, back to ${page.reachedAt}`);
+      }
+    } catch (error) {
+      showProgress('');
+      if (cursor !== undefined) output.say(`Stopped. To continue, add: --after=${cursor}`);
+      throw error;
+    }
+    for (const line of conclusionOf(found, isComplete, last)) output.say(line);
+    if (!isComplete) return EXIT.unavailable;
+    return found === 0 ? EXIT.notFound : EXIT.ok;
+  },
+};
+
+function callOf({ values, signal }: Context): SearchCall {
+  const timeIn = (name: string): string | undefined => {
+    const time = textOf(values, name);
+    return time !== undefined && /^\d{4}-\d\d-\d\d$/.test(time) ? `${time}T00:00:00Z` : time;
+  };
+  return {
+    match: values['anywhere'] === true ? 'anywhere' : undefined,
+    source: textOf(values, 'source'),
+    since: timeIn('since'),
+    until: timeIn('until'),
+    state: textOf(values, 'state') as EventState | undefined,
+    subscription: textOf(values, 'subscription'),
+    cursor: textOf(values, 'after'),
+    limit: PAGE_EVENTS,
+    signal,
+  };
+}
+
+function showProgress(text: string): void {
+  if (process.stderr.isTTY) process.stderr.write(CLEAR_LINE + text);
+}
+
+async function print({ output, values }: Context, event: FoundEvent): Promise<void> {
+  if (values['ids'] === true) return output.line(event.id);
+  if (output.isJson) return output.json(event);
+  const { id, createdAt, source, type, deliveries, snippet } = event;
+  const states = deliveries
+    .filter(({ outcome }) => outcome !== 'filtered')
+    .map(
+      ({ subscription, state, outcome, isFailing }) => `${subscription}: ${isFailing ? 'failing' : (outcome ?? state)}`,
+    );
+  const head = [id, createdAt, source, type ?? '', ...states].filter((part) => part !== '').join('  ');
+  await output.line(`${printable(head)}\n    ${printable(snippet.before + snippet.text + snippet.after)}`);
+}
+
+/** Senders write these texts, and a terminal would obey their control characters. */
+const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\uFFFD');
+
+function* conclusionOf(found: number, isComplete: boolean, last: SearchPage | undefined): Generator<string> {
+  const count = found === 0 ? 'No event' : found === 1 ? '1 event' : `${found} events`;
+  yield isComplete ? `${count} found.` : `The search is incomplete. ${count} found in the rest.`;
+  if (last?.match === 'whole') yield 'To look inside longer numbers and codes too, add --anywhere.';
+  if (last?.expiredUntil) yield `Contents up to ${last.expiredUntil} have expired, so they were not searched.`;
+}
