@@ -13,6 +13,7 @@ import { cpuSeconds } from '../cpu.ts';
 import { memoryWithoutLogs } from '../redis-memory.ts';
 import { compared, type Figure } from '../report.ts';
 import type { Scenario } from '../scenario.ts';
+import { searchFigures } from '../search.ts';
 import { pidsOf, type Workshop } from '../workshop.ts';
 
 const SIZES = [20_000, 200_000];
@@ -49,6 +50,7 @@ export const archive: Scenario = {
         { what: 'most MB of the instance', value: peakMegabytes(small.instances[0]!) },
         { what: 'most MB of the archiver', value: peakMegabytes(small.archivers[0]!) },
         await diskFigure(small, size),
+        ...(await searchFigures(small, size)),
       ];
       figures.push(...own.map((figure) => ({ ...figure, what: `${size.toLocaleString('en')} items: ${figure.what}` })));
     }

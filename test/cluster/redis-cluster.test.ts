@@ -1,5 +1,6 @@
 // The service over several Redis masters: everything works as with one, and no shard waits for another.
 import { expect, test } from 'vitest';
+import { ItemsClient } from '../../client/items-client.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectStoredOnce, inParallel, listAll, post, postBatch, expectUnnoticed } from '../support/http-load.ts';
 import { openClusterStack } from '../support/open-stack.ts';
@@ -49,6 +50,17 @@ test('an idempotency key belongs to one item, although its record is usually on 
 
 test('a batch over all shards has a result for each item, in order', async () => {
   expect((await postBatch(stack.url, BATCH))?.map(({ item }) => item?.content)).toEqual(BATCH);
+});
+
+test('lists and searches merge the items of all shards, newest first', async () => {
+  const client = new ItemsClient({ baseUrl: stack.url });
+  const all = (await listAll(stack.url)).toReversed();
+  const { events } = await client.events({ limit: 200 });
+  expect(events.map(({ id }) => id)).toEqual(all.slice(0, Math.max(1, events.length)).map(({ id }) => id));
+  const pages = await Array.fromAsync(client.searchEvents('BATCH 1', { match: 'anywhere', limit: 4 }));
+  const found = pages.flatMap((page) => page.events.map(({ id }) => id));
+  expect(found).toHaveLength(11);
+  expect(found).toEqual(all.filter(({ content }) => String(content).includes('batch 1')).map(({ id }) => id));
 });
 
 test('while a whole shard is silent, the others save; its own items are saved once it is back', async () => {

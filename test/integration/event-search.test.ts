@@ -49,7 +49,7 @@ type Asked = Readonly<Record<string, string | number | undefined>>;
 async function open(times = NO_TIME, subscriptions: readonly Subscription[] = []) {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
-  const consumers = new Map(subscriptions.map((one) => [one.name, one as Consumer]));
+  const consumers = new Map(subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as Consumer]));
   const service = await createTestApp({
     keys: KEYS,
     store: store.items,

@@ -1,0 +1,17 @@
+// Files keep their filters for ever. If this fails, searches would miss items in them: undo the change, or raise TERMS_VERSION.
+import { hash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { FilterWriter } from '../../../src/archive/search-filter.ts';
+import { TERMS_VERSION } from '../../../src/search/terms.ts';
+
+test('the same items give the same filter', () => {
+  const writer = new FilterWriter();
+  const key = { partition: 0, id: '1-0', digest: '', token: '' };
+  const content = String.raw`{"a":"INV-0004711","b":"x\nK7Q2XZ9","c":"evt_3AbCdEfGhIjKlMnOp","d":"%3112345 &#50;2345"}`;
+  writer.add({ ...key, source: 'acme/shop', kind: 'json', content, details: '{"dedupKey":"k-55555"}', original: null });
+  writer.closeBlock();
+  const original = '{"query":"n=%366666","headers":{"x-id":"77777"},"around":["88888","99999"]}';
+  writer.add({ ...key, source: 'form', kind: 'string', content: 'a=ab12cd+1234', details: null, original });
+  writer.closeBlock();
+  expect([TERMS_VERSION, hash('sha256', writer.finish()).slice(0, 16)]).toEqual([1, 'c222b4033c996afa']);
+});
