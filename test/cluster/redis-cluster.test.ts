@@ -60,7 +60,7 @@ test('lists and searches merge the items of all shards, newest first', async () 
   const pages = await Array.fromAsync(client.searchEvents('BATCH 1', { match: 'anywhere', limit: 4 }));
   const found = pages.flatMap((page) => page.events.map(({ id }) => id));
   expect(found).toHaveLength(11);
-  expect(found).toEqual(all.filter(({ content }) => String(content).includes('batch 1')).map(({ id }) => id));
+  expect(found).toEqual(all.filter(({ content }) => content.includes('batch 1')).map(({ id }) => id));
 });
 
 test('while a whole shard is silent, the others save; its own items are saved once it is back', async () => {

@@ -60,7 +60,7 @@ async function open(times = NO_TIME, subscriptions: readonly Subscription[] = []
   atEnd(() => service.app.close());
   const page = async (asked: Asked = {}, space = ''): Promise<EventPage> => {
     const given = Object.entries(asked).filter(([, value]) => value !== undefined);
-    const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
+    const query = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]));
     const response = await service.get(`/v1/events?${query.toString()}`, keyOf(space));
     expect(response.statusCode, response.body).toBe(200);
     return response.json();
@@ -93,6 +93,8 @@ async function follow<P extends EventPage | SearchPage>(read: (cursor: string | 
 const positionOf = (id: string | undefined): ItemPosition => parseItemId(id ?? '') as ItemPosition;
 const mixed = (first: number, count: number): SaveCommand[] =>
   Array.from({ length: count }, (_, i) => webhook(first + i, { space: i % 4 === 0 ? 'acme' : '' }));
+const ofShop = (first: number, count: number) =>
+  Array.from({ length: count }, (_, i) => webhook(first + i, { source: 'shop' }));
 const atOnce = async (): Promise<void> => {};
 
 test.each(['in Redis', 'partly in the archive'])('lists and searches equal a plain scan, %s', async (where) => {
@@ -279,8 +281,6 @@ test('events are listed by their state, and a space sees only its own subscripti
   const { store, service, archiver, save, list, search } = await open(NO_TIME, [billing, theirs]);
   const { deliveries } = store;
   await deliveries.create(theirs);
-  const ofShop = (first: number, count: number) =>
-    Array.from({ length: count }, (_, i) => webhook(first + i, { source: 'shop' }));
   await save(ofShop(0, 70));
   const settled: Record<string, string[]> = { parked: [], failing: [], done: [] };
   for (let n = 0; n < 70;) {
