@@ -66,7 +66,7 @@ const searchPage = z.strictObject({
   archiveBytes: described(z.int().nullable(), 'What this page has read of the archive. Null for API keys in a space.'),
   expiredUntil: described(
     time.nullable(),
-    'On the last page, if contents have expired and could not be searched: when the newest of them was saved. Null for API keys in a space.',
+    'On the last page, if contents have expired and could not be searched: when the newest of them was saved.',
   ),
   ...pageMembers,
 });

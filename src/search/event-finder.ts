@@ -1,6 +1,7 @@
 // Reads pages of events for all lists and searches of an instance, in limited time, and only a few at once.
 import pLimit, { type LimitFunction } from 'p-limit';
 import { Body } from '../items/body/body.ts';
+import type { JsonValue } from '../items/body/json-value.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import type { Item } from '../items/item.ts';
 import type { ItemStore, StreamPosition } from '../items/ports.ts';
@@ -54,6 +55,7 @@ export const PAGE_TIMES = { emptyMs: 1_000, startedMs: 400 };
 
 const LISTS = { atOnce: 4, waiting: 64 };
 const SEARCHES = { atOnce: 2, waiting: 16 };
+const MAX_MEMBERS = 1_000;
 const MAX_SEQ = 10 ** 15 - 1;
 
 const positionBefore = ({ ms, seq }: StreamPosition): StreamPosition =>
@@ -90,7 +92,8 @@ export class EventFinder {
     for (const [i, item] of items.entries()) {
       await this.#pace();
       const body = Body.ofItem(item);
-      const type = eventTypeOf(item, body.members);
+      const members = membersOf(body);
+      const type = eventTypeOf(item, members);
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
@@ -98,7 +101,7 @@ export class EventFinder {
         type,
         dedupKey: item.details.dedupKey ?? null,
         sizeBytes: body.utf8.length,
-        preview: previewOf(item.content.text, body.members, type),
+        preview: previewOf(item.content.text, members, type),
         deliveries: (states[i] ?? []).map(({ subscription, state, outcome, isFailing }) => ({
           subscription,
           state,
@@ -145,6 +148,12 @@ export class EventFinder {
     if (state === 'failing' || state === 'parked') return scanTroubled(this.#store, chosen, state);
     return scanInState(this.log.scan, chosen, state);
   }
+}
+
+/** Null for an object with so many members that looking through them would keep saves waiting. */
+function membersOf({ members }: Body): JsonValue | null {
+  const isHuge = members !== null && !members.isList && (members.outline.parts?.length ?? Infinity) > MAX_MEMBERS;
+  return isHuge ? null : members;
 }
 
 /** They let the archive skip blocks of other sources and spaces. Nearly all blocks have items without a space. */

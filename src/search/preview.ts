@@ -12,16 +12,20 @@ const TELLING = [
 const MIN_MEMBERS = 3;
 const MAX_LEVELS = 4;
 const MAX_LOOKED_AT = 400;
+/** Listing the members of a larger part would keep saves waiting. */
+const MAX_PART_BYTES = 131_072;
 const MAX_VALUE_LENGTH = 60;
 const MAX_LENGTH = 160;
 
-type Member = { readonly name: string; readonly value: JsonValue };
+type Member = { readonly name: string; readonly value: JsonValue; readonly isInList: boolean };
 
 /** `members` are those of the content, if it has any. `type` is shown elsewhere. */
 export function previewOf(text: string, members: JsonValue | null, type: string | null): string {
   const scalars = members === null ? [] : scalarsIn(members);
   const isShown = ({ value }: Member): boolean => value.scalar !== '' && value.scalar !== type;
-  const telling = TELLING.flatMap((kind) => scalars.find((member) => kind.test(member.name) && isShown(member)) ?? []);
+  // The title or amount in a list is that of one line, not of the event.
+  const own = members?.isList === true ? scalars : scalars.filter(({ isInList }) => !isInList);
+  const telling = TELLING.flatMap((kind) => own.find((member) => kind.test(member.name) && isShown(member)) ?? []);
   const shown = new Set(telling);
   for (const member of scalars) if (shown.size < MIN_MEMBERS && isShown(member)) shown.add(member);
   const parts = [...shown].map(({ name, value }) => `${name}: ${shortened(textOf(value), MAX_VALUE_LENGTH)}`);
@@ -34,14 +38,18 @@ const textOf = (value: JsonValue): string => (value.isString ? (value.scalar ?? 
 /** The outer ones first. Of a list, only the first element counts. */
 function scalarsIn(outermost: JsonValue): Member[] {
   const scalars: Member[] = [];
-  let containers = [outermost];
+  let containers: Member[] = [{ name: '', value: outermost, isInList: false }];
   for (let level = 0; level < MAX_LEVELS && scalars.length < MAX_LOOKED_AT; level++) {
-    const objects = containers.flatMap((value) => (value.isList ? value.firstElements(1) : [value]));
-    const members = objects.flatMap((value) => value.members).slice(0, MAX_LOOKED_AT);
-    for (const [name, value] of members) if (!value.isContainer && !value.isNull) scalars.push({ name, value });
-    containers = members.map(([, value]) => value).filter(({ isContainer }) => isContainer);
+    const members = containers.flatMap(membersOf).slice(0, MAX_LOOKED_AT);
+    scalars.push(...members.filter(({ value }) => !value.isContainer && !value.isNull));
+    containers = members.filter(({ value }) => value.isContainer && value.bytes.length <= MAX_PART_BYTES);
   }
   return scalars;
+}
+
+function membersOf({ value: container, isInList }: Member): Member[] {
+  const [object] = container.isList ? container.firstElements(1) : [container];
+  return (object?.members ?? []).map(([name, value]) => ({ name, value, isInList: isInList || container.isList }));
 }
 
 function shortened(text: string, length: number): string {

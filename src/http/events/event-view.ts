@@ -60,17 +60,17 @@ export function positionsIn(
 /** All events after this time have been looked at. */
 export const reachedMsOf = (rest: readonly StreamPosition[]): number => Math.max(...rest.map(({ ms }) => ms));
 
-export const timeText = (ms: number): string => new Date(ms).toISOString();
-
 /** A space gets whole hours, because the exact times would show when others saved. */
+export const timeFor = (space: string, ms: number, round = Math.ceil): string =>
+  new Date(space === '' ? ms : round(ms / HOUR_MS) * HOUR_MS).toISOString();
+
+/** How far a page got, and what it lacks. */
 export function extentOf({ rest, unreadable }: Pick<EventPage, 'rest' | 'unreadable'>, space: string) {
-  const rounded = (ms: number, round: (hours: number) => number): string =>
-    timeText(space === '' ? ms : round(ms / HOUR_MS) * HOUR_MS);
   return {
-    reachedAt: rest && rounded(reachedMsOf(rest), Math.ceil),
+    reachedAt: rest && timeFor(space, reachedMsOf(rest)),
     unreadable: unreadable.map(({ sinceMs, untilMs, detail }) => ({
-      since: sinceMs === 0 ? null : rounded(sinceMs, Math.floor),
-      until: rounded(untilMs, Math.ceil),
+      since: sinceMs === 0 ? null : timeFor(space, sinceMs, Math.floor),
+      until: timeFor(space, untilMs),
       detail,
     })),
   };

@@ -9,7 +9,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { type Cursors, cursorsFor } from '../request/cursors.ts';
 import { readBody } from '../subscriptions/subscription-bodies.ts';
 import { type EventSearch, eventSearchBody } from './event-requests.ts';
-import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeText } from './event-view.ts';
+import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeFor } from './event-view.ts';
 
 const SEARCH = {
   config: { scope: 'items:read' as const, statusCodes: [200, 400, 401, 403, 404, 413, 415, 422, 429, 500, 503] },
@@ -86,7 +86,7 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     match: query.match,
     progress: page.rest === null ? 1 : await progressOf(deps, filter, reachedMsOf(page.rest), covered),
     archiveBytes: space === '' ? page.archiveBytes : null,
-    expiredUntil: lacksExpired && space === '' ? timeText(expiredMs) : null,
+    expiredUntil: lacksExpired ? timeFor(space, expiredMs) : null,
     ...extentOf(page, space),
   };
 }

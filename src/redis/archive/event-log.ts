@@ -82,9 +82,11 @@ export class RedisEventLog implements EventLog {
       const steps = isAfter(last, inFiles)
         ? [await this.#stepInLog(partition, { after: latest(left.after, inFiles), last }, count, options)]
         : this.#stepsInArchive(partition, left, trimmed, options);
-      count = Math.min(ENTRIES_PER_READ.most, 2 * count);
       for await (const { last: rest, ...slice } of steps) {
         last = rest;
+        // Redis copies all entries that are asked for, also if only few of them fit into the reply.
+        count =
+          slice.covered < count ? Math.max(1, Math.floor(slice.covered)) : Math.min(ENTRIES_PER_READ.most, 2 * count);
         // The id before one with the sequence 0 has a number that no cursor holds.
         const { ms, seq } = positionOf(last, partition);
         yield { ...slice, before: idBefore(`${ms + 1}-0`) === last ? { ms: ms + 1, seq: 0 } : justAfter({ ms, seq }) };

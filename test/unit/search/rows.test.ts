@@ -39,6 +39,7 @@ test('the preview of an order has its number, also where that is nested', () => 
 test.each([
   ['{"type":"a","x":null,"y":"","big":12345678901234567890,"z":[{"p":1.50}]}', 'big: 12345678901234567890 · p: 1.50'],
   ['name=J%C3%BCrgen+M&n=2', 'name: Jürgen M · n: 2'],
+  ['{"lines":[{"title":"VAT"}],"a":1,"b":2,"total":5}', 'total: 5 · a: 1 · b: 2'],
   ['two\n  lines', 'two lines'],
   ['[1,2]', '[1,2]'],
   ['x '.repeat(500), `${'x '.repeat(79)}x…`],

@@ -1,0 +1,63 @@
+// Searches leave the instance to saves: they rest, end in time, and only a few run at once.
+import { expect, test } from 'vitest';
+import { NO_DETAILS } from '../../../src/items/content.ts';
+import { itemAt } from '../../../src/items/item.ts';
+import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
+import type { EventLog } from '../../../src/search/event-log.ts';
+import { Query } from '../../../src/search/query.ts';
+
+const END = { ms: 10 ** 12, seq: 0 };
+const SEARCH: PageRequest = {
+  filter: { space: '' },
+  visible: null,
+  query: new Query('absent', 'whole'),
+  before: [END],
+  limit: 50,
+  isWanted: () => true,
+};
+const NEVER = { emptyMs: Infinity, startedMs: Infinity };
+
+/** Its log has no end, and responds without leaving the event loop unless `beforeRead` does. */
+function finderOf(times: typeof NEVER, beforeRead = async (): Promise<void> => {}): EventFinder {
+  const scan: EventLog['scan'] = async function* ({ partition, before }, { keeps }) {
+    for (let ms = before.ms - 1; ; ms--) {
+      await beforeRead();
+      const at = { ms, seq: 0, partition };
+      const item = itemAt(at, { content: { kind: 'string', text: 'other' }, details: NO_DETAILS }, 'shop');
+      yield { items: (await keeps(item)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
+    }
+  };
+  const log = { scan, ends: async () => [END], expiredUntilMs: async () => null };
+  return new EventFinder(log, { find: async () => null }, times);
+}
+
+test('other work gets turns during a search, which ends when its client is gone', async () => {
+  let turns = 0;
+  const count = (): void => void (++turns < 20 && setImmediate(count));
+  setImmediate(count);
+  let reads = 0;
+  await finderOf(NEVER).page({ ...SEARCH, isWanted: () => turns < 20 && ++reads < 1_000_000 });
+  expect(turns).toBe(20);
+});
+
+test('a page without results ends when its time is up, and has got further', async () => {
+  const { events, rest } = await finderOf({ emptyMs: 0, startedMs: Infinity }).page(SEARCH);
+  expect([events, rest]).toEqual([[], [{ ms: END.ms - 1, seq: 0, partition: 0 }]]);
+});
+
+test('two searches run at once, too many are rejected, and lists do not wait for them', async () => {
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
+  let reading = 0;
+  const finder = finderOf({ emptyMs: 0, startedMs: 0 }, async () => {
+    if (++reading <= 2) await gate;
+  });
+  const searches = Array.from({ length: 2 }, () => finder.page(SEARCH));
+  await expect.poll(() => reading).toBe(2);
+  searches.push(...Array.from({ length: 16 }, () => finder.page(SEARCH)));
+  await expect(finder.page(SEARCH)).rejects.toMatchObject({ code: 'overloaded' });
+  const { query: _, ...list } = SEARCH;
+  expect((await finder.page(list)).events).toHaveLength(1);
+  expect(reading).toBe(3);
+  open();
+  await Promise.all(searches);
+});
