@@ -123,7 +123,7 @@ describe('for any text', () => {
     fc.assert(
       fc.asyncProperty(withPart, async ({ text, part }) => {
         expect(await find(part, text, 'anywhere')).not.toBeNull();
-        if (new Query(part, 'whole').match === 'anywhere') expect(await find(part, text)).not.toBeNull();
+        expect(new Query(part, 'whole').match === 'whole' || (await find(part, text)) !== null).toBe(true);
       }),
       RUNS,
     ));
