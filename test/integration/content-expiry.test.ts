@@ -1,7 +1,7 @@
 // CONTENT_RETENTION removes old contents only, and duplicates are still recognised.
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
-import { expect, inject, test } from 'vitest';
+import { expect, inject, test, vi } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { expiredItemAt, formatItemId } from '../../src/items/item.ts';
 import type { ListCursor } from '../../src/items/ports.ts';
@@ -74,6 +74,15 @@ test('an instance whose clock is ahead removes nothing too soon', async () => {
     Date.now = ours;
   }
   expect(await own.items.counts()).toMatchObject({ stored: 1, expired: 0 });
+});
+
+test('a Redis whose clock is ahead removes nothing too soon', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  await saveAged(redis, keyspace, 'kept', 2 * DAY_MS);
+  const nowMs = Date.now();
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(nowMs - 100 * DAY_MS);
+  await new ContentExpiry(onlyShard(redis, keyspace), DAY_MS).expireSome();
+  expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
 });
 
 test('an instance removes contents by itself, and reads by id, by content and in listings report it', async () => {

@@ -1,8 +1,9 @@
 // The Redlock lock of each content, with a real Redis. Others hold locks with the plain library.
 import { randomUUID } from 'node:crypto';
-import { expect, inject, test } from 'vitest';
+import { expect, inject, test, vi } from 'vitest';
 import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
+import { ContentLocks } from '../../src/redis/save/content-locks.ts';
 import { type Probe, RedisSaveStore } from '../../src/redis/save/save-store.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { post } from '../support/http-load.ts';
@@ -112,7 +113,8 @@ test('each content has its own key, which expires, and each acquisition its own 
     [value, null, value],
   ]);
   expect(held[0]?.[0]).not.toBe(held[1]?.[0]);
-  expect(lifetimes).not.toContain(-1);
+  // A killed instance blocks the content for so long. -1 is a key without an end.
+  expect(lifetimes.filter((ms) => ms === -1 || ms > 1_500)).toEqual([]);
 });
 
 test.each([
@@ -155,4 +157,20 @@ test('while a partition of a cluster moves, a commit saves the items of the othe
   await redis.del(partitionLockKey(keyspace, 2));
   const after = await script.commit(commands);
   expect(after.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'saved' : 'duplicate')));
+});
+
+test('a lock that Redis does not give is not taken for one that somebody holds', async () => {
+  const cut = redis.duplicate({ lazyConnect: true });
+  cut.disconnect();
+  const locks = await new ContentLocks(1_000, { lockAttempted() {} }).acquire(cut, [['a']]);
+  expect(locks.get('a')).toMatchObject({ outcome: 'unavailable' });
+});
+
+test('a held lock is asked for once, because a retry would hold up the whole commit', async () => {
+  const { commit, keyspace } = ownStore();
+  await lockItem(redis, keyspace, identityOfContent('held'));
+  using calls = vi.spyOn(redis, 'evalsha');
+  expect(await commit('held')).toEqual(['busy']);
+  // Redlock asks, and releases what it may have got. The third is the save script, which may have to be loaded first.
+  expect(calls.mock.calls.length).toBeLessThanOrEqual(4);
 });

@@ -1,10 +1,22 @@
 // Erasing: index and log stay consistent, and the replicas confirm it.
+import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import type { ServiceFailure } from '../../src/items/errors.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
-import { indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
-import { accessTo, command, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
+import {
+  accessTo,
+  command,
+  expire,
+  onlyShard,
+  openTestStore,
+  recordingObservers,
+  redisAtMaster,
+  saved,
+  singleShard,
+} from '../support/open-store.ts';
 import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 
 const store = await openTestStore();
@@ -57,6 +69,39 @@ test('an index entry for another item is an error, and nothing is erased', async
   await expect(store.erasure.erase(position)).rejects.toThrow(/index does not name/);
   expect(await store.items.find(position)).not.toBeNull();
   expect(await indexed(what)).toBe('1-1');
+});
+
+const eraseUnknown = () => store.erasure.erase({ ms: 1, seq: 0, partition: 0 });
+
+test('200 erasures can wait, and each makes room when it ends', async () => {
+  const results = await Promise.allSettled(Array.from({ length: 201 }, eraseUnknown));
+  expect(results.at(-1)).toMatchObject({ reason: { code: 'overloaded' } });
+  expect(await eraseUnknown()).toBe('absent');
+});
+
+test('an id of a partition that does not exist leaves no key behind', async () => {
+  const partition = store.keyspace.partitions;
+  expect(await store.erasure.erase({ ms: 1, seq: 0, partition })).toBe('absent');
+  expect(await redis.exists(countsKey(store.keyspace, partition))).toBe(0);
+});
+
+test('an item that never existed is absent, also after an attempt that was not confirmed', async () => {
+  const { commits, ...rest } = onlyShard(redis, store.keyspace).shardOf(0);
+  const doubts = ['short_wait' as const];
+  const ackRule = () => ({ commands: [], judge: () => doubts.pop() ?? null });
+  const shards = singleShard({ ...rest, commits: { ...commits, ackRule } }, store.keyspace);
+  const deps = { shards, observer: recordingObservers([]), deadlineMs: 600_000, trimmedKeys: async () => [] };
+  expect(await new RedisItemErasure(deps).erase({ ms: 1, seq: 0, partition: 0 })).toBe('absent');
+});
+
+test('expired items are erased from every bucket of the index', async () => {
+  await using own = await openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 17 } });
+  const commands = Array.from({ length: 200 }, (_, n) => command(`expired ${n}`));
+  const byBucket = new Map(commands.map((one) => [placeOf(own.keyspace, one.identity).bucket, one]));
+  const positions = await saved(own, ...byBucket.values());
+  await expire(redis, own.keyspace, -60_000);
+  expect(positions).toHaveLength(17);
+  for (const position of positions) expect(await own.erasure.erase(position)).toBe('erased');
 });
 
 test('concurrent saves and erasures of one content leave an item with its index entry, or neither', async () => {

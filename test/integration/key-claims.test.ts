@@ -1,13 +1,16 @@
 // In a cluster, an idempotency key belongs to one item before the item is saved.
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
+import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import type { AckRule } from '../../src/redis/confirm/acknowledgement.ts';
 import { newRecordsKey, partitionOfToken, recordKey } from '../../src/redis/data/keys.ts';
 import { KeyClaims } from '../../src/redis/save/key-claims.ts';
 import type { Shard } from '../../src/redis/data/shards.ts';
+import { atEnd } from '../support/ending.ts';
 import { identityOfContent } from '../support/new-item.ts';
 import { onlyShard, redisAtMaster, singleShard } from '../support/open-store.ts';
+import { RedisServer } from '../support/redis-server.ts';
 
 const SPACE = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 1 };
 const OBSERVER = { acknowledged: () => {}, unconfirmed: () => {} };
@@ -71,4 +74,45 @@ test('claims wait for those under way, because each WAIT blocks the connection o
   }
   expect(await Promise.all(claimed)).not.toContain(false);
   expect(most).toBe(1);
+});
+
+const tooLate: AckRule = () => ({ commands: [], judge: () => 'short_wait' });
+
+test('a claim that the replicas do not confirm fails', async () => {
+  const { commits, ...rest } = onlyShard(redis, SPACE).all[0] as Shard;
+  const late = new KeyClaims(singleShard({ ...rest, commits: { ...commits, ackRule: tooLate } }, SPACE), OBSERVER);
+  const claimed = late.claim({ token: randomUUID(), identity: identityOfContent('item'), deadlineMs: 0 });
+  await expect(claimed).rejects.toMatchObject({ code: 'not-replicated' });
+});
+
+test('10,000 claims can wait, and each makes room when it ends', async () => {
+  const results = await Promise.allSettled(Array.from({ length: 10_001 }, () => claim('the-same-key', 'item')));
+  expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'overloaded' } }]);
+  expect(await claim('the-same-key', 'item')).toBe(true);
+});
+
+async function claimsAtOwnRedis() {
+  const server = await RedisServer.started();
+  const own = new Redis(server.url, { protocol: 2, maxRetriesPerRequest: null }).on('error', () => {});
+  atEnd(() => own.disconnect());
+  await own.ping();
+  return { own, by: new KeyClaims(onlyShard(own, SPACE), OBSERVER) };
+}
+
+test('a known key is written again, because WAIT confirms nothing without a write', async () => {
+  const { own, by } = await claimsAtOwnRedis();
+  const changes = async () => Number(/rdb_changes_since_last_save:(\d+)/.exec(await own.info('persistence'))?.[1]);
+  await claim('known', 'item', by);
+  const before = await changes();
+  await claim('known', 'item', by);
+  expect(await changes()).toBeGreaterThan(before);
+});
+
+test('a full Redis knows its keys, and refuses a new one without a retry', async () => {
+  const { own, by } = await claimsAtOwnRedis();
+  await claim('known', 'item', by);
+  await own.config('SET', 'maxmemory', '1');
+  expect([await claim('known', 'item', by), await claim('known', 'another', by)]).toEqual([true, false]);
+  const endless = { token: 'new-key', identity: identityOfContent('item'), deadlineMs: Infinity };
+  await expect(by.claim(endless)).rejects.toMatchObject({ code: 'storage-full' });
 });

@@ -1,9 +1,10 @@
 // The Helm chart in ops/kubernetes. test/slow/kubernetes.test.ts installs it.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
+import { parse } from 'yaml';
+import { hasHelm, type Manifest, manifestsOf } from '../support/helm.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -20,21 +21,6 @@ const OPTIONS = {
   'with an archive on a volume': { settings: { ARCHIVE_URL: '/archive' }, archiveClaim: 'shared' },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
   'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
-};
-
-function hasHelm(): boolean {
-  try {
-    execFileSync('helm', ['version'], { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-type Manifest = {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly metadata: { readonly name: string };
 };
 
 /** The packages with the schemas of each API group. */
@@ -79,15 +65,6 @@ function typeFaultsOf(manifests: readonly Manifest[]): string {
 }
 
 const namesOf = (some: readonly Manifest[]): string[] => some.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
-
-function manifestsOf(values: object): Manifest[] {
-  const text = execFileSync('helm', ['template', 'items', join(ROOT, 'ops/kubernetes'), '--values', '-'], {
-    input: JSON.stringify(values),
-    encoding: 'utf8',
-    stdio: ['pipe', 'pipe', 'ignore'],
-  });
-  return parseAllDocuments(text).flatMap((document) => (document.toJS() as Manifest | null) ?? []);
-}
 
 test.skipIf(!hasHelm()).each(Object.entries(OPTIONS))('all manifests are valid, %s (needs helm)', async (_, values) => {
   const manifests = manifestsOf(values);

@@ -3,11 +3,19 @@ import { beforeEach, expect, test } from 'vitest';
 import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { requestToken } from '../../src/items/request-token.ts';
-import { recordKey, recordKeyInSet } from '../../src/redis/data/keys.ts';
+import {
+  IMPORTING,
+  partitionLockKey,
+  recordKey,
+  recordKeyInSet,
+  setLockKey,
+  StoredKeyspace,
+} from '../../src/redis/data/keys.ts';
+import { StoredData } from '../../src/redis/data/stored-data.ts';
 import { spreadRecords } from '../../src/reshard/import-set.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
-import { command, confirmed, openUncheckedStore, type TestStore } from '../support/open-store.ts';
+import { command, confirmed, onlyShard, openUncheckedStore, type TestStore } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
 
 const FORMER = { version: '2', partitions: '16', buckets: '2048' };
@@ -147,4 +155,28 @@ test('after a restore of data with another layout, an instance saves nothing, an
   expect(await checked(store)).toEqual({
     refusal: expect.stringMatching(/was replaced, and now has 16 partitions .* instead of 12/),
   });
+});
+
+test.each([
+  ['whose items have moved to a cluster', setLockKey({ prefix: '' }), 'set REDIS_CLUSTER'],
+  ['whose items are still being imported', partitionLockKey({ prefix: '' }, 1), 'set REDIS_SENTINELS'],
+])('an instance does not start with a Redis %s', async (_, key, advice) => {
+  await ask('SET', key, IMPORTING);
+  await using store = open();
+  expect(await checked(store)).toEqual({ refusal: expect.stringContaining(advice) });
+  expect(await ask('KEYS', '*')).toEqual([key]);
+});
+
+test('no layout is written while some partitions do not respond, because they could have one', async () => {
+  const client = new Redis(redis.url, { protocol: 2 });
+  const keyspace = new StoredKeyspace('');
+  const all = onlyShard(client, keyspace);
+  function shardOf(partition: number) {
+    if (partition === 2) throw new Error('CLUSTERDOWN');
+    return all.shardOf(partition);
+  }
+  const options = { keyspace, whenEmpty: OTHER, kind: 'cluster', loss: null, notice() {} } as const;
+  const check = new StoredData({ ...options, shards: { ...all, shardOf } }).check();
+  await expect(check.finally(() => client.disconnect())).rejects.toThrow('some partitions do not respond');
+  expect(await ask('KEYS', '*')).toEqual([]);
 });

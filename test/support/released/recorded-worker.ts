@@ -1,4 +1,6 @@
 // A worker of one subscription that records where each item stands, for the ledger of a release.
+import type { ItemDelivery } from '../../../client/contract.ts';
+import { waitFor } from '../../../stack/wait.ts';
 import type { Caller } from './caller.ts';
 import type { OrderQueue, Progress, SavedItem, SavedSubscription } from './ledger.ts';
 
@@ -8,11 +10,12 @@ export type Delivered = { readonly receipt: string; readonly attempt: number; re
 const LONG_LEASE_SECONDS = 43_200;
 const LONG_PAUSE_SECONDS = 2_592_000;
 /** Of leases and pauses that have ended when the data is archived. Nothing may be taken after they begin. */
-export const SHORT_SECONDS = 1;
+const SHORT_SECONDS = 1;
 const MAX_EMPTY_PULLS = 5;
 
 export class RecordedWorker {
   readonly path: string;
+  readonly #subscription: string;
   readonly #callerName: string;
   readonly #caller: Caller;
   readonly #items = new Map<string, Progress>();
@@ -21,6 +24,7 @@ export class RecordedWorker {
 
   constructor(subscription: string, callerName: string, caller: Caller) {
     this.path = `/v1/subscriptions/${subscription}`;
+    this.#subscription = subscription;
     this.#callerName = callerName;
     this.#caller = caller;
   }
@@ -81,6 +85,18 @@ export class RecordedWorker {
     await this.park(some);
     for (const { item } of some) await operator.delete(`${this.path}/parked/${item.id}`);
     this.#record(some, () => ({ state: 'dropped' }));
+  }
+
+  /** Waits until the short leases and pauses have ended. It takes nothing. */
+  async untilDue(reader: Caller): Promise<void> {
+    for (const [id, progress] of this.#items) {
+      if (progress.state !== 'due' || progress.attempt === 1) continue;
+      const { deliveries } = await reader.get<{ deliveries: ItemDelivery[] }>(`/v1/items/${id}/deliveries`);
+      const delivery = deliveries.find(({ subscription }) => subscription === this.#subscription);
+      if (delivery === undefined) throw new Error(`${this.path} does not know ${id}`);
+      const { dueAt } = delivery;
+      await waitFor(() => dueAt === null || Date.now() > Date.parse(dueAt), { what: `${id} did not become due` });
+    }
   }
 
   /** Records that an item was erased. */

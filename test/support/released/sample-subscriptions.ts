@@ -1,15 +1,13 @@
 // Works on the subscriptions of keys-folder.ts until they have items in every state.
-import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../../../stack/wait.ts';
 import type { Caller } from './caller.ts';
 import { type Configured, itemsOfWebhooks, type Ledger, type SavedItem } from './ledger.ts';
-import { type Delivered, RecordedWorker, SHORT_SECONDS } from './recorded-worker.ts';
+import { type Delivered, RecordedWorker } from './recorded-worker.ts';
 import { saveBatch } from './samples.ts';
 
 /** Order keys of each type, as JSON. A later release must find the queue of each from a new item. */
 const LEASED_ORDERS = ['"leased"', '17', '19.99', '9007199254740993', '"müller 😀"'];
 const STEPS = 4;
-/** Keeps the time of a seek apart from the ids before and after it. */
-const SEEK_GAP_MS = 50;
 
 type Saved = Pick<Ledger, 'items'> & Pick<Configured, 'spaces' | 'webhooks'>;
 
@@ -20,9 +18,10 @@ export async function workSubscriptions(callerOf: (name: string) => Caller, { it
   const events = itemsOfWebhooks(webhooks);
 
   const late = workerOf('late');
-  await sleep(SEEK_GAP_MS);
+  // The ids before and after the seek have another time than it has.
+  await untilNextMillisecond();
   await main.post(`${late.path}/seek`, { to: 'now' });
-  await sleep(SEEK_GAP_MS);
+  await untilNextMillisecond();
 
   const [work, ordered, continuing] = [workerOf('work', 'worker'), workerOf('ordered'), workerOf('continuing')];
   const { jobs, erased } = await workOnJobs(work, main);
@@ -51,7 +50,7 @@ export async function workSubscriptions(callerOf: (name: string) => Caller, { it
   await acme.park(await acme.take(1));
   await acme.take(1);
 
-  await sleep(2_000 * SHORT_SECONDS);
+  for (const worker of [work, ordered]) await worker.untilDue(main);
   const subscriptions = {
     everything: everything.ledger(),
     late: late.ledger(),
@@ -65,6 +64,12 @@ export async function workSubscriptions(callerOf: (name: string) => Caller, { it
   return { subscriptions, saved, erased };
 }
 
+/** Redis runs on this machine, and has the same clock. */
+async function untilNextMillisecond(): Promise<void> {
+  const nowMs = Date.now();
+  await waitFor(() => Date.now() > nowMs, { what: 'the clock did not go on' });
+}
+
 /** Every state that an item without an order key can have. */
 async function workOnJobs(work: RecordedWorker, main: Caller) {
   const jobs = await saveBatch(main, {
@@ -76,7 +81,7 @@ async function workOnJobs(work: RecordedWorker, main: Caller) {
   // These fail twice.
   const failing = await work.take(2);
   await work.retrySoon(failing);
-  await sleep(2_000 * SHORT_SECONDS);
+  await work.untilDue(main);
   await work.park(await work.take(2));
   await work.park(await work.take(3));
   await work.parkAndDrop(await work.take(1), main);

@@ -1,26 +1,78 @@
-// Subscriptions whose name belongs to another space.
+// The subscriptions of an instance: which of the file it uses, and the gauges of their backlog.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 import type { Config } from '../../../src/process/config.ts';
 import { openSubscriptions } from '../../../src/process/open-subscriptions.ts';
 import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { readSeries } from '../../support/metrics-text.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
-test('a subscription whose space was changed is left out, and the log says why', async () => {
+function open(subscriptions: object, deliveries: MemoryDeliveries) {
   const SUBSCRIPTIONS_FILE = join(temporaryFolder('subscriptions'), 'subscriptions.json');
-  writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions: { moved: { space: 'acme' }, other: {} } }));
-  const deliveries = new MemoryDeliveries();
-  await deliveries.create({ name: 'moved', from: 'now' });
+  const write = (next: object) => writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions: next }));
+  write(subscriptions);
   const lines: string[] = [];
   const logger = createLogger('info', { write: (line: string) => void lines.push(line) });
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
   const opened = openSubscriptions({ SUBSCRIPTIONS_FILE } as Config, deliveries, { metrics, logger });
   atEnd(() => opened.stop());
+  async function gauges(): Promise<Record<string, number>> {
+    const series = readSeries(await metrics.registry.metrics());
+    return Object.fromEntries([...series].filter(([name]) => name.includes('subscription="')));
+  }
+  return { opened, lines, write, gauges };
+}
+
+test('a subscription whose space was changed is left out, and the log says why', async () => {
+  const deliveries = new MemoryDeliveries();
+  await deliveries.create({ name: 'moved', from: 'now' });
+  const { opened, lines } = open({ moved: { space: 'acme' }, other: {} }, deliveries);
   await expect.poll(() => [...opened.entries().keys()]).toEqual(['other']);
   expect(lines.join('')).toMatch(/"subscription":"moved".*belong to another space/);
+});
+
+test('an order key is refused by a store that cannot keep the order', () => {
+  const deliveries = new MemoryDeliveries();
+  deliveries.supportsOrderKeys = false;
+  expect(() => open({ ordered: { orderKey: 'body:/id' } }, deliveries)).toThrow('ordered.orderKey: needs Redis with');
+});
+
+test('a subscription is created as soon as the store responds, without a worker', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  deliveries.isDown = true;
+  open({ early: {} }, deliveries);
+  await vi.advanceTimersByTimeAsync(1);
+  deliveries.isDown = false;
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect([...deliveries.known.keys()]).toEqual(['early']);
+});
+
+test('the gauges show the backlog of each subscription, until it leaves the file', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  const [first] = ['1', '2', '3'].map((text) => deliveries.save(text));
+  await deliveries.take({ name: 'work', from: 'beginning' }, { max: 1, leaseMs: 60_000, waitMs: 0 });
+  vi.setSystemTime(Date.parse(first!.createdAt) + 90_000);
+  const push = { url: 'https://receiver.example', secretFile: 'secret' };
+  const { opened, write, gauges } = open({ work: { from: 'beginning' }, pushed: { push } }, deliveries);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await gauges()).toMatchObject({
+    'subscription_items{subscription="work",state="unread"}': 2,
+    'subscription_items{subscription="work",state="leased"}': 1,
+    'subscription_behind_seconds{subscription="work"}': 90,
+    'subscription_behind_seconds{subscription="pushed"}': 0,
+    'subscription_stopped{subscription="work"}': 0,
+    'subscription_stopped{subscription="pushed"}': 1,
+  });
+  expect(opened.counts()).toMatchObject([{ name: 'work', unread: 2 }, { problem: 'No push workers run.' }]);
+  write({});
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(await gauges()).toEqual({});
 });

@@ -1,28 +1,23 @@
 // One request to a receiver: connections, the address guard, certificates and proxies. Every name leads to loopback.
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, createServer as createTcpServer, type LookupFunction, type Socket } from 'node:net';
-import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Connection } from '../../../src/push/connection.ts';
 import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { agentFor, type Network } from '../../../src/push/receiver-agent.ts';
+import { certifyIn } from '../../support/certificates.ts';
 import { listenOn, receiverOf, startReceiver } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const dir = temporaryFolder('push');
 const files: Record<string, string> = {};
 function certify(name: string, ca?: string) {
-  const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
-  const names = 'subjectAltName=IP:127.0.0.1,DNS:receiver.test,DNS:unknown.test';
-  const signed = ca === undefined ? '' : ` -CA ${ca}.crt -CAkey ${ca}.key -addext ${names}`;
-  spawnSync('openssl', `req -x509 -days 2 -subj /CN=${name} ${key} -out ${name}.crt${signed}`.split(' '), { cwd: dir });
-  for (const file of [`${name}.crt`, `${name}.key`]) files[file] = readFileSync(join(dir, file), 'utf8');
-  return { cert: files[`${name}.crt`] ?? '', key: files[`${name}.key`] ?? '' };
+  const { cert, key } = certifyIn(dir, name, ca);
+  Object.assign(files, { [`${name}.crt`]: cert, [`${name}.key`]: key });
+  return { cert, key };
 }
 const ca = certify('ca').cert;
 const server = certify('server', 'ca');

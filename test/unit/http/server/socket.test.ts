@@ -204,6 +204,15 @@ describe('408 for a body that is late', () => {
     expect(service.items.saves).toEqual([]);
   });
 
+  test('also if it comes in chunks', async () => {
+    holdTimers();
+    const { received } = await open(`${HEAD}Transfer-Encoding: chunked\r\n\r\n5\r\n{"con\r\n`);
+    await soon(() => {
+      vi.advanceTimersByTime(15_000);
+      expect(received()).toContain(' 408 ');
+    });
+  });
+
   test('also if the response did not wait for the body', async () => {
     holdTimers();
     const { received } = await open(`${head.replace('/v1/items', '/nowhere')}{"con`);
@@ -211,12 +220,31 @@ describe('408 for a body that is late', () => {
     vi.advanceTimersByTime(15_000);
     vi.useRealTimers();
     await expectAllClosed();
+    expect(received()).not.toContain(' 408 ');
+  });
+
+  test('but not for a stream of items', async () => {
+    holdTimers();
+    const stream = HEAD.replace('/v1/items', '/v1/items/batch').replace('application/json', 'application/x-ndjson');
+    const { socket, received } = await open(`${stream}Content-Length: 32\r\n\r\n{"content":"a"}\n`);
+    await soon(() => expect(service.items.saves).toHaveLength(1));
+    await settle();
+    vi.advanceTimersByTime(15_000);
+    vi.useRealTimers();
+    socket.write('{"content":"b"}\n');
+    await soon(() => expect(service.items.saves).toHaveLength(2));
+    expect(received()).not.toContain(' 408 ');
   });
 
   test('but not for an item whose save takes longer', async () => {
     const resolve = service.items.hold();
     holdTimers();
-    const { received } = await open(`${head}{"content":"a"}`);
+    const requested = once(service.app.server, 'request');
+    const { socket, received } = await open(`${head}{"content"`);
+    // The timer runs only for a body that did not come with its headers.
+    await requested;
+    await settle();
+    socket.write(':"a"}');
     await soon(() => expect(service.items.saves).toHaveLength(1));
     vi.advanceTimersByTime(60_000);
     resolve();

@@ -24,6 +24,9 @@ class FakeSentinel extends EventEmitter {
   tilt = '0';
   infoPeriods: string[] = [];
   id: string;
+  epoch = '1';
+  isDiskFull = false;
+  stores = 0;
 
   constructor(id: string) {
     super();
@@ -36,6 +39,7 @@ class FakeSentinel extends EventEmitter {
       throw new Error('Command timed out');
     }
     if (command === 'INFO') return `# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:${this.tilt}\r\n`;
+    if (what === 'FLUSHCONFIG') return this.isDiskFull ? Promise.reject(new Error('disk full')) : ++this.stores;
     if (what === 'MYID') return this.id;
     if (what === 'SENTINELS') {
       const others = Object.entries(ADDRESSES).filter(([id]) => id !== this.id);
@@ -43,7 +47,8 @@ class FakeSentinel extends EventEmitter {
     }
     if (what === 'DEBUG') return this.infoPeriods.push(rest.join(' '));
     if (what === 'GET-MASTER-ADDR-BY-NAME') return this.master.split(':');
-    if (what === 'MASTER') return Object.entries({ ...partsOf(A), flags: this.flags, quorum: '2' }).flat();
+    if (what === 'MASTER')
+      return Object.entries({ ...partsOf(A), flags: this.flags, quorum: '2', 'config-epoch': this.epoch }).flat();
     return [Object.entries({ ...partsOf(B), flags: 'slave', ...this.replica }).flat()];
   }
 
@@ -235,4 +240,19 @@ test('a Sentinel gets the interval for its checks repeatedly, because it forgets
     'INFO-PERIOD 300 TILT-PERIOD 5000',
     'INFO-PERIOD 300 TILT-PERIOD 5000',
   ]);
+});
+
+const errorOf = () => polls.at(-1)!.asked[0]!.storeError?.message;
+
+test('a Sentinel stores its state once after each failover, and is asked again until its disk has room', async () => {
+  const sentinel = sentinels[0]!;
+  await pass(6_000);
+  expect([sentinel.stores, errorOf()]).toEqual([1, undefined]);
+  [sentinel.epoch, sentinel.isDiskFull] = ['2', true];
+  await pass(1_000);
+  sentinel.isDiskFull = false;
+  await pass(1_000);
+  expect([sentinel.stores, errorOf()]).toEqual([1, 'disk full']);
+  await pass(5_000);
+  expect([sentinel.stores, errorOf()]).toEqual([2, undefined]);
 });

@@ -1,0 +1,70 @@
+// While a partition moves, nothing changes it: the change could be missing at its new master.
+import { randomUUID } from 'node:crypto';
+import { expect, test, vi } from 'vitest';
+import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '../../src/redis/data/keys.ts';
+import { allPartitions } from '../../src/redis/data/shards.ts';
+import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
+import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
+import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
+import { KeyClaims } from '../../src/redis/save/key-claims.ts';
+import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { command, onlyShard, recordingObservers, redisAtMaster, sameData, saveAged } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+const observer = recordingObservers([]);
+
+/** Partition 0 is locked. */
+async function moving(partitions = 1) {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions, buckets: 1 };
+  const lock = partitionLockKey(keyspace, 0);
+  await redis.set(lock, 'the mover');
+  return { keyspace, shards: onlyShard(redis, keyspace), end: () => redis.del(lock) };
+}
+
+test('an erasure fails, and the item stays', async () => {
+  const { keyspace, shards } = await moving();
+  const position = await saveAged(redis, keyspace, 'stays', 0);
+  const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 300, trimmedKeys: async () => [] });
+  await expect(erasure.erase(position)).rejects.toMatchObject({ code: 'store-unavailable' });
+  expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
+});
+
+test('contents expire in the other partitions only', async () => {
+  const { keyspace, shards } = await moving(2);
+  const logs = allPartitions(keyspace).map((partition) => itemsKey(keyspace, partition));
+  for (const log of logs) await redis.xadd(log, '1-0', 'c', 'old', 'm', 's anonymous token');
+  await expect(new ContentExpiry(shards, 1_000).expireSome()).rejects.toThrow('TRYAGAIN');
+  expect(await Promise.all(logs.map((log) => redis.xlen(log)))).toEqual([1, 0]);
+});
+
+test('an idempotency key is not recorded before the move has ended', async () => {
+  const { keyspace, shards, end } = await moving();
+  const claims = new KeyClaims({ ...shards, isCluster: true }, observer);
+  const { token, identity } = command('keyed');
+  await expect(claims.claim({ token, identity, deadlineMs: 0 })).rejects.toThrow('not confirmed: moved');
+  expect(await redis.exists(recordKey(keyspace, token))).toBe(0);
+  const claimed = claims.claim({ token, identity, deadlineMs: Infinity });
+  await end();
+  expect(await claimed).toBe(true);
+});
+
+test('duplicates are counted afterwards', async () => {
+  const { keyspace, shards, end } = await moving();
+  const counted = () => redis.hget(countsKey(keyspace, 0), 'duplicates');
+  using writes = vi.spyOn(redis, 'eval');
+  const tally = new RedisAnswerTally(shards);
+  tally.add(command('again').identity, 'duplicates');
+  await expect.poll(() => writes.mock.calls.length).toBeGreaterThan(0);
+  expect(await counted()).toBeNull();
+  await end();
+  await expect.poll(counted).toBe('1');
+  tally.close();
+});
+
+test('a Sentinel set that is being imported into a cluster saves nothing for an instance that knows no cluster', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  await redis.set(setLockKey(keyspace), '1');
+  const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
+  expect(await saves.commit([command('new')])).toMatchObject([{ kind: 'unknown', detail: 'not confirmed: moved' }]);
+  expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(0);
+});

@@ -1,0 +1,97 @@
+// Reads in rare states: a log that is empty or ends with large items, contents that have expired, a Redis that fails once.
+import { randomUUID } from 'node:crypto';
+import { expect, test, vi } from 'vitest';
+import { countsKey, feedMarkKey, itemsKey } from '../../src/redis/data/keys.ts';
+import { FeedTails } from '../../src/redis/read/feed-tails.ts';
+import { RedisItemFeed } from '../../src/redis/read/item-feed.ts';
+import { RedisItemStore } from '../../src/redis/read/item-store.ts';
+import { redisLogs } from '../../src/redis/read/read-log.ts';
+import { atEnd } from '../support/ending.ts';
+import { onlyShard, redisAtMaster } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+
+function own(partitions = 1) {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions, buckets: 1 };
+  const shards = onlyShard(redis, keyspace);
+  const logs = redisLogs(keyspace);
+  const tails = new FeedTails(shards);
+  atEnd(() => tails.close());
+  async function add(partition: number, id: string, text = 'text'): Promise<void> {
+    await redis.xadd(itemsKey(keyspace, partition), id, 'c', text, 'm', 's anonymous token');
+    await redis.hincrby(countsKey(keyspace, partition), 'saved', 1);
+  }
+  const items = new RedisItemStore(shards, logs, 600_000);
+  return { keyspace, shards, logs, tails, add, items, feed: new RedisItemFeed(tails, 600_000) };
+}
+
+test('the poll of a feed writes, because WAIT confirms nothing without a write', async () => {
+  const { keyspace, shards, tails } = own();
+  await tails.poll(shards.shardOf(0));
+  expect(await redis.exists(feedMarkKey(keyspace, 0))).toBe(1);
+});
+
+test.each([
+  [{ expired: '9-0' }, 9],
+  [{ expired: '9-0', trimmed: '10-0' }, 10],
+  [{ expired: '10-0', trimmed: '9-0' }, 10],
+])('a feed that begins at an empty log with %j has missed nothing', async (marks, ms) => {
+  const { keyspace, feed } = own();
+  await redis.hset(countsKey(keyspace, 0), marks);
+  const { start } = await feed.open('latest');
+  expect(start.positions).toMatchObject([{ ms }]);
+  expect(await feed.skipExpired(start)).toBeNull();
+});
+
+test('a partition with a backlog does not hold up the others in a feed', async () => {
+  const { add, feed } = own(2);
+  for (let n = 1; n <= 50; n++) await add(0, `${n}-0`);
+  await add(1, '1-0', 'of the other');
+  const reader = await feed.open('beginning');
+  await reader.next(600_000);
+  expect(await reader.next(600_000)).toMatchObject([{ item: { content: { text: 'of the other' } } }]);
+});
+
+test('a feed is not at its end before it has looked again', async () => {
+  const { feed } = own();
+  const reader = await feed.open('latest');
+  expect([reader.isAtEnd(0), reader.isAtEnd(performance.now())]).toEqual([true, false]);
+});
+
+test.each([
+  ['a small one', 'x'],
+  ['another large one', 'x'.repeat(100)],
+])('a log does not end before a large item that follows %s', async (_, first) => {
+  const { add, logs } = own();
+  await add(0, '1-0', first);
+  await add(0, '2-0', 'x'.repeat(100));
+  const part = await logs.part(redis, { partition: 0, order: 'asc', first: '-', last: '+', count: 10, maxBytes: 50 });
+  expect(part).toMatchObject({ entries: { length: 1 }, isLast: false });
+});
+
+test('a listing names expired items only if it has missed them, and never to a space', async () => {
+  const { keyspace, add, items } = own();
+  await redis.hset(countsKey(keyspace, 0), 'expired', '5-0');
+  for (const id of ['6-0', '7-0']) await add(0, id);
+  const first = await items.list('asc', 1);
+  expect(first.expiredUntilMs).toBe(5);
+  expect((await items.list(first.next!, 1)).expiredUntilMs).toBeUndefined();
+  expect((await items.list('desc', 1)).expiredUntilMs).toBeUndefined();
+  expect((await items.list('asc', 1, { space: 'acme' })).expiredUntilMs).toBeUndefined();
+});
+
+test('a read is repeated while Redis loads its data, but not after another error', async () => {
+  const { add, items } = own();
+  await add(0, '1-0');
+  using reads = vi.spyOn(redis, 'xrange');
+  reads.mockRejectedValueOnce(new Error('LOADING Redis is loading the dataset in memory'));
+  expect(await items.find({ ms: 1, seq: 0, partition: 0 })).toMatchObject({ id: '1-0-0' });
+  reads.mockRejectedValueOnce(new Error('NOPERM'));
+  await expect(items.find({ ms: 1, seq: 0, partition: 0 })).rejects.toMatchObject({ code: 'store-unavailable' });
+});
+
+test('an id of a partition that does not exist is not read, because no master of a cluster is known for it', async () => {
+  using reads = vi.spyOn(redis, 'xrange');
+  expect(await own().items.find({ ms: 1, seq: 0, partition: 1 })).toBeNull();
+  expect(reads).not.toHaveBeenCalled();
+});

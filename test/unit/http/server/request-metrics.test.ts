@@ -1,0 +1,37 @@
+// The durations of requests: alerts need their series from the start, and clients must not be able to invent new ones.
+import { expect, test } from 'vitest';
+import { readSeries } from '../../../support/metrics-text.ts';
+import { createTestApp, type TestApp } from '../../../support/test-app.ts';
+
+const COUNT = 'http_request_duration_seconds_count';
+
+async function countsAt({ metrics }: TestApp): Promise<[labels: string, count: number][]> {
+  const series = [...readSeries(await metrics.registry.metrics())].filter(([name]) => name.startsWith(COUNT));
+  return series.map(([name, count]) => [[...name.matchAll(/"(.*?)"/g)].map(([, value]) => value).join(' '), count]);
+}
+
+test('the series of known responses exist before the first request', async () => {
+  await using service = await createTestApp();
+  expect(Object.fromEntries(await countsAt(service))).toMatchObject({
+    'POST /v1/items 201': 0,
+    'POST /v1/items 503': 0,
+    'other unknown 404': 0,
+  });
+});
+
+test('requests are counted by their route, without probes and without the methods that clients invent', async () => {
+  await using service = await createTestApp();
+  await service.save('hello');
+  await service.get('/v1/items/1-0-0');
+  await service.get('/v1/items/feed?after=nonsense');
+  await service.get('/readyz');
+  await service.app.inject({ method: 'PATCH', url: '/nothing/here' });
+  await service.app.inject({ method: 'PATCH', url: '/v1/items' });
+  expect(Object.fromEntries((await countsAt(service)).filter(([, count]) => count > 0))).toEqual({
+    'POST /v1/items 201': 1,
+    'GET /v1/items/:id 404': 1,
+    'GET /v1/items/feed 422': 1,
+    'other unknown 404': 1,
+    'other /v1/items 405': 1,
+  });
+});

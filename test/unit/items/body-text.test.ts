@@ -1,0 +1,69 @@
+// Examples of bodies whose text or fields are easy to misread. body.test.ts has the rules that hold for all.
+import { expect, test } from 'vitest';
+import { Body, FORM_TYPE } from '../../../src/items/body/body.ts';
+import { newItem } from '../../support/new-item.ts';
+
+const MULTIPART = 'multipart/form-data; boundary=b0';
+const END = '--b0--\r\n';
+const part = (name: string, value: string, head = '') =>
+  `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n${head}\r\n${value}\r\n`;
+const bodyOf = (latin1: string, type: string) => Body.ofRequest(Buffer.from(latin1, 'latin1'), type);
+const fieldsOf = ({ members }: Body): unknown => members && JSON.parse(members.text);
+
+test.each(['text/plain', 'text/plain; charset=shift_jis'])('bodies that are invalid as %s stay different', (type) => {
+  const bodies = ['a\xff', 'a\xfe'].map((bytes) => bodyOf(bytes, type));
+  expect(bodies.map(({ text, hasRawBytes }) => [text, hasRawBytes])).toEqual([
+    ['aÿ', true],
+    ['aþ', true],
+  ]);
+});
+
+test('JSON is found after a byte order mark', () => {
+  expect(fieldsOf(bodyOf('\xef\xbb\xbf{"a":1}', 'application/json'))).toEqual({ a: 1 });
+});
+
+test.each(['US-ASCII', 'UTF_8', 'x-unicode20utf8', 'no-such-charset'])('the charset %s is read as UTF-8', (name) => {
+  const bytes = Buffer.from('ä');
+  expect(Body.ofRequest(bytes, `text/plain; charset=${name}`).utf8).toBe(bytes);
+});
+
+test('a part in UTF-16 is decoded, although its bytes are valid UTF-8', () => {
+  const text = part('a', 'h\0i\0', 'Content-Type: text/plain; charset=utf-16le\r\n') + END;
+  expect(fieldsOf(bodyOf(text, MULTIPART))).toEqual({ a: 'hi' });
+});
+
+test.each([
+  ['escapes in UTF-8', 'a=%C3%A4', '; charset=koi8-r', 'ä'],
+  ['escapes in the charset of the request', 'a=%E4', '; charset=koi8-r', 'Д'],
+  ['other escapes as Latin-1', 'a=%E4', '', 'ä'],
+  ['letters beside escapes', 'a=\xe4%E4', '; charset=koi8-r', 'Дä'],
+  ['a percent sign that is no escape', 'a=100%+%41', '', '100% A'],
+])('a form with %s', (_, text, charset, a) => expect(fieldsOf(bodyOf(text, FORM_TYPE + charset))).toEqual({ a }));
+
+test.each([
+  ['base64', part('a', btoa('text'), 'Content-Transfer-Encoding: base64\r\n'), { a: 'text' }],
+  ['an escaped name', part('a%22b', '1'), { 'a"b': '1' }],
+  ['a name in capitals', part('a', '1').replace('name=', 'NAME='), { a: '1' }],
+  ['a name that comes twice', part('a', '1') + part('a', '2'), { a: ['1', '2'] }],
+  ['a file', part('a"; filename="a.txt', '1'), { a: { filename: 'a.txt', type: 'text/plain', text: '1' } }],
+  ['no name', part('a', '1').replace('name=', 'other='), null],
+  ['no form data', part('a', '1').replace('form-data', 'form-date'), null],
+  ['an invalid header', part('a', '1', 'no colon\r\n'), null],
+  ['its boundary in a value', part('a', 'the b0 of it'), null],
+])('a multipart form with %s', (_, parts, fields) => expect(fieldsOf(bodyOf(parts + END, MULTIPART))).toEqual(fields));
+
+test.each([
+  ['a form', 'a=1&b=2', { a: '1', b: '2' }],
+  ['a multipart form', part('a', '1') + END, { a: '1' }],
+  ['a sentence', 'it is a=1', null],
+  ['markup', '<a/>=1', null],
+])('an item without a request that looks like %s', (_, text, fields) => {
+  expect(fieldsOf(Body.ofItem(newItem(text)))).toEqual(fields);
+});
+
+test('an item is read by the type of its request, unless it is JSON', () => {
+  const original = { method: 'POST', query: '', headers: { 'content-type': MULTIPART } };
+  const item = newItem(`a preamble\r\n${part('a', '1')}${END}`);
+  expect(fieldsOf(Body.ofItem({ ...item, original }))).toEqual({ a: '1' });
+  expect(fieldsOf(Body.ofItem(newItem({ kind: 'json', text: '"a=1"' })))).toBeNull();
+});

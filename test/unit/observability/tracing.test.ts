@@ -1,0 +1,77 @@
+// Which requests are traced, and what becomes of their spans. test/integration/tracing.test.ts has a whole service.
+import { expect, test } from 'vitest';
+import { createLogger } from '../../../src/observability/logger.ts';
+import { MetricSet } from '../../../src/observability/metric-set.ts';
+import type { SpanTracer } from '../../../src/observability/tracing-spans.ts';
+import { openTracing } from '../../../src/observability/tracing-export.ts';
+import { readSeries } from '../../support/metrics-text.ts';
+import { startReceiver } from '../../support/push.ts';
+import { createTestApp } from '../../support/test-app.ts';
+
+const LONG_MS = 600_000;
+
+function tracingTo(endpoint: string, sampler = 'always_on', ratio = 1) {
+  const metrics = new MetricSet();
+  const lines: string[] = [];
+  const logger = createLogger('info', { write: (line: string) => void lines.push(line) });
+  const tracing = openTracing({ endpoint, sampler, ratio, serviceName: 'items', version: '1' }, metrics, logger);
+  async function counts(): Promise<Record<string, number | undefined>> {
+    const series = readSeries(await metrics.registry.metrics());
+    return Object.fromEntries(['sent', 'lost'].map((one) => [one, series.get(`trace_spans_total{outcome="${one}"}`)]));
+  }
+  return { tracer: tracing.tracer, close: () => tracing.close(LONG_MS), lines, counts };
+}
+
+const begin = (tracer: SpanTracer, headers = {}) =>
+  tracer.begin({ method: 'GET', route: '/', scheme: 'http', httpVersion: '1.1', requestId: '1', headers });
+
+test.each([
+  ['always_on', 0, '00', true],
+  ['always_off', 1, '01', false],
+  ['traceidratio', 0, '01', false],
+  ['parentbased_always_on', 1, '00', false],
+  ['parentbased_always_off', 0, '01', true],
+])('with %s and the ratio %d, a caller with the flags %s is sampled: %s', async (sampler, ratio, flags, isSampled) => {
+  using collector = await startReceiver();
+  const { tracer, close } = tracingTo(collector.url, sampler, ratio);
+  const traceparent = `00-${'ab'.repeat(16)}-${'cd'.repeat(8)}-${flags}`;
+  expect(begin(tracer, { traceparent }).isSampled).toBe(isSampled);
+  await close();
+});
+
+test('a request has one span and one for each step, and a save that goes on after it adds none', async () => {
+  using collector = await startReceiver();
+  const { tracer, close, counts } = tracingTo(collector.url);
+  const span = begin(tracer);
+  span.enter('queue');
+  span.end(503, {});
+  span.enter('retry');
+  span.saved();
+  await close();
+  // On a busy machine, the collector can be too late.
+  const { sent = 0, lost = 0 } = await counts();
+  expect(sent + lost).toBe(2);
+});
+
+test('spans that a collector rejects, or that do not fit into the queue, are counted, with one warning', async () => {
+  using collector = await startReceiver((response) => response.writeHead(400).end());
+  const { tracer, close, counts, lines } = tracingTo(collector.url);
+  for (let n = 0; n < 10_000; n++) begin(tracer).end(200, {});
+  await close();
+  await expect.poll(counts).toEqual({ sent: 0, lost: 10_000 });
+  expect(lines).toEqual([expect.stringContaining('the collector rejects traces')]);
+});
+
+test('probes and feeds are not traced', async () => {
+  using collector = await startReceiver();
+  const { tracer, close } = tracingTo(collector.url);
+  await using service = await createTestApp({ tracer });
+  const origin = await service.app.listen({ host: '127.0.0.1', port: 0 });
+  await Promise.all(
+    ['/readyz', '/v1/items/feed?after=x', '/v1/items'].map((url) => fetch(origin + url).then((one) => one.text())),
+  );
+  await expect.poll(() => service.lines().filter(({ msg }) => msg === 'request')).toHaveLength(3);
+  expect(service.lines().filter((line) => 'trace_id' in line)).toMatchObject([{ route: '/v1/items' }]);
+  service.app.server.closeAllConnections();
+  await close();
+});

@@ -1,0 +1,50 @@
+// Behind REDIS_URL, a commit counts only at the master that was watched, and with all replicas that are awaited by then.
+import type { Redis } from 'ioredis';
+import { expect, test } from 'vitest';
+import type { AckAttempt } from '../../../../src/redis/confirm/acknowledgement.ts';
+import { urlRule } from '../../../../src/redis/confirm/url-rule.ts';
+import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
+
+const VIEW = { nodeId: 'a', showsReplication: true, waitRefusal: null } as UrlView;
+
+function sent(isOnDisk = false) {
+  const watch = {
+    view: VIEW as UrlView | null,
+    awaited: 2,
+    accepts: (fields: ReadonlyMap<string, string>) => fields.get('master_replid') === 'ours',
+  };
+  const attempt = urlRule(watch, 500, isOnDisk)({} as Redis) as AckAttempt;
+  const judge = (replicas: number, history = 'ours') => attempt.judge([replicas, 'PONG', `master_replid:${history}`]);
+  return { watch, attempt, judge };
+}
+
+test('it counts with all replicas, and not with fewer', () => {
+  const { attempt, judge } = sent();
+  expect(attempt.commands[0]).toEqual(['WAIT', '2', '500']);
+  expect([judge(2), judge(1)]).toEqual([null, 'short_wait']);
+});
+
+test('it does not count at a node with another history', () => {
+  expect(sent().judge(2, 'theirs')).toBe('other_master');
+});
+
+test('it does not count if the address leads to another node by now', () => {
+  const { watch, judge } = sent();
+  watch.view = { ...VIEW, nodeId: 'b' };
+  expect(judge(2)).toBe('other_master');
+});
+
+test('a replica that has joined meanwhile is waited for', () => {
+  const { watch, judge } = sent();
+  watch.awaited = 3;
+  expect(judge(2)).toBe('short_wait');
+  expect(urlRule(watch, 500)({} as Redis)).toMatchObject({ commands: { 0: ['WAIT', '3', '500'] } });
+});
+
+test('DURABILITY=disk waits for the disks, too', () => {
+  expect(sent(true).attempt.commands).toContainEqual(['WAITAOF', '1', '2', '500']);
+});
+
+test('nothing is sent before the master is known', () => {
+  expect(urlRule({ ...sent().watch, view: null }, 500)({} as Redis)).toBe('no_view');
+});

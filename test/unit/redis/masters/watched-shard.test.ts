@@ -1,0 +1,86 @@
+// One shard, poll by poll: when its view ends, and what the status page is told.
+import { beforeEach, expect, test } from 'vitest';
+import type { StoreAccess } from '../../../../src/redis/connection/connection-options.ts';
+import type { VoterAnswer } from '../../../../src/redis/masters/set-view.ts';
+import { isDownForMost, WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
+
+const [A, B, C] = ['10.0.0.1:6379', '10.0.0.2:6379', '10.0.0.3:6379'];
+
+let nowMs = 0;
+let shard: WatchedShard;
+beforeEach(() => {
+  nowMs = 0;
+  shard = new WatchedShard(
+    'all',
+    () => ({}) as StoreAccess,
+    { inSyncLagMs: 1_000 },
+    () => nowMs,
+  );
+});
+
+const naming = (master: string, ...down: string[]): VoterAnswer => ({
+  master,
+  nodes: new Map([A, B, C].map((node) => [node, { isDown: down.includes(node), priority: 100, infoAgeMs: 1 }])),
+  isFailingOver: false,
+  isInTilt: false,
+});
+const thrice = (answer: VoterAnswer): VoterAnswer[] => [answer, answer, answer];
+
+/** The next poll. `peer` answers that it is master, with these offsets of its replicas; null if no node answers. */
+function poll(answers: readonly (VoterAnswer | null)[], peer: string | null, offsets: Record<string, number> = {}) {
+  nowMs += 300;
+  const role = { offset: 100, replicas: new Map(Object.entries(offsets)) };
+  return shard.update({
+    askedAtMs: nowMs,
+    answers: new Map(answers.map((answer, n) => [`s${n}`, answer])),
+    roleOf: () => (peer === null ? null : { peer, role }),
+  });
+}
+
+test('after one voter has named another master, only a majority brings the view back', async () => {
+  await poll(thrice(naming(A)), A);
+  await poll([naming(B), null, null], A);
+  expect((await poll([naming(A), null, null], A)).confirmed).toBeNull();
+  expect(shard.fresh()).toBeNull();
+  await poll(thrice(naming(A)), A);
+  expect(shard.fresh()).toMatchObject({ master: A });
+});
+
+test('a replica that is down is required again from the first poll without a majority', async () => {
+  for (let n = 0; n < 3; n++) await poll(thrice(naming(A, C)), A, { [B]: 100 });
+  expect(shard.fresh()?.required).toEqual(new Set([B]));
+  await poll([naming(A, C), null, null], A, { [B]: 100 });
+  expect(shard.fresh()?.required).toEqual(new Set([B, C]));
+});
+
+test('a node is down if more than half of the voters say so', async () => {
+  const [up, down] = [naming(A), naming(A, C)];
+  expect(isDownForMost(await poll([down, down, up, up], A), C)).toBe(false);
+  expect(isDownForMost(await poll([down, down, down, up], A), C)).toBe(true);
+});
+
+test('the report has the state and the lag of each node', async () => {
+  const states = () => shard.report('Sentinels').nodes.map(({ state, lagBytes }) => [state, lagBytes]);
+  for (let n = 0; n < 5; n++) await poll(thrice(naming(A)), A, { [B]: 100, [C]: 40 });
+  expect(states()).toEqual([
+    ['master', null],
+    ['in-sync', 0],
+    ['behind', 60],
+  ]);
+  await poll(thrice(naming(A, C)), A);
+  expect(states()).toEqual([
+    ['master', null],
+    ['absent', null],
+    ['down', null],
+  ]);
+  nowMs += 1_001;
+  expect(shard.report('Sentinels')).toMatchObject({ master: null, nodes: { 0: { state: 'unknown' } } });
+});
+
+test('the report names the last failover, and how long there was no master', async () => {
+  for (let n = 0; n < 2; n++) await poll(thrice(naming(A)), A);
+  expect(shard.report('Sentinels').failover).toBeNull();
+  await poll(thrice(naming(A, A)), null);
+  for (let n = 0; n < 2; n++) await poll(thrice(naming(B, A)), B);
+  expect(shard.report('Sentinels').failover).toMatchObject({ from: A, to: B, withoutMasterMs: 600 });
+});
