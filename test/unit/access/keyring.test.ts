@@ -84,3 +84,16 @@ test('a key that expires is no longer valid for running requests', () => {
   const caller = keyring.callerOf(`Bearer ${key}`, nowMs);
   expect([-1, 0].map((ms) => keyring.isStillValid(caller!, SOON.getTime() + ms))).toEqual([true, false]);
 });
+
+test.each([
+  [['a', 'b'], ['a'], false],
+  [undefined, ['a'], false],
+  [['a'], ['a', 'b'], true],
+  [['a'], undefined, true],
+])('a key for the subscriptions %j that gets %j stays valid for running requests: %s', (before, after, isValid) => {
+  const { file, key, record } = create();
+  const keyring = new Keyring({ ...file, keys: [{ ...record, subscriptions: before }] });
+  const caller = keyring.callerOf(`Bearer ${key}`, nowMs);
+  keyring.replace({ ...file, keys: [{ ...record, subscriptions: after }] });
+  expect(keyring.isStillValid(caller!, nowMs)).toBe(isValid);
+});

@@ -99,6 +99,12 @@ describe('the address guard', () => {
     expect(await senderTo({ url })()).toBe(200);
   });
 
+  test('holds for an address of IPv6, which Node does not look up', async () => {
+    using to = await startReceiver();
+    const url = `http://[::ffff:127.0.0.1]:${to.port}`;
+    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the address of the receiver is not allowed/);
+  });
+
   test('says if a name is unknown', async () => {
     expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(/^unreached: the name .* cannot be resolved/);
   });

@@ -1,6 +1,8 @@
 // What `push` and the files that it names can contain, and which addresses a receiver can have.
+import type { LookupFunction } from 'node:net';
+import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { mayConnect, reachOf } from '../../../src/push/address-check.ts';
+import { checkedLookup, mayConnect, reachOf } from '../../../src/push/address-check.ts';
 import type { Receiver } from '../../../src/push/read-receivers.ts';
 import { receiverOf, receiversIn, secretOf } from '../../support/push.ts';
 
@@ -21,6 +23,27 @@ describe('an address', () => {
     for (const address of addresses.split(' ')) {
       expect(reachOf(address, { allow, allowsLoopback: false }), address).toBe(expected);
     }
+  });
+
+  test.each(['0.0.0.0', '::', '224.0.0.1', '255.255.255.255', 'fe80::1', '100.100.100.200'])(
+    '%s is refused even if everything is allowed',
+    (address) => {
+      const all: Receiver['allow'] = [
+        ['0.0.0.0', 0],
+        ['::', 0],
+      ];
+      expect(reachOf(address, { allow: all, allowsLoopback: true })).toBe('refused');
+    },
+  );
+
+  test.each(['allowed other', 'other allowed'])('is refused if its name has another one: %s', async (found) => {
+    const lookup: LookupFunction = (_name, _options, callback) =>
+      callback(
+        null,
+        found.split(' ').map((address) => ({ address, family: 4 })),
+      );
+    const checked = promisify(checkedLookup(lookup, (address) => address === 'allowed'));
+    await expect(checked('a.example', { all: true })).rejects.toThrow('not allowed');
   });
 
   test('on this machine needs an entry and a service that only this machine can reach', () => {
@@ -66,6 +89,7 @@ describe('a mistake', () => {
   test.each([
     [{ secretFile: 'none' }, /^none: it cannot be read: ENOENT/],
     [{ secretFile: 'word' }, /^word: .* at least 24 random bytes/],
+    [{ secretFile: 'mixed' }, /^mixed: .* at least 24 random bytes/],
     [{ secretFile: 'shop.secret' }, /^the source shop has the same secret/],
     [{ secretFile: 'good.secret' }, /^the subscription good has the same/],
     [{ url: undefined, urlFile: 'word' }, /^word: it must contain one https/],
@@ -78,6 +102,7 @@ describe('a mistake', () => {
       'shop.secret': secretOf(2),
       'good.secret': secretOf(3),
       word: 'hunter2',
+      mixed: `${secretOf(4)}\nhunter2`,
       lines: 'hunter2\nhunter3',
     };
     const good = { push: { ...push, secretFile: 'good.secret' } };
@@ -103,4 +128,12 @@ test('addresses and headers come from files, with comments and the line ends of 
     authorization: `Basic ${btoa('me:p@ss')}`,
     'x-api-key': '#starts-like-a-comment',
   });
+});
+
+test('a receiver of originals is signed for with the secrets of its own space only, and other receivers with none', () => {
+  const verify = { scheme: 'github', secretFile: 'ours' };
+  const sources = { shop: { verify }, store: { space: 'acme', verify: { ...verify, secretFile: 'theirs' } } };
+  const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret', theirs: 'their secret' };
+  expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
+  expect(receiverOf({ url }, files).signers).toEqual([]);
 });

@@ -243,3 +243,14 @@ test('the request with which Microsoft Graph checks a new address gets its respo
   expect(answer('validationtoken=SharePoint')).toBe('SharePoint');
   expect(answer('')).toBeUndefined();
 });
+
+test('a signature of the configured address does not cover an event or a hash in another query', () => {
+  const url = 'https://hooks.example/twilio';
+  const headers = { 'x-twilio-signature': createHmac('sha1', 'secret').update(url).digest('base64') };
+  const isAccepted = (sent: Sent): boolean => isGenuine({ scheme: 'twilio', url }, 'secret', { headers, ...sent });
+  expect(isAccepted({})).toBe(true);
+  expect(isAccepted({ method: 'GET', query: 'MessageSid=SM1' })).toBe(false);
+  expect(isAccepted({ body: '{}', query: `bodySHA256=${createHash('sha256').update('{}').digest('hex')}` })).toBe(
+    false,
+  );
+});

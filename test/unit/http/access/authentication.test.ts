@@ -4,7 +4,7 @@ import { createKey, EMPTY_KEY_FILE, revokeKey, type Scope, SCOPES } from '../../
 import { Keyring } from '../../../../src/access/keyring.ts';
 import { openApiDocument } from '../../../../docs/openapi/document.ts';
 import { problemOf } from '../../../support/problem-of.ts';
-import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, type Headers, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
 const NOW = new Date();
 let file = EMPTY_KEY_FILE;
@@ -140,4 +140,12 @@ test('without items:read, a duplicate does not show who saved it first', async (
   expect(batch.json()).toMatchObject({ results: [{ item }] });
   const own = (await service.post(body, bearer(writer))).json<object>();
   expect((await service.post(body, bearer(writer))).json()).toMatchObject({ item: own });
+});
+
+test('wrong keys are limited for their own address only', async () => {
+  await using own = await createTestApp({ keys: keysFor({}), nowMs: () => 0 });
+  const statusFrom = async (remoteAddress: string) =>
+    (await own.app.inject({ url: '/v1/items', headers: bearer('wrong'), remoteAddress })).statusCode;
+  for (let n = 0; n < 50; n++) await statusFrom('198.51.100.1');
+  expect([await statusFrom('198.51.100.1'), await statusFrom('203.0.113.1')]).toEqual([429, 401]);
 });

@@ -20,6 +20,7 @@ test.each([
 test.each([
   ['other names', 'evil.example evil.example:8080 evil.example. xitems.example'],
   ['names that begin like known ones', '127.0.0.1.evil.example localhost.evil.example items.example.evil.example'],
+  ['names that end like private ones', 'evil.latest evil.notlocal'],
   ['names that lead to addresses', '127.0.0.1.nip.io 0x7f.1 127.1'],
   ['what is no name', '[evil.example] [::1 a:b:c 127.0.0.1@evil.example'],
 ])('%s are unknown, unless all are allowed', (_name, hosts) => {
