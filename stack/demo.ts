@@ -1,10 +1,20 @@
-// npm run demo: posts a few contents to a running stack, each many times in parallel, then lists what was saved. The exit
-// code is 1 unless each content was saved once.
-import { randomBytes } from 'node:crypto';
+// npm run demo: fills the console with a shop's day, and shows that parallel duplicates are saved once. The exit code is 1
+// if either fails.
+import { type ChildProcess, fork, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { openSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { race } from './demo/race.ts';
+import { announce, isAlive, type RunningStack, runningAt } from './demo/running-stack.ts';
+import { ROOT } from './root.ts';
 import { wholeNumber } from './up-flags.ts';
+import { waitFor } from './wait.ts';
 
 const HELP = `npm run demo -- [options]
+
+Fills the console of "npm run up" with a shop's day, failures included. If nothing runs yet, it starts the stack, too.
+First it posts a few contents many times in parallel, and counts what was saved.
 
   --url URL       the service (http://127.0.0.1:8080)
   --contents N    different contents, 1 to 1000 (5)
@@ -13,26 +23,36 @@ const HELP = `npm run demo -- [options]
 
 ITEMS_API_KEY is an API key, if the service needs one.`;
 
-const { ITEMS_API_KEY = '' } = process.env;
-const AUTHORIZATION = ITEMS_API_KEY === '' ? {} : { authorization: `Bearer ${ITEMS_API_KEY}` };
+const NO_SHOP = `The shop's day needs sources and subscriptions of its own. It is only played on a stack of "npm run up" that has
+no API keys and no files of yours. For a second stack beside this one: npm run demo -- --url http://127.0.0.1:8090`;
 
-type Item = { readonly id: string; readonly content: unknown };
-type Answer = { readonly content: string; readonly status: number | null };
+/** A folder that does not exist, so that the stack uses its examples. */
+const NO_FILES = { KEYS_DIR: join(ROOT, '.stack', 'no-keys') };
 
-process.exitCode = await main();
+try {
+  process.exitCode = await main();
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error);
+  process.exitCode = 1;
+}
 
 async function main(): Promise<number> {
-  try {
-    const flags = parseFlags(process.argv.slice(2));
-    if (flags === null) {
-      console.log(HELP);
-      return 0;
-    }
-    return await demo(flags.url, flags.contents, flags.times);
-  } catch (error) {
-    console.error(error instanceof Error ? error.message : error);
-    return 1;
+  const flags = parseFlags(process.argv.slice(2));
+  if (flags === null) {
+    console.log(HELP);
+    return 0;
   }
+  const { url, contents, times } = flags;
+  const ownStack = (await responds(url)) ? null : await startStack(url);
+  const isOnce = await race(url, process.env['ITEMS_API_KEY'] ?? '', contents, times);
+  const stack = runningAt(url);
+  if (stack !== null && !isAlive(stack.shopPid)) await startShop(url, stack);
+  console.log(`\n${stack === null ? NO_SHOP : whatToLookAt(url)}`);
+  if (ownStack !== null) {
+    console.log('\nCtrl-C stops everything and deletes the items.');
+    await once(ownStack, 'exit');
+  }
+  return isOnce ? 0 : 1;
 }
 
 function parseFlags(args: string[]): { url: string; contents: number; times: number } | null {
@@ -54,84 +74,51 @@ function parseFlags(args: string[]): { url: string; contents: number; times: num
   };
 }
 
-async function demo(url: string, count: number, times: number): Promise<number> {
-  await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5_000) }).catch(() => {
-    throw new Error(`Nothing responds at ${url}. Start the service with "npm run up", or name its address with --url.`);
+function responds(url: string): Promise<boolean> {
+  return fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5_000) }).then(Boolean, () => false);
+}
+
+/** As `npm run up` does, but without the files in keys/. It ends with this process. */
+async function startStack(url: string): Promise<ChildProcess> {
+  const { origin, port } = new URL(url);
+  if (origin !== `http://127.0.0.1:${port}` && origin !== `http://localhost:${port}`)
+    throw new Error(`Nothing responds at ${url}. Start the service, or name its address with --url.`);
+  console.log(`Nothing responds at ${url}, so the stack is started.\n`);
+  const up = spawn(process.execPath, ['stack/up.mjs', '--port', port], {
+    cwd: ROOT,
+    env: { ...process.env, ...NO_FILES },
+    stdio: ['ignore', 'ignore', 'inherit'],
   });
-  // Unique in every run, because saved contents would be duplicates.
-  const run = randomBytes(3).toString('hex');
-  const contents = Array.from({ length: count }, (_, i) => `demo ${run}, content ${i + 1}`);
-  console.log(`Posting ${count} contents ${times} times each, all ${count * times} requests at once.\n`);
-  const startedAtMs = performance.now();
-  const requests = Array.from({ length: times }, () => contents.map((content) => post(url, content, startedAtMs)));
-  const answers = await Promise.all(requests.flat());
-  const recorded = await findRecorded(url, new Set(contents));
-  return report(contents, answers, recorded);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => up.kill(signal));
+  up.once('exit', (code) => process.exit(code ?? 1));
+  process.once('exit', () => up.kill());
+  await waitFor(() => runningAt(url), { what: 'the stack did not start' });
+  return up;
 }
 
-async function post(url: string, content: string, startedAtMs: number): Promise<Answer> {
-  const print = (status: string, text: string): void => {
-    const ms = `${Math.round(performance.now() - startedAtMs)} ms`.padStart(8);
-    console.log(`${ms}  ${status.padEnd(5)} ${content}: ${text}`);
-  };
-  try {
-    const response = await fetch(`${url}/v1/items`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', ...AUTHORIZATION },
-      body: JSON.stringify({ content }),
-      signal: AbortSignal.timeout(60_000),
-    });
-    const body = (await response.json()) as { id?: string; code?: string; item?: Item };
-    const { id = body.item?.id } = body;
-    print(`${response.status}`, [body.code, id].filter((part) => part !== undefined).join(' '));
-    return { content, status: response.status };
-  } catch (error) {
-    print('-', error instanceof Error ? error.message : String(error));
-    return { content, status: null };
-  }
+/** In a process that outlives this one, because "Send again" needs a receiver. */
+async function startShop(url: string, stack: RunningStack): Promise<void> {
+  console.log("\nPlaying a shop's day: 156 orders, with webhooks of Stripe, Shopify and a warehouse.");
+  const logFile = join(dirname(stack.sources), 'logs', 'shop.log');
+  const log = openSync(logFile, 'a');
+  const shop = fork(join(ROOT, 'stack/demo/shop-process.ts'), [url], {
+    detached: true,
+    stdio: ['ignore', log, log, 'ipc'],
+  });
+  announce(url, { ...stack, shopPid: shop.pid! });
+  const [first] = (await Promise.race([once(shop, 'message'), once(shop, 'exit')])) as unknown[];
+  if (first !== 'played') throw new Error(`The shop has failed, see ${logFile}`);
+  shop.disconnect();
+  shop.unref();
 }
 
-/** Lists all items, newest first, and returns the ids of those with one of these contents. */
-async function findRecorded(url: string, contents: ReadonlySet<string>): Promise<Map<string, string[]>> {
-  const ids = new Map<string, string[]>();
-  let cursor: string | null = null;
-  do {
-    const query = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-    const response = await fetch(`${url}/v1/items?limit=1000${query}`, {
-      headers: AUTHORIZATION,
-      signal: AbortSignal.timeout(30_000),
-    });
-    if (!response.ok) throw new Error(`GET /v1/items answered ${response.status}: ${await response.text()}`);
-    const page = (await response.json()) as { items: Item[]; nextCursor: string | null };
-    for (const { id, content } of page.items) {
-      if (typeof content === 'string' && contents.has(content)) ids.set(content, [...(ids.get(content) ?? []), id]);
-    }
-    cursor = page.nextCursor;
-  } while (cursor !== null);
-  return ids;
-}
+function whatToLookAt(url: string): string {
+  return `Open the console: ${url}
 
-function report(
-  contents: readonly string[],
-  answers: readonly Answer[],
-  recorded: ReadonlyMap<string, readonly string[]>,
-): number {
-  console.log('\nRecorded, according to GET /v1/items:\n');
-  let wrong = 0;
-  for (const content of contents) {
-    const ids = recorded.get(content) ?? [];
-    if (ids.length !== 1) wrong++;
-    const statuses = new Map<string, number>();
-    for (const answer of answers) {
-      if (answer.content !== content) continue;
-      const status = `${answer.status ?? 'no answer'}`;
-      statuses.set(status, (statuses.get(status) ?? 0) + 1);
-    }
-    const answered = [...statuses].map(([status, n]) => `${n} × ${status}`);
-    console.log(
-      `  ${content}: recorded ${ids.length} × (${ids.join(', ') || 'never'}), answered ${answered.join(', ')}`,
-    );
-  }
-  console.log(wrong === 0 ? '\nEach content is recorded once.' : `\nWRONG: ${wrong} contents are not recorded once.`);
-  return wrong === 0 ? 0 : 1;
+  A customer says that order 4711 was never booked. Search for it, read why, and send it again.
+  32 more failed for the same reason, which is mended by now. Under Subscriptions, retry them all.
+  The warehouse cancelled the shipment of order 4712, and that was taken for a repeat. Its timeline shows what differed.
+  The payment of order 4599 is missing. Under Sources, stripe says why it was rejected.
+
+New orders keep coming while the stack runs.`;
 }

@@ -15,7 +15,7 @@ export function whatToTry(url: string, keys: Keys | null, files: UpFiles): strin
   const post = `${curl} -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
   // The installed package has no scripts.
   const demo = IS_CHECKOUT
-    ? `\n\n  # Send the same items many times in parallel, and count what was saved.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
+    ? `\n\n  # Fill the console with a shop's day, failures included.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
   return `The console is at ${url}
 

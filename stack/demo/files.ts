@@ -1,0 +1,56 @@
+// The sources and subscriptions of the shop.
+import { randomBytes } from 'node:crypto';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+export type ShopFiles = { readonly sources: string; readonly subscriptions: string };
+export type Secrets = Readonly<Record<'stripe' | 'shopify' | 'warehouse', string>>;
+
+const SOURCES = {
+  stripe: { verify: { scheme: 'stripe', secretFile: 'stripe.secret' } },
+  shopify: { verify: { scheme: 'shopify', secretFile: 'shopify.secret' } },
+  // The key is too coarse on purpose: a later change of a shipment looks like a repeat.
+  warehouse: {
+    dedupKey: 'body:/shipment',
+    verify: { scheme: 'token', in: 'header:x-warehouse-token', secretFile: 'warehouse.secret' },
+  },
+};
+
+function subscriptionsFor(receiverUrl: string) {
+  const push = (name: string) => ({
+    url: `${receiverUrl}/${name}`,
+    secretFile: `${name}.secret`,
+    allow: ['127.0.0.1'],
+  });
+  const from = 'beginning';
+  return {
+    billing: { from, sources: ['stripe'], push: push('billing'), retryAfter: ['1s'], parkAfter: 2 },
+    crm: { from, sources: ['shopify'], push: push('crm'), retryAfter: ['1s', '30m'] },
+    shipping: { from, sources: ['shopify'], where: { 'header:x-shopify-topic': 'orders/paid' } },
+    analytics: { from, sources: ['stripe', 'shopify', 'warehouse'] },
+  };
+}
+export const SUBSCRIPTIONS = Object.keys(subscriptionsFor(''));
+
+/** Adds the shop to both files, and writes new secrets beside them. */
+export function addShop(files: ShopFiles, receiverUrl: string): Secrets {
+  const [stripe = '', shopify = '', warehouse = ''] = Object.keys(SOURCES).map((name) =>
+    newSecret(files.sources, name),
+  );
+  for (const name of ['billing', 'crm']) newSecret(files.subscriptions, name);
+  addTo(files.sources, 'sources', SOURCES);
+  addTo(files.subscriptions, 'subscriptions', subscriptionsFor(receiverUrl));
+  return { stripe, shopify, warehouse };
+}
+
+function newSecret(file: string, name: string): string {
+  const secret = randomBytes(32).toString('base64');
+  writeFileSync(join(dirname(file), `${name}.secret`), secret, { mode: 0o600 });
+  return secret;
+}
+
+function addTo(path: string, member: string, entries: object): void {
+  const file = JSON.parse(readFileSync(path, 'utf8')) as Record<string, object>;
+  writeFileSync(`${path}.new`, `${JSON.stringify({ [member]: { ...file[member], ...entries } }, null, 2)}\n`);
+  renameSync(`${path}.new`, path);
+}
