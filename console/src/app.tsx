@@ -63,7 +63,7 @@ export function App() {
   return (
     <SessionContext.Provider value={session}>
       <Bar place={place} session={session} onSignOut={() => signOut(false)} />
-      <main class="page" id="main" tabIndex={-1}>
+      <main class="page" tabIndex={-1}>
         {place.isStatusPage ? <StatusView /> : <Loaded data={{ ...resumed, value: visit }}>{signedIn}</Loaded>}
       </main>
       <Messages />

@@ -15,7 +15,7 @@ export function Bar({ place, session, onSignOut }: Props) {
   const access = session?.access;
   return (
     <header class="bar">
-      <button class="button skip" onClick={() => document.getElementById('main')?.focus()}>
+      <button class="button skip" onClick={() => document.querySelector('main')?.focus()}>
         Skip to the content
       </button>
       <div class="bar-inner">

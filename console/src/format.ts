@@ -26,7 +26,8 @@ export function duration(ms: number): string {
   return days < 1_000 ? `${days} days` : `${number(Math.round(days / 365))} years`;
 }
 
-export const shortDuration = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : `${number(ms / 1_000)} s`);
+export const shortDuration = (ms: number): string =>
+  ms < 1_000 ? `${Math.round(ms) || '<1'} ms` : `${number(ms / 1_000)} s`;
 
 export function relative(ms: number, nowMs: number): string {
   if (Math.abs(nowMs - ms) < 3_000) return ms > nowMs ? 'in a moment' : 'just now';
@@ -47,3 +48,10 @@ export const localInput = (ms: number): string =>
   new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+export const capitalised = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+
+/** The service writes its details in lower case, without a full stop. */
+export const sentence = (text: string): string => capitalised(text).replace(/\.?$/, '.');
+
+export const rate = (perHour: number): string => (perHour < 60 ? `${perHour}/h` : `${number(perHour / 60)}/min`);

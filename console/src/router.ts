@@ -41,7 +41,10 @@ export function go(path: string, how: 'push' | 'replace' = 'push'): void {
   const isOtherPage = new URL(path, location.href).pathname !== location.pathname;
   history[how === 'push' ? 'pushState' : 'replaceState'](null, '', path);
   dispatchEvent(new Event(MOVED));
-  if (isOtherPage) scrollTo(0, 0);
+  if (!isOtherPage) return;
+  // The link that had the focus is gone.
+  document.querySelector('main')?.focus({ preventScroll: true });
+  scrollTo(0, 0);
 }
 
 /** Links within the console change the view without loading the page again. */

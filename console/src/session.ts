@@ -3,6 +3,7 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import { type Access, ItemsClient, ProblemError, UnreachableError } from '../../client/index.ts';
+import { sentence } from './format.ts';
 
 export type Session = {
   readonly client: ItemsClient;
@@ -52,6 +53,5 @@ export function messageOf(error: unknown): string {
   if (error instanceof UnreachableError) return 'The service does not respond.';
   const text = error instanceof Error ? error.message : String(error);
   const details = error instanceof ProblemError ? error.errors.map(({ detail }) => detail) : [];
-  const sentence = [...new Set([text, ...details])].join(': ');
-  return `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}`.replace(/\.?$/, '.');
+  return sentence([...new Set([text, ...details])].join(': '));
 }

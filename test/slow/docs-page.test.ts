@@ -30,6 +30,21 @@ test.each([
   expect(seen.urls).toContain(`${base}/openapi.json`);
 });
 
+test('through nginx, each section of the console gets its data', async () => {
+  const { page, seen } = await openPage(stack.url);
+  const sections = {
+    Subscriptions: 'No subscriptions yet',
+    Sources: 'No sources yet',
+    Overview: '3 of 3 answer',
+    Events: 'Live',
+  };
+  for (const [name, text] of Object.entries(sections)) {
+    await page.getByRole('navigation').getByRole('link', { name }).click();
+    await page.getByText(text, { exact: true }).waitFor();
+  }
+  expect(seen.errors).toEqual([]);
+});
+
 test('a script of an allowed origin can save, and read the response', async () => {
   // The only page whose scripts can connect to other hosts. Another port is another origin.
   const { page } = await openPage(`${instance}/openapi.json`);

@@ -138,6 +138,8 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
     const options = { cwd: project.dir, env: { ...process.env, PATH }, stdio: 'ignore' } as const;
     const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`], options);
     await expect.poll(isReady).toBe(true);
+    expect(await (await fetch(url)).text()).toContain('<div id="app"');
+    expect((await fetch(`${url}/assets/text.woff2`)).status).toBe(200);
     expect(await project.run('node', '--input-type=module', '--eval', program)).toBe(`${outcome}\n`);
     const exported = await project.run('npx', 'items', 'export', '--content-only', '--url', url);
     expect(exported).toBe('{"content":{"order":17}}\n');

@@ -1,21 +1,19 @@
-// The machine's own Chromium, without a window.
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { type Browser, chromium, type Page } from 'playwright-core';
-import { afterAll } from 'vitest';
+// Pages in a real browser. Import it before you start the service, because it builds the console.
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { afterAll, expect } from 'vitest';
+import { hasChromium, startChromium } from '../../stack/chromium.ts';
+import { ROOT } from '../../stack/root.ts';
 import { atEnd } from './ending.ts';
 
-const NAMES = ['chromium', 'google-chrome', 'chromium-browser'];
-const MACOS = '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome';
-
-const folders = (process.env['PATH'] ?? '').split(delimiter);
-const paths = [...NAMES.flatMap((name) => folders.map((folder) => join(folder, name))), MACOS];
-const executablePath = paths.find((path) => existsSync(path));
-if (executablePath === undefined && process.env['REQUIRE_BROWSER'] === '1')
+if (!hasChromium && process.env['REQUIRE_BROWSER'] === '1')
   throw new Error('REQUIRE_BROWSER=1, and no Chromium is here');
+execFileSync(process.execPath, ['console/build.mjs'], { cwd: ROOT });
 
 /** Tests of pages are skipped without a Chromium. */
-export const hasBrowser = executablePath !== undefined;
+export const hasBrowser = hasChromium;
 
 let browser: Promise<Browser> | undefined;
 afterAll(async () => (await browser)?.close());
@@ -24,11 +22,15 @@ afterAll(async () => (await browser)?.close());
  * Opens a page in the browser of this file. Its timeout is longer than the default of 30 s, because Swagger UI is slow on
  * two busy cores. `seen` are all requests and errors of the page.
  */
-export async function openPage(url?: string): Promise<{ page: Page; seen: { urls: string[]; errors: string[] } }> {
-  browser ??= startBrowser();
-  const page = await (await browser).newPage();
-  atEnd(() => page.close());
-  page.setDefaultTimeout(120_000);
+export async function openPage(
+  url?: string,
+  options: BrowserContextOptions = {},
+): Promise<{ page: Page; seen: { urls: string[]; errors: string[] } }> {
+  browser ??= startChromium();
+  const context = await (await browser).newContext({ permissions: ['clipboard-read', 'clipboard-write'], ...options });
+  atEnd(() => context.close());
+  context.setDefaultTimeout(120_000);
+  const page = await context.newPage();
   const seen = { urls: [] as string[], errors: [] as string[] };
   page.on('request', (request) => seen.urls.push(request.url()));
   page.on('console', (message) => {
@@ -39,19 +41,34 @@ export async function openPage(url?: string): Promise<{ page: Page; seen: { urls
   return { page, seen };
 }
 
-/** Without updates, so that every request is from the page. */
-function startBrowser(): Promise<Browser> {
-  return chromium.launch({
-    executablePath: executablePath!,
-    args: [
-      // Chromium has no sandbox for root. It opens only our own pages.
-      '--no-sandbox',
-      '--disable-gpu',
-      '--disable-quic',
-      '--no-first-run',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--disable-sync',
-    ],
-  });
+/** Waits until the element shows this text. */
+export async function expectText(element: Locator, wanted: string | RegExp): Promise<void> {
+  await expect.poll(async () => (await element.allInnerTexts()).join('\n')).toMatch(wanted);
+}
+
+export const cardOf = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
+export const buttonOf = (place: Page | Locator, name: string | RegExp): Locator =>
+  place.getByRole('button', { name, exact: true });
+export const rowsOf = (page: Page): Locator => page.locator('.events tbody tr');
+export const clipboardOf = (page: Page): Promise<string> => page.evaluate<string>('navigator.clipboard.readText()');
+
+/** As somebody would who uses the keyboard. */
+export async function searchFor(page: Page, text: string): Promise<void> {
+  await page.getByRole('searchbox').fill(text);
+  await page.keyboard.press('Enter');
+}
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+type Violation = { readonly id: string; readonly nodes: readonly { html: string; failureSummary: string }[] };
+
+/** What axe-core finds, and whether the page is wider than the window. */
+export async function flawsOf(page: Page): Promise<string[]> {
+  // As text, because these types do not exist in Node.
+  if (await page.evaluate('window.axe === undefined')) await page.evaluate(AXE);
+  const violations = await page.evaluate<Violation[]>(
+    "axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => violations)",
+  );
+  const isTooWide = await page.evaluate<boolean>('document.documentElement.scrollWidth > innerWidth');
+  const flaws = violations.map(({ id, nodes: [node] }) => `${id}: ${node?.html} ${node?.failureSummary}`);
+  return isTooWide ? [...flaws, 'it is wider than the window'] : flaws;
 }

@@ -6,16 +6,20 @@ import { byUrgency, lookOf, statusOf } from '../ui/status.tsx';
 import { Clock } from '../ui/time.tsx';
 
 const MAX_BADGES = 4;
+/** The found text must be in view on a phone, too. */
+const MAX_BEFORE = 20;
 const STEPS: Readonly<Record<string, number>> = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 };
 
-/** Moves the focus from row to row. The arrows do so only within the list, because they also scroll. */
+/** Moves the focus from row to row. The arrows do so only in the list and the search box, because they also scroll. */
 export function moveFocus(event: KeyboardEvent): void {
   const step = STEPS[event.key];
   const links = [...document.querySelectorAll<HTMLElement>('.events a')];
   const at = links.indexOf(event.target as HTMLElement);
-  const isTyping = (event.target as Element).closest('input, select, dialog') !== null;
+  const target = event.target as Element;
+  const leavesSearch = event.key === 'ArrowDown' && target.matches('[type=search]');
+  const isTyping = !leavesSearch && target.closest('input, select, dialog') !== null;
   if (step === undefined || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-  if (at === -1 && event.key.startsWith('Arrow')) return;
+  if (at === -1 && !leavesSearch && event.key.startsWith('Arrow')) return;
   event.preventDefault();
   links[Math.max(0, at + step)]?.focus();
 }
@@ -42,7 +46,12 @@ export function EventTable({ events, searched = '' }: Props) {
             <td>{event.source}</td>
             <td>
               <a href={pathTo('events', event.id, {}, searched)}>{titleOf(event)}</a>
-              <p class="muted">{'snippet' in event ? <Snippet {...event.snippet} /> : event.preview}</p>
+              <p class="muted">{event.preview}</p>
+              {'snippet' in event && (
+                <p class="muted">
+                  <Snippet {...event.snippet} />
+                </p>
+              )}
             </td>
             <td>
               <Deliveries deliveries={event.deliveries} />
@@ -59,7 +68,7 @@ export const titleOf = ({ type, dedupKey, id }: EventSummary): string => type ||
 const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
   <code>
     {place !== 'content' && `${place}: `}
-    {before.slice(-24)}
+    {before.length > MAX_BEFORE ? `…${before.slice(-MAX_BEFORE)}` : before}
     <mark>{text}</mark>
     {after}
   </code>

@@ -13,6 +13,7 @@ import { filterIn, Filters } from './filters.tsx';
 import { SearchResults } from './search-results.tsx';
 
 const MAX_QUOTED = 60;
+const MAX_TROUBLED = 3;
 
 export function EventsView({ place: { query, searched } }: { readonly place: Place }) {
   const { client } = useSession();
@@ -39,22 +40,23 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
       {isSearch ? (
         <Heading title={`Events with “${quoted}”`} parent={['All events', eventsPath()]} />
       ) : (
-        <Heading title="Events" />
+        <Heading title="Events">
+          {cursor === undefined && (
+            <button class="button live" aria-pressed={isLive} onClick={() => setLive(!isLive)}>
+              Live
+            </button>
+          )}
+        </Heading>
       )}
       {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} />}
-      <div class="toolbar">
-        <Filters
-          filter={filter}
-          searched={searched}
-          sources={[...sources.map(({ name }) => name), ...seenSources]}
-          subscriptions={subscriptions.map(({ name }) => name)}
-        />
-        {!isSearch && cursor === undefined && (
-          <button class="button live" aria-pressed={isLive} onClick={() => setLive(!isLive)}>
-            Live
-          </button>
-        )}
-      </div>
+
+      <Filters
+        filter={filter}
+        searched={searched}
+        sources={[...sources.map(({ name }) => name), ...seenSources]}
+        subscriptions={subscriptions.map(({ name }) => name)}
+      />
+
       {isSearch ? (
         <SearchResults
           key={key}
@@ -75,22 +77,26 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
   );
 }
 
+function troubleOf({ name, state, parked, waiting, lastFailure }: SubscriptionState): string | null {
+  if (state === 'stopped' || state === 'blocked') return `${name} is ${state}`;
+  if (parked > 0) return `${counted(parked, 'event')} parked in ${name}`;
+  return waiting > 0 && lastFailure !== null ? `${counted(waiting, 'event')} waiting in ${name}` : null;
+}
+
 /** The first thing that somebody sees should be what waits for them. */
 function Attention({ subscriptions }: { readonly subscriptions: readonly SubscriptionState[] }) {
-  const troubled = subscriptions.filter(
-    ({ parked, state }) => parked > 0 || state === 'stopped' || state === 'blocked',
-  );
+  const troubled = subscriptions.filter((state) => troubleOf(state) !== null).toSorted((a, b) => b.parked - a.parked);
   if (troubled.length === 0) return null;
   return (
     <Notice tone="warn">
       <div class="row wide">
         <b>Needs attention</b>
-        {troubled.slice(0, 3).map(({ name, parked, state }) => (
-          <a key={name} href={pathTo('subscriptions', name)}>
-            {parked > 0 ? `${counted(parked, 'event')} parked in ${name}` : `${name} is ${state}`}
+        {troubled.slice(0, MAX_TROUBLED).map((state) => (
+          <a key={state.name} href={pathTo('subscriptions', state.name)}>
+            {troubleOf(state)}
           </a>
         ))}
-        {troubled.length > 3 && <a href={pathTo('overview')}>and {troubled.length - 3} more</a>}
+        {troubled.length > MAX_TROUBLED && <a href={pathTo('overview')}>and {troubled.length - MAX_TROUBLED} more</a>}
       </div>
     </Notice>
   );

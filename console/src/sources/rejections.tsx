@@ -1,6 +1,6 @@
 // Requests that a source has rejected, with the true reason.
 import type { Rejection } from '../../../client/index.ts';
-import { bytes, number } from '../format.ts';
+import { bytes, capitalised, number, sentence } from '../format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Facts } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 export function reasonText({ reason }: Rejection): string {
-  return REASONS[reason] ?? `${reason.charAt(0).toUpperCase()}${reason.slice(1).replaceAll('-', ' ')}`;
+  return REASONS[reason] ?? capitalised(reason.replaceAll('-', ' '));
 }
 
 export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
@@ -29,7 +29,7 @@ export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
           {reasonText(rejection)}
           {count > 1 && ` × ${number(count)}`}
         </Badge>
-        <span>{detail}</span>
+        <span>{sentence(detail)}</span>
       </summary>
       <Facts
         facts={[

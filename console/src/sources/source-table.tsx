@@ -1,6 +1,6 @@
 // Sources as rows.
 import type { SourceState } from '../../../client/index.ts';
-import { number } from '../format.ts';
+import { number, rate } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
@@ -47,10 +47,13 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
         {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
       </a>,
+      <a key="rate" class={lastHour.saved === 0 ? 'zero' : 'count'} href={page}>
+        {rate(lastHour.saved)}
+      </a>,
       count(lastHour.saved, lastHourPath(source)),
       count(lastHour.duplicate, page),
       count(lastHour.rejected, page, true),
     ] as const;
   });
-  return <Table titles={['Source', 'Address', 'Last event', '#Saved', '#Repeats', '#Rejected']} rows={rows} />;
+  return <Table titles={['Source', 'Address', 'Last event', '#Rate', '#Saved', '#Repeats', '#Rejected']} rows={rows} />;
 }

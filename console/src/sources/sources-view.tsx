@@ -1,6 +1,6 @@
 // All sources, and one source.
 import type { SourceState } from '../../../client/index.ts';
-import { duration, number } from '../format.ts';
+import { duration, number, rate } from '../format.ts';
 import { eventsPath, pathTo, type Place } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Copyable } from '../ui/actions.tsx';
@@ -71,7 +71,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
     <>
       <Heading title={name} parent={['Sources', pathTo('sources')]} about={about}>
         <a class="button" href={eventsPath({ source: name })}>
-          Its events
+          View events
         </a>
       </Heading>
       <Loaded data={data}>
@@ -111,7 +111,12 @@ function Figures(source: SourceState) {
         tone={isQuiet(source) ? 'warn' : 'plain'}
         href={eventsPath({ source: name })}
       />
-      <Figure label="Saved" value={number(lastHour.saved)} note="in the last hour" href={lastHourPath(source)} />
+      <Figure
+        label="Saved"
+        value={number(lastHour.saved)}
+        note={`in the last hour, ${rate(lastHour.saved)}`}
+        href={lastHourPath(source)}
+      />
       <Figure label="Repeats" value={number(lastHour.duplicate)} note="recognised, not saved again" />
       <Figure
         label="Rejected"

@@ -1,7 +1,7 @@
 // How far subscriptions are, from the API or from the status page, and the table that shows it.
 import type { SubscriptionState } from '../../../client/index.ts';
 import type { SubscriptionCounts } from '../../../src/status/report.ts';
-import { duration, number } from '../format.ts';
+import { capitalised, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
 
@@ -30,7 +30,7 @@ export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
 export function StateBadge({ state, problem }: Pick<Backlog, 'state' | 'problem'>) {
   const word = state ?? (problem === null ? 'active' : 'stopped');
   const tone: Tone = word === 'active' ? 'good' : word === 'paused' ? 'warn' : 'bad';
-  return <Badge tone={tone}>{`${word.charAt(0).toUpperCase()}${word.slice(1)}`}</Badge>;
+  return <Badge tone={tone}>{capitalised(word)}</Badge>;
 }
 
 export function aboutText({ kind, sources }: Backlog): string {

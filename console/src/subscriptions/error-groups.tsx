@@ -16,7 +16,7 @@ const EVENTS_AT_ONCE = 10;
 
 export function ErrorGroupsCard({ name, title }: { readonly name: string; readonly title: string }) {
   const { client } = useSession();
-  const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 2 * LIVE_MS);
+  const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 3 * LIVE_MS);
   return (
     <Card title={title} note="failing and parked events, by their last error">
       <Loaded data={data}>

@@ -35,7 +35,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
       >
         {state && (
           <a class="button" href={eventsPath({ subscription: name })}>
-            Its events
+            View events
           </a>
         )}
         {state && access.may.manage && (
@@ -95,7 +95,13 @@ function Figures(state: SubscriptionState) {
       <Figure
         label="Behind"
         value={behindText(backlog)}
-        note={oldest === null ? 'nothing is open' : ['oldest from ', <Clock key="oldest" at={oldest} />]}
+        note={
+          oldest === null
+            ? parked > 0
+              ? 'apart from parked events'
+              : 'nothing is open'
+            : ['oldest from ', <Clock key="oldest" at={oldest} />]
+        }
         href={eventsPath({ subscription: name, since: oldest })}
       />
       <Figure

@@ -18,7 +18,7 @@ const LINKS = `<ul>
 </ul>`;
 
 const notice = (text: string): string =>
-  `${bar()}<main class="page narrow"><h1>Console</h1><div class="card padded"><p>${text}</p>${LINKS}</div></main>`;
+  `${bar()}<main class="page"><h1>Console</h1><div class="card padded"><p>${text}</p>${LINKS}</div></main>`;
 
 /** `status` is the overview alone, for the port of operators, which has no API. */
 export function consolePage(mode: 'console' | 'status'): FixedResponse {

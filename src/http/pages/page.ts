@@ -67,7 +67,7 @@ export const plainPage = (title: string, content: string): string =>
   documentWith(
     title,
     `<style>${DESIGN}</style>`,
-    `${bar()}\n<main class="page narrow">\n<h1>${title}</h1>\n${content}\n</main>`,
+    `${bar()}\n<main class="page">\n<h1>${title}</h1>\n${content}\n</main>`,
   );
 
 /** A table in a card. Cells are HTML. */

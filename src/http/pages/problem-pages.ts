@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { PROBLEMS, type ProblemCode, ProblemError } from '../response/problems.ts';
 import { type FixedResponse, fixedResponse, HTML } from '../response/responses.ts';
-import { pageHeaders, PLAIN_PAGE_POLICY, plainPage, tableWith } from './page.ts';
+import { escaped, pageHeaders, PLAIN_PAGE_POLICY, plainPage, tableWith } from './page.ts';
 
 const PAGE_HEADERS = { ...pageHeaders(PLAIN_PAGE_POLICY), 'cache-control': 'public, max-age=3600' };
 const STATUS_CODES = [200, 304];
@@ -29,7 +29,7 @@ function pageOf(code: ProblemCode): string {
   return plainPage(
     title,
     `<p class="muted"><code>${code}</code>, status ${status}</p>
-<div class="card padded"><p>${advice}</p></div>
+<div class="card padded"><p>${escaped(advice).replaceAll(/`([^`]+)`/g, '<code>$1</code>')}</p></div>
 <p><a href="/problems">All problems</a></p>`,
   );
 }

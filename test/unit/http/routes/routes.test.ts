@@ -1,6 +1,7 @@
 // Common behaviour of all routes: methods, unknown paths, request ids, draining, problem pages, probes and metrics.
 import { describe, expect, test } from 'vitest';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
+import { escaped } from '../../../../src/http/pages/page.ts';
 import { PROBLEMS } from '../../../../src/http/response/problems.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -53,7 +54,8 @@ test('/problems links to a page for each problem, with its status and advice', a
   for (const [slug, { status, title, advice }] of Object.entries(PROBLEMS)) {
     const answer = await service.get(`/problems/${slug}`);
     expect(answer.headers['content-type']).toBe('text/html; charset=utf-8');
-    for (const text of [slug, String(status), title, advice]) expect(answer.body).toContain(text);
+    const shown = answer.body.replaceAll(/<\/?code>/g, '`');
+    for (const text of [slug, String(status), title, advice]) expect(shown).toContain(escaped(text));
   }
   for (const slug of ['nothing', '__proto__', 'constructor', 'x'.repeat(5_000), '%00']) {
     problemOf(await service.get(`/problems/${slug}`), 404, 'not-found');
