@@ -73,7 +73,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
     if (to === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
     const target = undo.adopt(await openArchiveFiles(to, settings), (opened) => opened.close());
     const { copied } = await copyArchive(files, target, showProgress(deps));
-    deps.say(`Copied ${copied} files. ${target.place} has the whole archive.`);
+    deps.say(`Copied ${counted(copied, 'file')}. ${target.place} has the whole archive.`);
     return 0;
   }
 
@@ -129,6 +129,7 @@ async function openContext(
   return { files, ledger, limits: LIMITS, observer };
 }
 
+const counted = (count: number, thing: string): string => `${count} ${thing}${count === 1 ? '' : 's'}`;
 const megabytes = (bytes: number): string => `${(bytes / 1_000_000).toFixed(1)} MB`;
 
 function showProgress({ say }: CommandDeps): (progress: Progress) => void {
@@ -143,11 +144,11 @@ function showProgress({ say }: CommandDeps): (progress: Progress) => void {
 async function verify(files: FileStore, deps: CommandDeps): Promise<number> {
   const { problems, sealedItems, journaledItems } = await verifyArchive(files, showProgress(deps));
   for (const problem of problems) deps.say(problem);
-  const totals = `Segments have ${sealedItems} items, and the journal has ${journaledItems}.`;
+  const totals = `Segments have ${counted(sealedItems, 'item')}, and the journal has ${journaledItems}.`;
   deps.say(
     problems.length === 0
       ? `The archive is whole. ${totals}`
-      : `The archive has ${problems.length} problems. ${totals}`,
+      : `The archive has ${counted(problems.length, 'problem')}. ${totals}`,
   );
   return problems.length === 0 ? 0 : 1;
 }
@@ -158,7 +159,7 @@ async function rebuild({ pairing }: Archiver, { files }: Context, { say }: Optio
   if ((await readLabel(files)) === null) throw new Error(`${files.place} has no archive.`);
   const states = await pairing.allStates();
   const items = states.reduce((sum, { saved, deleted }) => sum + saved - deleted, 0);
-  say(`Redis has all that the archive has: ${items} items. Start the instances.`);
+  say(`Redis has all that the archive has: ${counted(items, 'item')}.`);
   return 0;
 }
 

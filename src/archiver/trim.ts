@@ -23,6 +23,7 @@ export class Trimmer {
   /** The memory of each master about a second ago. */
   readonly #earlier = new Map<string, { readonly usedBytes: number; readonly atMs: number }>();
   #isRaised = false;
+  #hasUnlimited = false;
 
   constructor(context: Context, deps: TrimmerDeps) {
     this.#context = context;
@@ -31,7 +32,7 @@ export class Trimmer {
 
   /** Does one step for each master whose memory is short. Returns whether it has done any. */
   async relieve(): Promise<boolean> {
-    const masters = (await this.#context.ledger.memory()).filter(({ limitBytes }) => limitBytes > 0);
+    const masters = await this.#limitedMasters();
     const short = masters.filter((memory) => this.#isShort(memory, memory.usedBytes));
     const willBeShort = masters.filter((memory) => this.#isShort(memory, this.#forecast(memory))).length > 0;
     if (short.length === 0) this.obstacle = null;
@@ -49,6 +50,20 @@ export class Trimmer {
     const failure = results.find((result) => result.status === 'rejected');
     if (failure !== undefined) throw failure.reason;
     return results.some((result) => result.status === 'fulfilled' && result.value);
+  }
+
+  async #limitedMasters(): Promise<Memory[]> {
+    const { ledger, observer } = this.#context;
+    const all = await ledger.memory();
+    const limited = all.filter(({ limitBytes }) => limitBytes > 0);
+    if (limited.length < all.length && !this.#hasUnlimited) {
+      this.#hasUnlimited = true;
+      observer.noticed(
+        'warn',
+        'Redis has no maxmemory, or refuses INFO: no content leaves it, and the archive is only a backup',
+      );
+    }
+    return limited;
   }
 
   #isShort({ limitBytes }: Memory, usedBytes: number): boolean {

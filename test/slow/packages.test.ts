@@ -151,5 +151,5 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
     if (start === 'restart') rmSync(join(project.dir, 'items-data/redis'), { recursive: true });
   }
   const verify = ['item-integration', 'archive', 'verify', '--data', 'items-data'];
-  expect(await project.run('npx', ...verify)).toContain('The archive is whole. Segments have 1 items');
+  expect(await project.run('npx', ...verify)).toContain('The archive is whole. Segments have 1 item,');
 });

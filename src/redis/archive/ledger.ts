@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
+import { isRefusal } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
 import {
   archiveKeys,
@@ -116,11 +117,11 @@ export class Ledger {
     return (await this.#runFor(state, step, { ...args, round })) as number;
   }
 
-  /** Of each master that responds. Without a limit, `limitBytes` is 0. */
+  /** Of each master that responds. Without a limit, or if a provider refuses INFO, `limitBytes` is 0. */
   async memory(): Promise<Memory[]> {
     const reads = await Promise.allSettled(
       this.#shards.all.map(async ({ name, commands }): Promise<Memory> => {
-        const info = parseInfo(await commands.info('memory'));
+        const info = parseInfo(await commands.info('memory').catch(emptyIfRefused));
         const bytesOf = (field: string): number => Number(info.get(field) ?? 0);
         const usedBytes = bytesOf('used_memory') - bytesOf('mem_not_counted_for_evict');
         return { shard: name, usedBytes, limitBytes: bytesOf('maxmemory') };
@@ -164,6 +165,9 @@ export class Ledger {
     return result.reply as Reply[];
   }
 }
+
+const emptyIfRefused = (error: Error): Promise<string> =>
+  isRefusal(error) ? Promise.resolve('') : Promise.reject(error);
 
 /** Throws unless all that was read since the state came from the master that confirmed it. */
 export function checkConnection({ connection }: Pick<PartitionState, 'connection'>): void {
