@@ -166,8 +166,10 @@ export class Ledger {
   }
 }
 
-const emptyIfRefused = (error: Error): Promise<string> =>
-  isRefusal(error) ? Promise.resolve('') : Promise.reject(error);
+function emptyIfRefused(error: Error): string {
+  if (isRefusal(error)) return '';
+  throw error;
+}
 
 /** Throws unless all that was read since the state came from the master that confirmed it. */
 export function checkConnection({ connection }: Pick<PartitionState, 'connection'>): void {
