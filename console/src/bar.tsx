@@ -1,13 +1,10 @@
 // The bar at the top: sections, the search box, and who is signed in.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { eventsPath, go, pathTo, type Place } from './router.ts';
+import { eventsPath, MAX_IN_ADDRESS, pathTo, type Place, search } from './router.ts';
 import type { Session } from './session.ts';
 import { Icon } from './ui/icon.tsx';
 
 const SECTIONS = { events: 'Events', subscriptions: 'Subscriptions', sources: 'Sources', overview: 'Overview' };
-/** An address has limited room, and the beginning of a longer body finds it as well. */
-const MAX_SEARCHED = 100_000;
-export const SEARCH_AGAIN = 'search-again';
 
 type Props = { readonly place: Place; readonly session: Session | null; readonly onSignOut: () => void };
 
@@ -48,14 +45,7 @@ export function Bar({ place, session, onSignOut }: Props) {
 }
 
 /** A field has only one line. */
-const oneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ');
-
-/** Always searches all events: a forgotten filter must not hide the one that is wanted. */
-function search(text: string): void {
-  const path = eventsPath({}, text.trim().slice(0, MAX_SEARCHED));
-  if (location.href.endsWith(path)) dispatchEvent(new Event(SEARCH_AGAIN));
-  else go(path);
-}
+const oneLine = (text: string): string => text.slice(0, MAX_IN_ADDRESS).replaceAll(/\s+/g, ' ');
 
 /** The field would lose the line breaks of a pasted body. */
 function searchPastedLines(event: ClipboardEvent): void {

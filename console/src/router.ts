@@ -13,6 +13,9 @@ export type Place = {
 type Query = Readonly<Record<string, string | null | undefined>>;
 
 const MOVED = 'moved';
+export const SEARCH_AGAIN = 'search-again';
+/** An address has limited room. Of a longer text it has the beginning, and the history of the tab has all. */
+export const MAX_IN_ADDRESS = 2_000;
 
 export function pathTo(section: string, name?: string | null, query: Query = {}, searched = ''): string {
   const pairs = Object.entries(query).filter((pair): pair is [string, string] => Boolean(pair[1]));
@@ -20,11 +23,13 @@ export function pathTo(section: string, name?: string | null, query: Query = {},
     `/console/${section}`,
     name ? `/${encodeURIComponent(name)}` : '',
     pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`,
-    searched === '' ? '' : `#${new URLSearchParams({ q: searched }).toString()}`,
+    searched === '' ? '' : `#${new URLSearchParams({ q: searched.slice(0, MAX_IN_ADDRESS) }).toString()}`,
   ].join('');
 }
 
 export const eventsPath = (query: Query = {}, searched = ''): string => pathTo('events', null, query, searched);
+
+const searchedIn = (hash: string): string => new URLSearchParams(hash.slice(1)).get('q') ?? '';
 
 function currentPlace(): Place {
   const [first, section = 'events', name] = location.pathname.split('/').filter(Boolean);
@@ -32,19 +37,29 @@ function currentPlace(): Place {
     section: first === 'status' ? 'overview' : section,
     name: name === undefined ? null : decodeURIComponent(name),
     query: new URLSearchParams(location.search),
-    searched: new URLSearchParams(location.hash.slice(1)).get('q') ?? '',
+    searched: (history.state as string | null) ?? searchedIn(location.hash),
     isStatusPage: first === 'status',
   };
 }
 
-export function go(path: string, how: 'push' | 'replace' = 'push'): void {
-  const isOtherPage = new URL(path, location.href).pathname !== location.pathname;
-  history[how === 'push' ? 'pushState' : 'replaceState'](null, '', path);
+export function go(path: string, how: 'push' | 'replace' = 'push', searched = currentPlace().searched): void {
+  const { pathname, hash } = new URL(path, location.href);
+  const isOtherPage = pathname !== location.pathname;
+  const isCut = searched.length > MAX_IN_ADDRESS && hash !== '';
+  history[how === 'push' ? 'pushState' : 'replaceState'](isCut ? searched : null, '', path);
   dispatchEvent(new Event(MOVED));
   if (!isOtherPage) return;
   // The link that had the focus is gone.
   document.querySelector('main')?.focus({ preventScroll: true });
   scrollTo(0, 0);
+}
+
+/** Always searches all events: a forgotten filter must not hide the one that is wanted. */
+export function search(typed: string): void {
+  const text = typed.trim();
+  const path = eventsPath({}, text);
+  if (location.href.endsWith(path) && text === currentPlace().searched) dispatchEvent(new Event(SEARCH_AGAIN));
+  else go(path, 'push', text);
 }
 
 /** Links within the console change the view without loading the page again. */

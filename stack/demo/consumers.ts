@@ -19,7 +19,7 @@ function orderOf({ content }: Item): number {
 function answerTo(path: string, order: number, { isMended }: Accounting): [status: number, body: object] {
   if (path === '/billing') {
     if (!isSwiss(order) || isMended) return [200, { invoice: `INV-${order}`, booked: true }];
-    return [422, { error: `Order ${order} was not booked: no tax rate for country CH` }];
+    return [422, { error: `Order ${order}: no tax rate for country CH` }];
   }
   if (!KNOWN_TWICE.has(order)) return [200, { ok: true }];
   return [500, { error: 'duplicate key value violates unique constraint "contacts_email_key"' }];

@@ -6,7 +6,7 @@ import { ItemsClient } from '../../client/index.ts';
 import { waitFor } from '../wait.ts';
 import { type Accounting, runWorkers, startReceiver } from './consumers.ts';
 import { addShop, type Secrets, type ShopFiles, SUBSCRIPTIONS } from './files.ts';
-import { isSwiss, payment, send, shipment, shopOrder, type Webhook } from './orders.ts';
+import { payment, send, shipment, shopOrder, type Webhook } from './orders.ts';
 
 const FIRST_ORDER = 4_600;
 const LAST_ORDER = 4_755;
@@ -46,13 +46,10 @@ export class Shop implements AsyncDisposable {
 
   /** Sends the orders of the day. When the failing ones are parked, the accounting is mended, so that they can be sent again. */
   async playDay(firstOrder = FIRST_ORDER, lastOrder = LAST_ORDER): Promise<void> {
-    const orders = Array.from({ length: lastOrder - firstOrder + 1 }, (_, n) => firstOrder + n);
-    for (const order of orders) await this.sell(order);
+    for (let order = firstOrder; order <= lastOrder; order++) await this.sell(order);
     await this.#sendMishaps();
-    const isSettled = async (): Promise<boolean> => {
-      const { parked, oldestUnfinishedAt } = await this.#client.subscription('billing').state();
-      return oldestUnfinishedAt === null || parked >= orders.filter(isSwiss).length;
-    };
+    const billing = this.#client.subscription('billing');
+    const isSettled = async (): Promise<boolean> => (await billing.state()).oldestUnfinishedAt === null;
     await waitFor(isSettled, { everyMs: 250, what: 'billing did not get all payments' });
     this.#accounting.isMended = true;
   }

@@ -89,7 +89,7 @@ function Pairs({ pairs, pattern }: { readonly pairs: readonly [string, string][]
   );
 }
 
-function Request({ event: { original, sourcePath }, pattern }: Props) {
+function Request({ event: { original, webhookSource }, pattern }: Props) {
   const { method, query, headers, body, withheld, isReconstructed, isVerified } = original;
   const text = useMemo(() => textOf(body), [body]);
   return (
@@ -99,7 +99,7 @@ function Request({ event: { original, sourcePath }, pattern }: Props) {
       ) : (
         <div class="row">
           <code>
-            <b>{method}</b> {sourcePath}
+            <b>{method}</b> {webhookSource?.path}
             {query !== '' && `?${query}`}
           </code>
           {isVerified && (

@@ -3,7 +3,7 @@ import { dateAndTime } from '../format.ts';
 import { titleOf } from '../events/event-table.tsx';
 import { eventsPath, pathTo, type Place } from '../router.ts';
 import { useSession } from '../session.ts';
-import { Action, copy, Copyable } from '../ui/actions.tsx';
+import { Action, copy, Copyable, type Message } from '../ui/actions.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Facts, Heading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
@@ -46,10 +46,7 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
           Copy link
         </Action>
         {event && (
-          <Action
-            icon="terminal"
-            run={() => copy(curlFor(requestOf(event, session.access.needsKey)), 'the request as a curl command')}
-          >
+          <Action icon="terminal" run={() => copyAsCurl(event, session.access.needsKey)}>
             Copy as curl
           </Action>
         )}
@@ -88,7 +85,13 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
   );
 }
 
-function EventFacts({ summary: { id, source, createdAt, dedupKey }, sourcePath }: StoredEvent) {
+function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
+  const { withheld } = event.original;
+  const missing = withheld.length === 0 ? '' : `. It lacks what was not stored: ${withheld.join(', ')}`;
+  return copy(curlFor(requestOf(event, needsKey)), `the request as a curl command${missing}`);
+}
+
+function EventFacts({ summary: { id, source, createdAt, dedupKey }, webhookSource }: StoredEvent) {
   const received = (
     <>
       {dateAndTime(Date.parse(createdAt))}{' '}
@@ -97,7 +100,7 @@ function EventFacts({ summary: { id, source, createdAt, dedupKey }, sourcePath }
       </span>
     </>
   );
-  const sender = <a href={sourcePath === null ? eventsPath({ source }) : pathTo('sources', source)}>{source}</a>;
+  const sender = <a href={webhookSource === null ? eventsPath({ source }) : pathTo('sources', source)}>{source}</a>;
   return (
     <div class="card">
       <Facts

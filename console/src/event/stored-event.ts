@@ -1,5 +1,5 @@
 // Loads what never changes about an event: its content, and the request that it came with.
-import type { EventSummary, Original } from '../../../client/index.ts';
+import type { EventSummary, Original, SourceState } from '../../../client/index.ts';
 import type { Session } from '../session.ts';
 import type { CurlRequest } from './curl.ts';
 import { membersOf, wholeOf } from './json-text.ts';
@@ -9,8 +9,8 @@ export type StoredEvent = {
   /** The content as JSON, exactly as it is stored. */
   readonly json: string;
   readonly original: Original;
-  /** The address of its source; null if it is from an API client. */
-  readonly sourcePath: string | null;
+  /** Null if it is from an API client. */
+  readonly webhookSource: SourceState | null;
 };
 
 /** Null if there is no such event, or if its content has expired. */
@@ -27,15 +27,19 @@ export async function loadEvent(
   ]);
   if (summary === null || typeof item !== 'string' || original === null) return null;
   const content = membersOf(item, wholeOf(item)).find(({ name }) => name === 'content');
-  const sourcePath = sources.find(({ name }) => name === summary.source)?.path ?? null;
-  return { summary, json: item.slice(content?.start, content?.end), original, sourcePath };
+  const webhookSource = sources.find(({ name }) => name === summary.source) ?? null;
+  return { summary, json: item.slice(content?.start, content?.end), original, webhookSource };
 }
 
 /** The request that would send the event to this service once more. */
-export function requestOf({ summary, json, original, sourcePath }: StoredEvent, needsKey: boolean): CurlRequest {
-  if (sourcePath !== null) {
+export function requestOf({ summary, json, original, webhookSource }: StoredEvent, needsKey: boolean): CurlRequest {
+  if (webhookSource !== null) {
     const query = original.query === '' ? '' : `?${original.query}`;
-    return { ...original, url: `${location.origin}${sourcePath}${query}`, needsKey: false };
+    return {
+      ...original,
+      url: `${location.origin}${webhookSource.path}${query}`,
+      needsKey: needsKey && webhookSource.asksFor === 'api-key',
+    };
   }
   const key = summary.dedupKey === null ? '' : `,"dedupKey":${JSON.stringify(summary.dedupKey)}`;
   return {

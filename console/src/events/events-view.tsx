@@ -1,9 +1,8 @@
 // Events: the live list, or the results of a search.
 import { useEffect, useState } from 'preact/hooks';
 import type { SubscriptionState } from '../../../client/index.ts';
-import { SEARCH_AGAIN } from '../bar.tsx';
 import { counted } from '../format.ts';
-import { eventsPath, pathTo, type Place } from '../router.ts';
+import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
