@@ -174,3 +174,12 @@ test('a held lock is asked for once, because a retry would hold up the whole com
   // Redlock asks, and releases what it may have got. The third is the save script, which may have to be loaded first.
   expect(calls.mock.calls.length).toBeLessThanOrEqual(4);
 });
+
+test.each([
+  [false, 1],
+  [true, 4],
+])('the locks of a commit are taken together, as far as a slot allows (cluster: %s)', async (isCluster, calls) => {
+  const { commit, seen } = ownStore({ isCluster });
+  await commit(...Array.from({ length: 40 }, (_, i) => `item ${i}`));
+  expect(seen.filter((event) => event === 'lock acquired')).toHaveLength(calls);
+});

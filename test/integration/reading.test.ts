@@ -95,3 +95,11 @@ test('an id of a partition that does not exist is not read, because no master of
   expect(await own().items.find({ ms: 1, seq: 0, partition: 1 })).toBeNull();
   expect(reads).not.toHaveBeenCalled();
 });
+
+test('a feed that cannot begin leaves no poll running', async () => {
+  const { tails } = own();
+  vi.spyOn(tails, 'fresh').mockResolvedValue(null);
+  const release = vi.spyOn(tails, 'release');
+  await expect(new RedisItemFeed(tails, 0).open('latest')).rejects.toMatchObject({ code: 'store-unavailable' });
+  expect(release).toHaveBeenCalledOnce();
+});

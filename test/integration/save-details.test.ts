@@ -136,10 +136,11 @@ test('commits in the same millisecond get different ids', async () => {
   expect(new Set(commits.flat().map(({ ms, seq }) => `${ms}-${seq}`)).size).toBe(200);
 });
 
-test('in a cluster, a commit records no idempotency key, because its record can be on another master', async () => {
+test('in a cluster, a commit uses neither the record of its key nor a common clock, which can be on another master', async () => {
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
   const shards = { ...onlyShard(redis, keyspace), isCluster: true };
   const keyed = command('keyed', { isIdempotencyKey: true });
   await saved({ saves: new RedisSaveStore({ shards, data: sameData, observer }) }, keyed);
   expect(await redis.exists(recordKey(keyspace, keyed.token))).toBe(0);
+  expect(await redis.hget(countsKey(keyspace, 0), 'clock')).toBeNull();
 });

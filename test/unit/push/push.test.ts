@@ -1,7 +1,7 @@
 // A push worker between a service and a receiver: what the receiver gets, and what its answers mean for an item.
 import type { ServerResponse } from 'node:http';
 import { Webhook } from 'standardwebhooks';
-import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
 import { itemJson } from '../../../src/items/item.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -214,4 +214,16 @@ test('the service does not accept items that it pushes to itself', async () => {
   const url = '/v1/sources/demo';
   expect((await service.post('{}', { 'item-integration-push': 'own' }, url)).statusCode).toBe(400);
   expect((await service.post('{}', { 'item-integration-push': 'another' }, url)).statusCode).toBe(404);
+});
+
+test('a request has the mark of the service, its lease outlasts its time limit, and a shutdown gives its item back', async () => {
+  deliveries.save('1');
+  using takes = vi.spyOn(deliveries, 'take');
+  using to = await startReceiver(() => {});
+  const worker = start({ url: to.url });
+  await expect.poll(() => to.received.length).toBe(1);
+  await worker[Symbol.asyncDispose]();
+  expect(to.received[0]?.headers['item-integration-push']).toBe('own');
+  expect(takes.mock.calls.find(([subscription]) => subscription.name === name)?.[1].leaseMs).toBeGreaterThan(300_000);
+  expect(await state()).toMatchObject({ done: 0, parked: 0 });
 });
