@@ -75,3 +75,15 @@ test('probes and feeds are not traced', async () => {
   service.app.server.closeAllConnections();
   await close();
 });
+
+test('spans that have left the queue make room for others', async () => {
+  using collector = await startReceiver();
+  const { tracer, close, counts } = tracingTo(collector.url);
+  const ended = async (): Promise<number> => Object.values(await counts()).reduce((a = 0, b = 0) => a + b) ?? 0;
+  for (let n = 0; n < 8_192; n++) begin(tracer).end(200, {});
+  await expect.poll(ended).toBe(8_192);
+  begin(tracer).end(200, {});
+  // A span that did not fit would be counted at once.
+  expect(await ended()).toBe(8_192);
+  await close();
+});

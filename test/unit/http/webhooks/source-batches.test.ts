@@ -4,7 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, sources } from '../../../support/source-app.ts';
-import { createTestApp, keysFor } from '../../../support/test-app.ts';
+import { sourcesIn } from '../../../support/sources.ts';
+import { createTestApp, keysFor, PROXY_ADDRESS } from '../../../support/test-app.ts';
 
 const { service, deliver, saved } = await createSourceApp();
 
@@ -141,4 +142,27 @@ describe('events that were fetched from the sender', () => {
     problemOf(await post('writer'), 403, 'forbidden');
     expect((await post('all')).json()).toMatchObject({ saved: 1 });
   });
+});
+
+test('of two equal events in a webhook that came through the proxy, the second is a duplicate', async () => {
+  const answer = await service.app.inject({
+    method: 'POST',
+    url: '/v1/sources/batches',
+    remoteAddress: PROXY_ADDRESS,
+    headers: { 'content-type': 'application/json', 'x-attempt-id': 'a'.repeat(32) },
+    payload: JSON.stringify([event(1), event(1)]),
+  });
+  expect(answer.json<Answer>().items.map(({ isDuplicate }) => isDuplicate)).toEqual([false, true]);
+});
+
+test('the events of a source with a space are saved in that space', async () => {
+  const file = { sources: { shop: { space: 'acme', verify: 'none' } } };
+  await using own = await createTestApp({ sources: sourcesIn(JSON.stringify(file)) });
+  await own.post('{}', {}, '/v1/sources/shop');
+  expect(own.items.saves).toMatchObject([{ source: 'acme/shop' }]);
+});
+
+test('keys with different halves of a character are different', async () => {
+  const body = String.raw`[{"event_id":"\ud800"},{"event_id":"\ud801"}]`;
+  expect(await deliverAll('batches', body)).toEqual([201, [false, false]]);
 });
