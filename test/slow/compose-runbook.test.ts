@@ -26,6 +26,7 @@ const answers = (status: number, headers = {}) =>
   becomes(async () => (await fetch(`${url}/v1/items`, { headers })).status === status, `no ${status}`);
 const certificate = (name: string): string => readFileSync(join(dir, 'tls', name), 'utf8');
 const client = new ItemsClient({ baseUrl: url });
+const writeLastJournalFile = (): Promise<string> => run('docker compose stop archiver');
 const secret = (file: string): Promise<string> => run(`docker compose exec -T api cksum /run/secrets/${file}`);
 
 /** Takes and confirms everything that the subscription has. */
@@ -43,7 +44,7 @@ async function consume(count: number): Promise<string[]> {
   return ids;
 }
 
-test('a restore after the loss of the volumes returns items and subscriptions to the backup', SLOW, async () => {
+test('a restore after the loss of the volumes returns the backup, and what the archive has since', SLOW, async () => {
   write('keys/sources.json', { sources: SOURCES });
   write('keys/subscriptions.json', { subscriptions: { all: { from: 'beginning', leaseSeconds: 600 } } });
   await run('docker compose up --wait');
@@ -54,11 +55,22 @@ test('a restore after the loss of the volumes returns items and subscriptions to
   expect(await follow('Back up')).toMatch(/backup: redis-2:6379, (master|replica)/);
   const late = (await client.save('saved after the backup')).item;
   await consume(2);
+  await writeLastJournalFile();
 
   await follow('Restore after the loss of the volumes');
   const found = await Promise.all([confirmed, open, late].map(({ id }) => client.get(id)));
-  expect(found).toEqual([confirmed, open, null]);
-  expect(await consume(1)).toEqual([open.id]);
+  expect(found).toEqual([confirmed, open, late]);
+  const next = (await client.save('saved after the restore')).item;
+  expect(await consume(1)).toEqual([next.id]);
+});
+
+test('a rebuild after the loss of the volumes returns items and subscriptions from the archive', SLOW, async () => {
+  const { item } = await client.save('saved before the loss');
+  await writeLastJournalFile();
+  expect(await run(commandsOf('archive.md', 'Rebuild Redis'))).toContain('Redis has all that the archive has');
+  await answers(200);
+  expect(await client.save('saved before the loss')).toMatchObject({ kind: 'duplicate', item });
+  expect(await consume(1)).toEqual([item.id]);
 });
 
 /** These need monitoring, a cluster, a public name or a folder that this stack does not have. */
