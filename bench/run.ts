@@ -8,12 +8,13 @@ import type { Scenario } from './scenario.ts';
 import { archive } from './scenarios/archive.ts';
 import { failover } from './scenarios/failover.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
+import { rebuild } from './scenarios/rebuild.ts';
 import { shards } from './scenarios/shards.ts';
 import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, archive, failover];
+const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, archive, rebuild, failover];
 
 const HELP = `npm run bench -- [options]
 
