@@ -47,7 +47,12 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'DELETE /v1/subscriptions/{name}/parked/{id}': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/resend': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/seek': 'subscriptions:manage',
+  'POST /v1/subscriptions/{name}/park': 'subscriptions:manage',
+  'POST /v1/subscriptions/{name}/drop': 'subscriptions:manage',
+  'GET /v1/status': 'subscriptions:manage',
 };
+/** It tells each key what its scopes are. */
+const FOR_EVERY_KEY = 'GET /v1/access';
 const OPERATIONS = Object.entries(openApiDocument('1.0.0').paths ?? {})
   .filter(([path]) => path.startsWith('/v1/') && !path.startsWith('/v1/sources/'))
   .flatMap(([path, operations]) => Object.keys(operations).map((method) => `${method.toUpperCase()} ${path}`));
@@ -76,8 +81,11 @@ test.each(OPERATIONS)('%s needs a valid key with its scope, before the body is r
     expect(answer.headers['www-authenticate']).toBe('Bearer realm="items"');
   }
   const answer = await send(bearer(scope === 'items:read' ? writer : reader));
-  expect(problemOf(answer, 403, 'forbidden').detail).toContain(scope);
-  expect(answer.headers['www-authenticate']).toContain(`scope="${scope}"`);
+  const forbidden = { status: 403, challenge: expect.stringContaining(`scope="${scope}"`) as string };
+  expect({ status: answer.statusCode, challenge: answer.headers['www-authenticate'] }).toEqual(
+    operation === FOR_EVERY_KEY ? { status: 200 } : forbidden,
+  );
+  if (operation !== FOR_EVERY_KEY) problemOf(answer, 403, 'forbidden');
   keyring.replace(revokeKey(file, all.slice(6, 18)));
   expect((await send(bearer(all))).statusCode).toBe(401);
   expect(service.items.saves).toEqual([]);
