@@ -6,7 +6,9 @@ import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { identityOf, identityOfEvent } from '../../../../src/items/content.ts';
 import { itemAt } from '../../../../src/items/item.ts';
 import { isMarkedFor, spaceOf } from '../../../../src/items/space.ts';
+import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { EventStream } from '../../../support/event-stream.ts';
+import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { MemoryFeed } from '../../../support/memory-feed.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -21,10 +23,14 @@ function keyFor(space?: string): Headers {
   return { authorization: `Bearer ${created.key}` };
 }
 const [acme, other, common] = [keyFor('acme'), keyFor('other'), keyFor()];
-const keyring = new Keyring(file);
+const writer = createKey(file, { client: 'writer', scopes: ['items:write'], expiresAt: null }, new Date());
+const keyring = new Keyring(writer.file);
+const deliveries = new MemoryDeliveries();
+const consumers = readSubscriptions('{"subscriptions":{"moved":{"space":"acme"}}}');
 const feed = new MemoryFeed(PARTITIONS);
 const service = await sharedTestApp({
   feed,
+  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
   // Each event that is left out is followed by a heartbeat.
   times: { ...ENDLESS_TIMES, heartbeatMs: 0 },
   keys: {
@@ -149,4 +155,22 @@ test('a digest is the same as before without a space, and shows whether an item 
       expect(['acme', 'other', ''].filter((space) => isMarkedFor(hex, space))).toEqual([spaceOf(source)]);
     }
   }
+});
+
+test('a client finds an item of its space by its content, and can erase it', async () => {
+  const { id } = (await service.save('own', acme)).json<{ id: string }>();
+  expect((await service.post('{"content":"own"}', acme, '/v1/items/lookup')).json()).toMatchObject({ item: { id } });
+  expect((await service.app.inject({ method: 'DELETE', url: `/v1/items/${id}`, headers: acme })).statusCode).toBe(204);
+});
+
+test('a client that cannot read does not learn who saved its duplicate', async () => {
+  await service.save('known', common);
+  const response = await service.save('known', { authorization: `Bearer ${writer.key}` });
+  expect([response.statusCode, response.body.includes('"shop"')]).toEqual([409, false]);
+});
+
+test('a subscription belongs to the space of its items, whatever the file says now', async () => {
+  await deliveries.create({ name: 'moved', from: 'now' });
+  const responses = await Promise.all([acme, common].map((key) => service.get('/v1/subscriptions/moved/parked', key)));
+  expect(responses.map(({ statusCode }) => statusCode)).toEqual([404, 200]);
 });
