@@ -1,34 +1,23 @@
 // Real events flow through Redis nodes that are far too small for them, and are then read, repeated and replayed.
-import { execFile } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
-import { event, SOURCES } from '../../stack/events.ts';
+import { event } from '../../stack/events.ts';
 import { pour } from '../../stack/pour.ts';
-import { ROOT } from '../../stack/root.ts';
-import type { Stack, StackOptions } from '../../stack/stack.ts';
+import type { Stack } from '../../stack/stack.ts';
+import { RedisNode } from '../../stack/redis-node.ts';
 import type { RedisServers } from '../../stack/redis-servers.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { archiveCommand, archiveStack, consume, trimmedItems } from '../support/archive-stack.ts';
 import { replaceMaster, shardsCommand } from '../support/checked-load.ts';
-import { scrape, sumOf } from '../support/metrics-text.ts';
+import { HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { openClusterStack, openStack } from '../support/open-stack.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /** They take about 24 MB in Redis. */
 const EVENTS = 3_000;
 const numbers = Array.from({ length: EVENTS }, (_, n) => n);
-
-function smallStack(maxmemory: string, subscriptions: object): StackOptions {
-  const dir = temporaryFolder('archive');
-  const env = { SOURCES_FILE: join(dir, 'sources.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
-  writeFileSync(env.SOURCES_FILE, JSON.stringify({ sources: SOURCES }));
-  writeFileSync(env.SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
-  const redisArgs = ['--maxmemory', maxmemory];
-  return { dir, env, redisArgs, instances: 1, archivers: 1, restart: true };
-}
 
 /** Repeats like a sender does, because on a busy machine the archiver can lag. Returns the id. */
 async function send(url: string, n: number): Promise<string> {
@@ -44,26 +33,6 @@ async function send(url: string, n: number): Promise<string> {
 
 const sendAll = (url: string, some = numbers): Promise<string[]> => pLimit(8).map(some, (n) => send(url, n));
 
-/** Takes and confirms items until it has so many. */
-async function consume(url: string, name: string, count: number): Promise<string[]> {
-  const post = async (action: string, request: object) => {
-    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(request) };
-    const response = await fetch(`${url}/v1/subscriptions/${name}/${action}`, init);
-    if (!response.ok) throw new Error(await response.text());
-    return (await response.json()) as { deliveries: { receipt: string; item: { id: string } }[] };
-  };
-  const ids: string[] = [];
-  let done: string[] = [];
-  while (ids.length < count) {
-    const request = { max: Math.min(100, count - ids.length), done, waitSeconds: 1 };
-    const { deliveries } = await waitFor(() => post('pull', request), { what: 'the pull failed' });
-    ids.push(...deliveries.map(({ item }) => item.id));
-    done = deliveries.map(({ receipt }) => receipt);
-  }
-  await waitFor(() => post('settle', { done }), { what: 'the items were not confirmed' });
-  return ids;
-}
-
 async function expectAllEvents({ url }: Stack<RedisServers>, ids: readonly string[]): Promise<void> {
   const client = new ItemsClient({ baseUrl: url });
   const contents = new Map<string, unknown>();
@@ -77,16 +46,15 @@ async function expectAllEvents({ url }: Stack<RedisServers>, ids: readonly strin
   expect(await client.stats()).toMatchObject({ saved: ids.length, stored: ids.length, expired: 0 });
 }
 
-const trimmedItems = async ({ archivers }: Stack<RedisServers>): Promise<number> =>
-  sumOf(await scrape(archivers[0]!.url), 'archive_trimmed_items');
-
-async function archiveCommand({ archivers }: Stack<RedisServers>, ...args: string[]): Promise<string> {
-  const options = { cwd: ROOT, env: archivers[0]!.settings };
-  return (await promisify(execFile)(process.execPath, ['src/archiver/command.ts', ...args], options)).stdout;
+/** Starts all nodes and Sentinels again with empty disks. */
+async function loseAllData({ parts }: RedisServers): Promise<void> {
+  await Promise.all(parts.map((part) => part.stop()));
+  for (const part of parts) if (part instanceof RedisNode) rmSync(part.dir, { recursive: true });
+  for (const part of parts) await part.start();
 }
 
 test('a burst flows through a Redis of 64 MB without a 507, and is rejected at once without an archiver', async () => {
-  const stack = await openStack({ ...smallStack('64mb', {}), instances: 2, restart: false });
+  const stack = await openStack({ ...archiveStack('64mb', {}), instances: 2, restart: false });
   const { ids, statuses } = await pour(stack.url, { count: 20_000, connections: 128 });
   expect(statuses).toEqual({ 201: 20_000 });
   expect(await pour(stack.url, { count: 2_000 })).toEqual({ ids: ids.slice(0, 2_000), statuses: { 200: 2_000 } });
@@ -101,7 +69,7 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
     all: { from: 'beginning' },
     shop: { from: 'beginning', sources: ['shop'], orderKey: '/customer/id' },
   };
-  const options = smallStack('12mb', subscriptions);
+  const options = archiveStack('12mb', subscriptions);
   const stack = await openStack(options);
   const ids = await sendAll(stack.url, numbers.slice(0, 1_000));
   await stack.archivers[0]!.kill();
@@ -113,7 +81,7 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
   const ofShop = ids.filter((_, n) => event(n).source === 'shop');
   expect((await consume(stack.url, 'shop', ofShop.length)).toSorted()).toEqual(ofShop.toSorted());
   const first = await consume(stack.url, 'all', 1_000);
-  expect(await archiveCommand(stack, 'verify')).toContain('The archive is whole');
+  expect(await archiveCommand(stack.archivers[0]!.settings, 'verify')).toContain('The archive is whole');
 
   await stack.stop();
   rmSync(join(options.dir, 'redis'), { recursive: true });
@@ -125,9 +93,30 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
   expect(state).toMatchObject({ unread: 0, leased: 0, waiting: 0 });
 });
 
+test('a rebuild keeps what running instances have saved into the empty Redis', async () => {
+  const options = archiveStack('12mb', { all: { from: 'beginning' } });
+  // With its own folder, the stack would rebuild Redis without the command.
+  const stack = await openStack({ ...options, env: { ...options.env, ARCHIVE_URL: join(options.dir, 'named') } });
+  const ids = await sendAll(stack.url, numbers.slice(0, 1_500));
+  const [archiver] = stack.archivers;
+  // It writes a last journal file.
+  await archiver!.stop();
+  await loseAllData(stack.redis);
+  await archiver!.start();
+  ids.push(...(await sendAll(stack.url, numbers.slice(1_500, 1_600))));
+  // The empty Redis cannot know that it is a duplicate. Its new id stays.
+  ids[1] = await send(stack.url, 1);
+  await expect.poll(async () => (await fetch(`${archiver!.url}/readyz`)).text()).toContain('Rebuild Redis');
+
+  expect(await archiveCommand(archiver!.settings, 'rebuild')).toContain('1600 items');
+  ids.push(...(await sendAll(stack.url, numbers.slice(1_600))));
+  await expectAllEvents(stack, ids);
+  expect((await consume(stack.url, 'all', EVENTS)).toSorted()).toEqual(ids.toSorted());
+});
+
 test('a Redis Cluster keeps all events while a master is killed and a shard is removed', async () => {
   const stack = await openClusterStack({
-    ...smallStack('12mb', { all: { from: 'beginning' } }),
+    ...archiveStack('12mb', { all: { from: 'beginning' } }),
     shards: 2,
     voters: 2,
     restart: false,
@@ -142,6 +131,48 @@ test('a Redis Cluster keeps all events while a master is killed and a shard is r
   ids.push(...more);
   await expectAllEvents(stack, ids);
   expect((await consume(stack.url, 'all', EVENTS)).toSorted()).toEqual(ids.toSorted());
-  expect(await archiveCommand(stack, 'sweep')).toContain('No file has an erased item');
-  expect(await archiveCommand(stack, 'verify')).toContain('The archive is whole');
+  expect(await archiveCommand(stack.archivers[0]!.settings, 'sweep')).toContain('No file has an erased item');
+  expect(await archiveCommand(stack.archivers[0]!.settings, 'verify')).toContain('The archive is whole');
 });
+
+test.skipIf(!HAS_GARAGE)(
+  'an archive moves to a bucket, outlasts its outage, and rebuilds Redis (needs Garage)',
+  async () => {
+    const garage = await openGarage();
+    const { ARCHIVE_URL: bucket, ...access } = garage.settingsFor('production/items');
+    const inFolder = archiveStack('12mb', { all: { from: 'beginning' } });
+    const first = await openStack(inFolder);
+    const ids = await sendAll(first.url, numbers.slice(0, 1_500));
+    const copy = () => archiveCommand({ ...first.archivers[0]!.settings, ...access }, 'copy', bucket);
+    await copy();
+    ids.push(...(await sendAll(first.url, numbers.slice(1_500, 2_000))));
+    await first.stop();
+    await copy();
+    rmSync(join(inFolder.dir, 'archive'), { recursive: true });
+
+    const inBucket = { ...inFolder, env: { ...inFolder.env, ...access, ARCHIVE_URL: bucket } };
+    const stack = await openStack(inBucket);
+    const { settings, url: archiverUrl } = stack.archivers[0]!;
+    await garage.server.kill();
+    ids.push(...(await sendAll(stack.url, numbers.slice(2_000, 2_200))));
+    expect((await fetch(`${stack.url}/v1/items/${ids[0]}`)).status).toBe(503);
+    await expect.poll(async () => (await fetch(`${archiverUrl}/readyz`)).text()).toContain('the archive cannot');
+    await garage.server.start();
+    ids.push(...(await sendAll(stack.url, numbers.slice(2_200))));
+    await expectAllEvents(stack, ids);
+    const confirmed = await consume(stack.url, 'all', 1_000);
+    expect(await archiveCommand(settings, 'verify')).toContain('The archive is whole');
+
+    // As in "Rebuild Redis" of docs/archive.md.
+    for (const part of [...stack.instances, ...stack.archivers]) await part.stop();
+    await loseAllData(stack.redis);
+    for (const part of [...stack.archivers, ...stack.instances]) await part.start();
+    const whyNotReady = async () => (await fetch(`${stack.instances[0]!.url}/readyz`).catch(() => null))?.text();
+    await expect.poll(whyNotReady).toContain('Rebuild Redis');
+    expect(await archiveCommand(settings, 'rebuild')).toContain(`${EVENTS} items`);
+    await stack.instances[0]!.ready();
+    await expectAllEvents(stack, ids);
+    const rest = await consume(stack.url, 'all', EVENTS - confirmed.length);
+    expect([...confirmed, ...rest].toSorted()).toEqual(ids.toSorted());
+  },
+);
