@@ -41,7 +41,7 @@ const GAPS = {
 } as const;
 
 /** The tally of repeats is written a little later, by the clock of Redis. */
-const SAME_REPEAT_MS = 5_000;
+const SAME_REPEAT_MS = 60_000;
 
 /** `gap` is a sentence if something may be missing. */
 export function timelineOf(known: Known): { entries: Entry[]; gap: string | null } {

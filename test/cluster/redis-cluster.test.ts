@@ -63,6 +63,19 @@ test('lists and searches merge the items of all shards, newest first', async () 
   expect(found).toEqual(all.filter(({ content }) => content.includes('batch 1')).map(({ id }) => id));
 });
 
+test('each shard keeps the evidence of its items, and erases it with them', async () => {
+  const client = new ItemsClient({ baseUrl: stack.url });
+  await inParallel(12, async (n) => {
+    const { item } = await client.save({ total: 1 }, { dedupKey: `evidence ${n}` });
+    await client.save({ total: 2 }, { dedupKey: `evidence ${n}` });
+    const changes = [{ in: 'body', path: '/total', saved: '1', repeated: '2' }];
+    const entries = async () => (await client.timeline(item.id))?.entries;
+    await expect.poll(entries).toContainEqual(expect.objectContaining({ changes }));
+    await client.delete(item.id);
+    expect(await client.timeline(item.id)).toBeNull();
+  });
+});
+
 test('while a whole shard is silent, the others save; its own items are saved once it is back', async () => {
   const silent = stack.redis.members[0]!;
   for (const node of silent) node.pause();

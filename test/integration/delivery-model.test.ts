@@ -47,6 +47,7 @@ const step = fc.oneof(
   },
   { weight: 1, arbitrary: fc.record({ seek: fc.nat(20) }) },
   { weight: 1, arbitrary: fc.record({ resend: fc.nat(20) }) },
+  { weight: 2, arbitrary: fc.record({ setAside: fc.constantFrom('park', 'drop'), which: fc.nat(20) }) },
   { weight: 1, arbitrary: fc.record({ wanted: fc.subarray([1, 2, 3], { minLength: 1 }) }) },
 );
 
@@ -77,6 +78,11 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           subscription = { ...subscription, where: where.parse({ '/order': next.wanted }) };
         } else if ('resend' in next && positions.length > 0) {
           await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
+        } else if ('setAside' in next && positions.length > 0) {
+          const position = positions[next.which % positions.length]!;
+          await expectSame((deliveries) =>
+            next.setAside === 'park' ? deliveries.park(subscription, position) : deliveries.drop(name, position),
+          );
         } else if ('leaseMs' in next) {
           // Which item goes on trial first is not specified, so only the first take leaves a lease without a response.
           const leaseMs = attempts.length === 0 && !hasSought ? next.leaseMs : LONG_MS;

@@ -47,6 +47,13 @@ describe('a response', () => {
     expect([await send(), await send()]).toEqual([200, 200]);
   });
 
+  test('counts although its body breaks off', async () => {
+    using to = await startReceiver((response) =>
+      response.socket?.end('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nno chunk\r\n'),
+    );
+    expect(await senderTo({ url: to.url })()).toBe(200);
+  });
+
   test('that never comes fails after the time limit', async () => {
     using to = await startReceiver(() => {});
     expect(await senderTo({ url: to.url, timeoutSeconds: 1 })()).toMatch(/: no (answer|connection) within 1 s$/);

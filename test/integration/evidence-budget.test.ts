@@ -1,0 +1,198 @@
+// Evidence stays within its budget, leaves with its item, and never fails a save or a delivery.
+import { describe, expect, test } from 'vitest';
+import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/evidence/store.ts';
+import { type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import { countsKey, evidenceKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
+import { event } from '../../stack/events.ts';
+import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { evidenceKeysIn, evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { expire, openTestStore, redisAtMaster, saveAged, saved, type TestStore } from '../support/open-store.ts';
+
+const MIB = 1_048_576;
+
+function noteFor(position: ItemPosition, answer: string, result: AttemptNote['result'] = 'failed'): ItemNote {
+  const attempt = { subscription: 'billing', atMs: Date.now(), tag: 'abcdef', attempt: 1, durationMs: 9, status: 500 };
+  return { position, note: { kind: 'attempt', ...attempt, result, error: null, answer } };
+}
+
+describe('in a Sentinel set', async () => {
+  const redis = await redisAtMaster();
+  const textOf = ({ keyspace }: TestStore): Promise<string> => evidenceTextIn(redis, keyspace.prefix);
+
+  test('notes leave with the content of their item, and late ones are not written', async () => {
+    await using store = await openTestStore({
+      keyspace: { prefix: `test-${crypto.randomUUID()}:`, partitions: 1, buckets: 8 },
+      contentRetentionMs: 86_400_000,
+    });
+    const old = await saveAged(redis, store.keyspace, 'old', 7_200_000);
+    const recent = await saveAged(redis, store.keyspace, 'recent', 0);
+    await store.evidence.addNotes([noteFor(old, 'about the old'), noteFor(recent, 'about the recent')]);
+    expect(await textOf(store)).toContain('about the old');
+    await expire(redis, store.keyspace, 3_600_000);
+    expect((await store.evidence.notesOf(old)).notes).toEqual([]);
+    await expect.poll(() => textOf(store)).not.toContain('about the old');
+    await store.evidence.addNotes([noteFor(old, 'about the old')]);
+    expect(await textOf(store)).not.toContain('about the old');
+    expect(await store.evidence.notesOf(recent)).toMatchObject({
+      notes: [{ answer: 'about the recent' }],
+      mayLackSome: false,
+    });
+  });
+
+  test('an item that is only in the archive gets notes, unless it was erased', async () => {
+    const place = newArchivePlace();
+    await using store = await openStoreAt(place);
+    const positions = await saved(store, ...webhooks(0, 12));
+    const [erased, kept] = [...Map.groupBy(positions, ({ partition }) => partition).values()].find(
+      ({ length }) => length > 1,
+    ) as [ItemPosition, ItemPosition];
+    await (await openArchiver(place)).trimAll();
+    await store.erasure.erase(erased);
+    await store.evidence.addNotes([noteFor(erased, 'about the erased'), noteFor(kept, 'about the kept')]);
+    expect(await textOf(store)).not.toContain('about the erased');
+    expect((await store.evidence.notesOf(kept)).notes).toMatchObject([{ answer: 'about the kept' }]);
+  });
+
+  test('after version 0.3.0 has erased an item, the notes of its partition are removed', async () => {
+    await using store = await openTestStore();
+    const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
+    await store.evidence.addNotes([noteFor(position, 'about the erased')]);
+    await redis.xdel(itemsKey(store.keyspace, position.partition), `${position.ms}-${position.seq}`);
+    await redis.hincrby(countsKey(store.keyspace, position.partition), 'deleted', 1);
+    expect(await store.evidence.notesOf(position)).toEqual({ notes: [], mayLackSome: true });
+    await store.evidence.addNotes([noteFor(position, 'about the erased')]);
+    expect(await textOf(store)).not.toContain('about the erased');
+  });
+
+  test('old notes are removed, and all keys expire even if no instance runs', async () => {
+    await using store = await openTestStore();
+    const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
+    await store.evidence.addNotes([noteFor(position, 'long ago')]);
+    const counts = [{ series: { kind: 'source', name: 'shop' } as const, counts: [1, 0, 0], isEvent: true }];
+    await store.evidence.addTallies({ atMs: Date.now(), counts, rejections: [] });
+    const keys = await evidenceKeysIn(redis, store.keyspace.prefix);
+    expect(keys).toHaveLength(5);
+    for (const key of keys) expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
+
+    const state = `${evidenceKeyStart(store.keyspace, position.partition)}state`;
+    const pools = (await redis.hget(state, 'pools')) ?? '';
+    await redis.hset(state, 'pools', pools.replace(/"startMs":\d+/, `"startMs":${Date.now() - MAX_AGE_MS - 60_000}`));
+    await store.evidence.addNotes([noteFor(position, 'today')]);
+    expect(await store.evidence.notesOf(position)).toMatchObject({ notes: [{ answer: 'today' }], mayLackSome: true });
+    expect(await textOf(store)).not.toContain('long ago');
+  });
+
+  test('an item that fails for ever keeps its last notes, and says that others are missing', async () => {
+    await using store = await openTestStore();
+    const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
+    await store.evidence.addNotes(Array.from({ length: 100 }, (_, n) => noteFor(position, `${n} `.padEnd(900, 'x'))));
+    const { notes, mayLackSome } = await store.evidence.notesOf(position);
+    expect([notes.length < 20, mayLackSome]).toEqual([true, true]);
+    expect(await store.evidence.lastFailures('billing', [position])).toMatchObject([
+      { answer: expect.stringMatching(/^99 /) },
+    ]);
+    expect(await store.evidence.lastFailures('bill', [position])).toEqual([null]);
+  });
+});
+
+describe('in a small Redis', async () => {
+  const { url, client, redis, service, send, timelineWhen } = await evidenceService({
+    subscriptions: { billing: { from: 'beginning' } },
+  });
+  const post = async <T>(action: string, body: object): Promise<T> => {
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+    const response = await fetch(`${url}/v1/subscriptions/billing/${action}`, init);
+    expect(response.status).toBe(200);
+    return (await response.json()) as T;
+  };
+  /** Reports so many items with this answer. */
+  async function report(count: number, verdict: 'done' | 'park', answer: string): Promise<void> {
+    for (let left = count; left > 0;) {
+      const { deliveries } = await post<{ deliveries: { receipt: string }[] }>('pull', {
+        max: Math.min(100, left),
+        waitSeconds: 5,
+        leaseSeconds: 600,
+      });
+      await post('settle', { [verdict]: deliveries.map(({ receipt }) => ({ receipt, answer })) });
+      left -= deliveries.length;
+    }
+  }
+  let saves = 0;
+  async function handled(count: number, verdict: 'done' | 'park', answer: string): Promise<string[]> {
+    const contents = Array.from({ length: count }, () => ({ n: saves++ }));
+    const results = await Array.fromAsync(client.saveStream(contents));
+    await report(count, verdict, answer);
+    const ids = results.map((result) => ('id' in result ? result.id : ''));
+    return ids.toSorted((a, b) => (parseItemId(a)?.ms ?? 0) - (parseItemId(b)?.ms ?? 0));
+  }
+  /** The instance asks for the memory only now and then. */
+  async function isNoteKept(): Promise<boolean> {
+    const [id = ''] = await handled(1, 'park', 'a probe');
+    const timeline = await timelineWhen(id, (one) => one.gap !== null || JSON.stringify(one).includes('a probe'));
+    return JSON.stringify(timeline).includes('a probe');
+  }
+  const usedBytes = async (): Promise<number> => Number(/used_memory:(\d+)/.exec(await redis.info('memory'))?.[1]);
+  const noteBytes = async (): Promise<number> => {
+    const keys = (await evidenceKeysIn(redis)).filter((key) => /\.\d$/.test(key));
+    const sizes = await Promise.all(keys.map((key) => redis.call('MEMORY', 'USAGE', key, 'SAMPLES', 0)));
+    return sizes.reduce<number>((sum, size) => sum + Number(size), 0);
+  };
+  await redis.config('SET', 'maxmemory', 40 * MIB);
+
+  test('notes take at most 2 % of it, successes push out no failure, and a timeline says what is gone', async () => {
+    const [failed = ''] = await handled(1, 'park', 'the first failure');
+    const successes = await handled(3_000, 'done', 'x'.repeat(200));
+    // An action writes the notes that wait. A batch that exceeds the room loses its last ones.
+    await client.subscription('billing').drop('1-0-0');
+    const [last = ''] = await handled(1, 'done', 'the last success');
+    await timelineWhen(last, ({ gap }) => gap === null);
+    expect(await client.timeline(failed)).toMatchObject({ gap: null, entries: [{}, { answer: 'the first failure' }] });
+    expect(await client.timeline(successes[0] ?? '')).toMatchObject({
+      deliveries: [{ outcome: 'done' }],
+      gap: expect.stringContaining('no longer kept'),
+    });
+
+    await handled(1_500, 'park', 'x'.repeat(1_000));
+    const gone = await timelineWhen(failed, (one) => !JSON.stringify(one).includes('the first failure'));
+    expect(gone).toMatchObject({
+      deliveries: [{ state: 'parked' }],
+      gap: expect.stringContaining('no longer be kept'),
+    });
+    expect(await noteBytes()).toBeLessThan(0.02 * 40 * MIB);
+    expect(await noteBytes()).toBeGreaterThan(0.005 * 40 * MIB);
+  });
+
+  test('nothing is written when memory is short, and notes make room when it is nearly full', async () => {
+    await redis.setrange('ballast', Math.round(0.7 * 40 * MIB) - (await usedBytes()), 'x');
+    await redis.config('SET', 'maxmemory', Math.round((await usedBytes()) / 0.85));
+    await service.until(async () => !(await isNoteKept()), 'notes were still written');
+    expect(await noteBytes()).toBeGreaterThan(0);
+    await redis.config('SET', 'maxmemory', Math.round((await usedBytes()) / 0.97));
+    await expect.poll(noteBytes).toBe(0);
+    await redis.del('ballast');
+    await redis.config('SET', 'maxmemory', 0);
+    await service.until(isNoteKept, 'notes were not written again');
+  });
+
+  test('if Redis refuses evidence, items are saved and delivered, and the timeline says so', async () => {
+    const others = ['[^s]*', 'sub:{*}:', 'sub:{*}:[^e]*', 'status'].map((pattern) => `~${pattern}`);
+    await redis.call('ACL', 'SETUSER', 'default', 'resetkeys', ...others);
+    const id = await send(event(1));
+    await report(1, 'done', 'refused');
+    expect(await client.timeline(id)).toMatchObject({
+      deliveries: [{ outcome: 'done' }],
+      gap: expect.stringContaining('cannot be read'),
+    });
+    expect((await client.subscription('billing').errors()).groups).not.toEqual([]);
+    expect(await client.subscription('billing').resend(id)).toEqual([{ id, outcome: 'resent' }]);
+    expect(await client.delete(id)).toBe(true);
+  });
+
+  test('the users.acl of 0.3.0 is enough', async () => {
+    await redis.call('ACL', 'SETUSER', 'default', 'allkeys', '-pexpireat');
+    await redis.call('ACL', 'LOG', 'RESET');
+    const [id = ''] = await handled(1, 'park', 'with the old file');
+    await timelineWhen(id, (one) => JSON.stringify(one).includes('with the old file'));
+    expect(await redis.call('ACL', 'LOG')).toEqual([]);
+  });
+});
