@@ -1,9 +1,11 @@
 // Faults of Redis and of whole machines, while contents leave Redis and items are erased.
+import type { RedisNode } from '../../stack/redis-node.ts';
 import { RedisSet } from '../../stack/redis-set.ts';
 import { savedAt } from '../faults/counts.ts';
 import { freezeAt, metricOf, trimmedMore } from '../faults/archive.ts';
 import { type Chaos, PACKETS_LOST } from '../faults/chaos.ts';
 import { noteLogSize } from '../faults/power.ts';
+import type { Point } from '../system/archiver/signals.ts';
 import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 const ONLY_ON_MASTER = 'items that only the master had';
@@ -54,21 +56,11 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
     trims: true,
     mustSee: [fact(UNSYNCED_LOST), twoFailovers],
     async run(chaos) {
-      const { archivers } = chaos.stack;
-      for (const point of ['file-written', 'sealed', 'file-renamed', 'before-trim', 'before-removal'] as const) {
-        const masters = point === 'sealed' || point === 'before-trim' ? [await chaos.master()] : [];
-        const cutLogs = masters.map(noteLogSize);
-        await trimmedMore(chaos);
-        await freezeAt(chaos, point);
-        await chaos.kill(...archivers, ...masters);
-        const undone = chaos.archive.losePower();
-        chaos.fault(`the archive loses ${undone} changes`);
-        if (undone > 0) chaos.fact(UNSYNCED_LOST);
-        for (const cutLog of cutLogs) chaos.fault(`the master loses ${cutLog()} bytes of its log`);
-        await chaos.start(...archivers, ...masters);
-        for (const master of masters) await chaos.failedOver(master);
-        await chaos.settled();
-      }
+      await cutPowerAt(chaos, 'file-written');
+      await cutPowerAt(chaos, 'sealed', [await chaos.master()]);
+      await cutPowerAt(chaos, 'file-renamed');
+      await cutPowerAt(chaos, 'before-trim', [await chaos.master()]);
+      await cutPowerAt(chaos, 'before-removal');
     },
   },
   {
@@ -106,6 +98,36 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
     },
   },
 ];
+
+/** Only for the red control, whose archive does not survive the first power cut. */
+export const ONE_POWER_CUT: Scenario = {
+  name: 'archive-one-power-cut',
+  what: 'the machine of the archive loses power once',
+  trims: true,
+  mustSee: [fact(UNSYNCED_LOST)],
+  async run(chaos) {
+    // The label and the first files count as being on disk.
+    chaos.archive.signals.reset();
+    await trimmedMore(chaos, 24);
+    await cutPowerAt(chaos, 'before-trim');
+  },
+};
+
+/** Cuts the power of the machine with the archivers, their disk and these masters, and starts it again. */
+async function cutPowerAt(chaos: Chaos, point: Point, masters: readonly RedisNode[] = []): Promise<void> {
+  const { archivers } = chaos.stack;
+  const cutLogs = masters.map(noteLogSize);
+  await trimmedMore(chaos);
+  await freezeAt(chaos, point);
+  await chaos.kill(...archivers, ...masters);
+  const undone = chaos.archive.losePower();
+  chaos.fault(`the archive loses ${undone} changes`);
+  if (undone > 0) chaos.fact(UNSYNCED_LOST);
+  for (const cutLog of cutLogs) chaos.fault(`the master loses ${cutLog()} bytes of its log`);
+  await chaos.start(...archivers, ...masters);
+  for (const master of masters) await chaos.failedOver(master);
+  await chaos.settled();
+}
 
 /** Afterwards the archive has all that was acknowledged. A sudden loss of Redis would cost the items since the last journal file. */
 async function stopService(chaos: Chaos): Promise<void> {

@@ -2,6 +2,7 @@
 import type { FindingKind } from '../check/findings.ts';
 import type { Control } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
+import { ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
 import { LOCKS_STOLEN } from '../scenarios/instances.ts';
 import { POWER_CUT_EVERYWHERE } from '../scenarios/power.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
@@ -72,7 +73,7 @@ export function planOf(control: Control): ControlPlan {
       };
     case 'archive-no-sync':
       return {
-        scenario: named('archive-power-cut'),
+        scenario: ONE_POWER_CUT,
         red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
       };
     case 'archive-acks-0':
