@@ -1,0 +1,122 @@
+// The console with API keys: scopes and spaces decide what is seen and which buttons exist.
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { beforeEach, expect, test } from 'vitest';
+import { ItemsClient } from '../../client/index.ts';
+import { ROOT } from '../../stack/root.ts';
+import { buttonOf, clipboardOf, expectText, flawsOf, hasBrowser, openPage, searchFor } from '../support/browser.ts';
+import { RedisServer } from '../support/redis-server.ts';
+import { ServiceProcess } from '../support/service-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
+const dir = temporaryFolder('console');
+const files = { API_KEYS_FILE: join(dir, 'api-keys.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
+const keyCommand = (...args: string[]): string =>
+  execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args, '--file', files.API_KEYS_FILE], {
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });
+const keyFor = (client: string, space: string, scopes: string): string =>
+  keyCommand('create', '--client', client, '--space', space, '--scopes', scopes).split('\n', 1)[0] ?? '';
+const keys = {
+  program: keyFor('program', 'acme', 'items:write,items:deliver'),
+  support: keyFor('support', 'acme', 'items:read,subscriptions:manage'),
+  reader: keyFor('reader', 'acme', 'items:read'),
+  leaver: keyFor('leaver', 'acme', 'items:read'),
+  stranger: keyFor('stranger', 'other', 'items:read,subscriptions:manage'),
+};
+writeFileSync(files.SUBSCRIPTIONS_FILE, '{"subscriptions":{"billing":{"space":"acme","from":"beginning"}}}');
+const redis = await RedisServer.started();
+const url = await new ServiceProcess({ REDIS_URL: redis.url, ...files }).ready();
+
+const program = new ItemsClient({ baseUrl: url, apiKey: keys.program });
+const { id } = (await program.save({ order: 4711, name: 'Jürgen' })).item;
+for await (const delivery of program.subscription('billing')) {
+  delivery.park('unknown currency');
+  break;
+}
+const EVENT = `/console/events/${id}`;
+
+async function enter(page: Page, key: string): Promise<void> {
+  await page.getByLabel('API key').fill(key);
+  await buttonOf(page, 'Sign in').click();
+}
+
+async function signedIn(key: string, path: string) {
+  const opened = await openPage(`${url}${path}`);
+  await enter(opened.page, key);
+  await buttonOf(opened.page, 'Sign out').waitFor();
+  return { ...opened, main: opened.page.getByRole('main') };
+}
+
+test('a wrong key is rejected, and a right one leads to the pasted address until you sign out', async () => {
+  const { page, seen } = await openPage(`${url}${EVENT}`);
+  await enter(page, `${keys.reader}x`);
+  await expectText(page.getByRole('alert'), 'not valid');
+  expect(await flawsOf(page)).toEqual([]);
+  await enter(page, ` ${keys.reader} `);
+  await expectText(page.getByRole('main'), 'Jürgen');
+  await page.reload();
+  await expectText(page.getByRole('main'), 'unknown currency');
+  expect(await flawsOf(page)).toEqual([]);
+  await buttonOf(page, 'Copy as curl').click();
+  await expect.poll(() => clipboardOf(page)).toContain('Bearer $ITEMS_API_KEY');
+  // Another website could make the browser send a cookie.
+  expect(await page.context().storageState()).toEqual({ cookies: [], origins: [] });
+  expect(seen.urls.join()).not.toContain(keys.reader);
+  await buttonOf(page, 'Sign out').click();
+  await page.reload();
+  await buttonOf(page, 'Sign in').waitFor();
+});
+
+test('"stay signed in" also holds in a new tab, until the key is revoked', async () => {
+  const { page } = await openPage(url);
+  await page.getByLabel('Stay signed in').check();
+  await enter(page, keys.leaver);
+  await buttonOf(page, 'Sign out').waitFor();
+  const tab = await page.context().newPage();
+  await tab.goto(`${url}${EVENT}`);
+  await expectText(tab.getByRole('main'), 'Jürgen');
+  keyCommand('revoke', keys.leaver.slice(6, 18));
+  await expectText(tab.getByRole('alert'), 'no longer accepts your key');
+  expect(await tab.getByRole('main').innerText()).not.toContain('Jürgen');
+});
+
+test.each([
+  ['reader', []],
+  ['support', ['Send again', 'Drop', 'Replay…', 'Retry this one']],
+] as const)('the key of %s has the buttons %j', async (name, wanted) => {
+  const { page, main } = await signedIn(keys[name], EVENT);
+  const actions = () => buttonOf(page, /^(Send|Park|Drop|Replay|Retry)/).allInnerTexts();
+  await expectText(main, 'unknown currency');
+  const onEvent = await actions();
+  await page.goto(`${url}/console/subscriptions/billing`);
+  await expectText(main, 'Show events');
+  expect([...onEvent, ...(await actions())]).toEqual(wanted);
+});
+
+test('a key of another space sees nothing of this one, nor of the whole service', async () => {
+  const { page, main } = await signedIn(keys.stranger, EVENT);
+  await expectText(main, 'No event has this id');
+  await searchFor(page, '4711');
+  await expectText(main, 'No event contains this text');
+  const views = {
+    Events: 'No events yet',
+    Subscriptions: 'No subscriptions yet',
+    Sources: 'No sources yet',
+    Overview: 'No problems',
+  };
+  for (const [name, text] of Object.entries(views)) {
+    await page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name }).click();
+    await expectText(main, text);
+    expect(await main.innerText()).not.toMatch(/Jürgen|acme|take traffic|Memory/);
+    expect(await flawsOf(page)).toEqual([]);
+  }
+});
+
+test('a key that cannot read is told so', async () => {
+  await expectText((await signedIn(keys.program, '/')).main, /cannot read events[^]*items:read/);
+});

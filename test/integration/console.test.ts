@@ -1,0 +1,294 @@
+// The console in a real browser: a support desk's questions about the shop of `npm run demo`.
+import type { Page } from 'playwright-core';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { ItemsClient } from '../../client/index.ts';
+import {
+  buttonOf,
+  cardOf,
+  clipboardOf,
+  expectText,
+  hasBrowser,
+  openPage,
+  rowsOf,
+  searchFor,
+} from '../support/browser.ts';
+import { openShop } from '../support/open-shop.ts';
+
+beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
+const { url, shop } = await openShop();
+// Five of these orders are parked in billing, with 4711.
+await shop.playDay(4700, 4719);
+const client = new ItemsClient({ baseUrl: url });
+const mine = client.subscription('mine');
+
+const messageOf = (page: Page) => page.locator('.message');
+
+/** An item that has failed once in `mine`. */
+async function failingItem(content: object, error: string): Promise<string> {
+  const { id } = (await client.save({ for: 'mine', ...content })).item;
+  const stop = new AbortController();
+  await mine.work(
+    (delivery) => {
+      if (delivery.item.id !== id) return;
+      delivery.retry({ error });
+      stop.abort();
+    },
+    { signal: stop.signal },
+  );
+  return id;
+}
+
+test('from opening it to the reason and a resent event', async () => {
+  const { page, seen } = await openPage(url);
+  await page.getByRole('searchbox').waitFor();
+  await page.keyboard.press('/');
+  await page.keyboard.type('4711\n');
+  await expectText(page.locator('.progress'), /events found.*complete/);
+  await rowsOf(page).filter({ hasText: 'order_number: 4711' }).filter({ hasText: 'parked' }).getByRole('link').click();
+
+  const billing = page.getByRole('group', { name: 'billing' });
+  await expectText(billing, /Parked[^]*HTTP 422[^]*no tax rate for country CH/);
+  await expectText(cardOf(page, 'Content').locator('mark'), '4711');
+  await expectText(
+    cardOf(page, 'Timeline'),
+    /Repeated by the sender with another content[^]*\/pending_webhooks\s+saved\s+2\s+repeat\s+1/,
+  );
+  await buttonOf(billing, 'Send again').click();
+  await expectText(billing, 'Delivered');
+  await expectText(
+    cardOf(page, 'Timeline'),
+    /Sent again to billing[^]*Delivered to billing.* m?s[^]*HTTP 200[^]*INV-4711/,
+  );
+
+  // A second time needs a confirmation.
+  await buttonOf(billing, 'Send again').click();
+  await buttonOf(page.getByRole('dialog'), 'Send again').click();
+  await expectText(cardOf(page, 'Timeline'), /INV-4711[^]*INV-4711/);
+
+  await page.goBack();
+  await expectText(page.locator('.progress'), 'events found');
+  expect(seen.errors).toEqual([]);
+  expect(seen.urls.filter((one) => new URL(one).origin !== url && !one.startsWith('data:'))).toEqual([]);
+  // Addresses are logged.
+  expect(seen.urls.filter((one) => /[=/]4711\b/.test(one))).toEqual([]);
+});
+
+test('all events with one error are retried together', async () => {
+  const { page } = await openPage(`${url}/console/overview`);
+  const { parked, done } = await client.subscription('billing').state();
+  await cardOf(page, 'Problems')
+    .getByRole('link', { name: `${parked} events parked in billing` })
+    .click();
+  const errors = cardOf(page, 'Errors');
+  await buttonOf(errors, 'Show events').click();
+  await expect.poll(() => rowsOf(page).count()).toBe(parked);
+  await buttonOf(errors, `Retry these ${parked}`).click();
+  await expectText(errors, 'Nothing is failing or parked');
+  await expectText(page.getByRole('link', { name: /^Delivered/ }), `\n${done + parked}\n`);
+  await expectText(cardOf(page, 'Attempts'), /Delivered [1-9][^]*Failed [1-9]/);
+  await buttonOf(page, 'Day').click();
+  await expectText(cardOf(page, 'Attempts'), 'per 15 min');
+});
+
+test('a replay shows its count first', async () => {
+  const { page } = await openPage(`${url}/console/subscriptions/shipping`, { timezoneId: 'Asia/Tokyo' });
+  const shipping = client.subscription('shipping');
+  await expect.poll(async () => (await shipping.state()).done).toBe(20);
+  await buttonOf(page, 'Replay…').click();
+  await page.getByLabel('From').fill('2099-01-01T00:00');
+  await expectText(page.getByRole('dialog'), '0 events would be delivered');
+  expect(await buttonOf(page, 'Replay').isDisabled()).toBe(true);
+  await buttonOf(page, 'Last hour').click();
+  await buttonOf(page, 'Replay 20 events').click();
+  await expect.poll(async () => (await shipping.state()).done).toBe(40);
+});
+
+test('a missing event leads to the true reason of its rejection', async () => {
+  const { page } = await openPage(url);
+  await searchFor(page, '"order_number": "4599"');
+  await expectText(page.getByRole('main'), 'No event contains this text');
+  await page.getByRole('link', { name: 'source', exact: true }).click();
+  await expectText(cardOf(page, 'Rejected by shopify'), 'Wrong signature');
+  await page.getByRole('link', { name: 'stripe', exact: true }).click();
+  await cardOf(page, 'Rejected requests').getByText('Signature too old').click();
+  await expectText(cardOf(page, 'Rejected requests'), /HTTP 401[^]*Stripe\/1\.0/);
+  await buttonOf(page, 'Copy the address').click();
+  await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/stripe`);
+});
+
+test('a failing event can be parked, dropped, linked, copied and downloaded', async () => {
+  const id = await failingItem({ order: 1 }, 'no such customer');
+  const { page } = await openPage(`${url}/console/events/${id}`);
+  const delivery = page.getByRole('group', { name: 'mine' });
+  await expectText(delivery, /Failing[^]*in \d+ min[^]*no such customer/);
+  await buttonOf(delivery, 'Park').click();
+  await expectText(delivery, /^mine\s+Parked/);
+  await buttonOf(delivery, 'Drop').click();
+  await buttonOf(page, 'Cancel').click();
+  expect((await mine.state()).parked).toBe(1);
+  await buttonOf(delivery, 'Drop').click();
+  await buttonOf(page.getByRole('dialog'), 'Drop').click();
+  await expectText(messageOf(page), 'Dropped from mine');
+  await expectText(delivery, /^mine\s+Dropped/);
+
+  const copied = {
+    'Copy link': `${url}/console/events/${id}`,
+    'Copy the id': id,
+    'Copy the content': '{"for":"mine","order":1}',
+    'Copy as curl': `--data-raw '{"content":{"for":"mine","order":1}}'`,
+  };
+  for (const [name, text] of Object.entries(copied)) {
+    await buttonOf(page, name).click();
+    await expect.poll(() => clipboardOf(page)).toContain(text);
+  }
+  const [download] = await Promise.all([page.waitForEvent('download'), buttonOf(page, 'Download the body').click()]);
+  expect(Buffer.concat(await (await download.createReadStream()).toArray()).toString()).toBe(
+    '{"for":"mine","order":1}',
+  );
+});
+
+describe('the list', () => {
+  test('is live, but its rows stay while somebody points at them', async () => {
+    const { page } = await openPage(url);
+    await rowsOf(page).first().waitFor();
+    await client.save('the first new one');
+    await expectText(rowsOf(page).first(), 'the first new one');
+    await rowsOf(page).first().hover();
+    await client.save('the second new one');
+    await buttonOf(page, 'Show 1 new event').waitFor();
+    expect(await rowsOf(page).first().innerText()).toContain('the first new one');
+    await buttonOf(page, 'Show 1 new event').click();
+    await expectText(rowsOf(page).first(), 'the second new one');
+    await page.keyboard.press('j');
+    await page.keyboard.press('j');
+    await page.keyboard.press('Enter');
+    await expectText(cardOf(page, 'Content'), 'the first new one');
+  });
+
+  test('has filters and pages, each with an address to paste', async () => {
+    const { page } = await openPage(url);
+    await rowsOf(page).first().waitFor();
+    await page.getByRole('combobox', { name: 'Source' }).selectOption('shopify');
+    await page.getByRole('combobox', { name: 'Subscription' }).selectOption('shipping');
+    await buttonOf(page, 'Any time').click();
+    await buttonOf(page, 'Last hour').click();
+    const { page: colleague } = await openPage(page.url());
+    await expect.poll(() => rowsOf(colleague).getByRole('link').allInnerTexts()).toEqual(Array(20).fill('orders/paid'));
+    await colleague.getByRole('combobox', { name: 'State' }).selectOption('Parked');
+    await expectText(colleague.getByRole('main'), 'No event meets these filters');
+
+    await page.getByRole('link', { name: 'Clear filters' }).click();
+    await expect.poll(() => rowsOf(page).count()).toBe(50);
+    await page.getByRole('link', { name: 'Older' }).click();
+    await colleague.goto(page.url());
+    await colleague.getByRole('link', { name: 'Newest' }).waitFor();
+    expect(await rowsOf(colleague).count()).toBe((await client.stats()).stored - 50);
+  });
+});
+
+describe('the search', () => {
+  test('finds a pasted body that is formatted in another way, and longer than an address', async () => {
+    const [event] = (await client.events({ source: 'stripe', limit: 1 })).events;
+    const body = JSON.stringify((await client.get(event!.id))?.content, null, 4);
+    expect(body.length).toBeGreaterThan(2_000);
+    const { page } = await openPage(url);
+    await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(body)})`);
+    await page.getByRole('searchbox').press('ControlOrMeta+v');
+    await expectText(page.locator('.progress'), /^1 event found.*complete/);
+    expect(await rowsOf(page).getByRole('link').getAttribute('href')).toContain(event!.id);
+  });
+
+  test('can be stopped, and goes on where it was', async () => {
+    const { page } = await openPage(url);
+    await page.route('**/v1/events/search', () => {}, { times: 1 });
+    await searchFor(page, 'EUR');
+    await buttonOf(page, 'Stop').click();
+    await buttonOf(page, 'Search further').click();
+    await buttonOf(page, 'More results').click();
+    await expectText(page.locator('.progress'), 'complete');
+    const ids = [];
+    for await (const { events } of client.searchEvents('EUR')) ids.push(...events.map(({ id }) => id));
+    expect(await rowsOf(page).count()).toBe(ids.length);
+  });
+});
+
+test('markup stays text: in a content, a key, a header, a difference and an error', async () => {
+  const markup = '<img src=x onerror=alert(1)></script><a href="/elsewhere">here</a>';
+  const post = (note: string) =>
+    fetch(`${url}/v1/sources/open?${encodeURIComponent(markup)}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', 'x-key': markup, 'x-note': markup },
+      body: JSON.stringify({ for: 'mine', type: markup, [markup]: note }),
+    });
+  const { id } = (await (await post(markup)).json()) as { id: string };
+  await post(`${markup}!`);
+  for await (const delivery of mine) {
+    if (delivery.item.id !== id) continue;
+    delivery.park(markup);
+    break;
+  }
+  const { page, seen } = await openPage();
+  const views = ['events', `events#q=${encodeURIComponent(markup)}`, 'subscriptions/mine', `events/${id}`];
+  for (const view of views) {
+    await page.goto(`${url}/console/${view}`);
+    await expectText(page.getByRole('main'), markup.slice(0, 30));
+    expect(await page.locator('main img, a[href="/elsewhere"]').count()).toBe(0);
+  }
+  await expectText(page.locator('ins'), '<img src=x');
+  await buttonOf(page, 'Request').click();
+  await expectText(page.locator('.pairs'), `x-note\n${markup}`);
+  expect(await page.locator('main img').count()).toBe(0);
+  expect(seen.errors).toEqual([]);
+  // Even a mistake of ours could not make it HTML.
+  await expect(page.evaluate('document.body.innerHTML = "<b>"')).rejects.toThrow(/TrustedHTML/);
+});
+
+const LARGE = 1_040_000;
+test.each([
+  ['many values', `[${'1,'.repeat(LARGE / 2)}820982911946154508]`],
+  ['many objects', `[${`{"a":[${'1,'.repeat(50)}1]},`.repeat(LARGE / 110)}1]`],
+  ['many levels', `${'['.repeat(LARGE / 2)}${']'.repeat(LARGE / 2)}`],
+  ['one string', `"${'x'.repeat(LARGE)}"`],
+])('of a mebibyte with %s, only a part is laid out at once', async (name, body) => {
+  const headers = { 'content-type': 'application/json', 'x-key': name };
+  const { id } = (await (await fetch(`${url}/v1/sources/open`, { method: 'POST', headers, body })).json()) as {
+    id: string;
+  };
+  const { page, seen } = await openPage(`${url}/console/events/${id}`);
+  const content = page.locator('.content');
+  await content.waitFor();
+  expect(await content.locator('*').count()).toBeLessThan(5_000);
+  const before = (await content.innerText()).length;
+  expect(before).toBeLessThan(50_000);
+  await content
+    .getByRole('button', { name: /Show more/ })
+    .or(content.locator('[aria-expanded=false]'))
+    .last()
+    .click();
+  await expect.poll(async () => (await content.innerText()).length).toBeGreaterThan(before);
+  await buttonOf(page, 'Request').click();
+  await expectText(content, 'characters left');
+  expect(seen.errors).toEqual([]);
+});
+
+test('a long number is shown with all its digits, and the content folds', async () => {
+  const body = '{"content":{"customer":{"id":820982911946154508}}}';
+  const response = await fetch(`${url}/v1/items`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  });
+  const { page } = await openPage(`${url}/console/events/${((await response.json()) as { id: string }).id}`);
+  await expectText(page.locator('.json'), 'id: 820982911946154508');
+  await buttonOf(page, 'Fold').click();
+  await expectText(page.locator('.json'), 'customer: { 1 field }');
+});
+
+test('says so when what it shows is out of date, and recovers', async () => {
+  const { page } = await openPage(`${url}/console/subscriptions`);
+  await expectText(page.getByRole('main'), 'billing');
+  await page.context().setOffline(true);
+  await expectText(page.getByRole('alert'), /does not respond.*out of date/);
+  await page.context().setOffline(false);
+  await expect.poll(() => page.getByRole('alert').count()).toBe(0);
+});
