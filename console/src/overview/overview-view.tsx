@@ -39,6 +39,7 @@ export function OverviewView() {
             snapshot={snapshot}
             backlogs={loaded}
             sources={sources.value ?? null}
+            isLoadingStatus={access.may.watch && status.value === undefined && status.error === null}
             isKnown={error === null && sources.value !== undefined && status.value !== undefined}
           />
         )}
@@ -101,9 +102,11 @@ type Props = {
   readonly sources: readonly SourceState[] | null;
   /** All is loaded and fresh. Only then does the absence of problems mean anything. */
   readonly isKnown: boolean;
+  /** The first status takes a second or two, because the instance waits for the reports of the others. */
+  readonly isLoadingStatus?: boolean;
 };
 
-function Overview({ snapshot, backlogs, sources, isKnown }: Props) {
+function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = false }: Props) {
   const problems = problemsOf(snapshot, backlogs, sources);
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
     const count = sum(backlogs.map((backlog) => backlog[state]));
@@ -125,8 +128,17 @@ function Overview({ snapshot, backlogs, sources, isKnown }: Props) {
         {total('parked', 'Parked', 'until you send them', 'bad')}
         {total('waiting', 'Waiting', 'for a retry or their turn', 'warn')}
         {snapshot && <StorageFigures {...snapshot} />}
+        {isLoadingStatus &&
+          ['Events', 'Memory of Redis'].map((label) => <Figure key={label} label={label} value="…" />)}
       </div>
       {snapshot && <RatesCard {...snapshot} />}
+      {isLoadingStatus && (
+        <Card title="Incoming">
+          <div class="plot-place">
+            <Loading />
+          </div>
+        </Card>
+      )}
       {backlogs.length > 0 && (
         <Card title="Subscriptions">
           <BacklogTable backlogs={backlogs} />
