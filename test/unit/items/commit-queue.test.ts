@@ -59,6 +59,15 @@ test('a second commit leaves early if twelve saves wait, and a third one never',
   expect(sizes).toEqual([1, 12, 50]);
 });
 
+test('a second commit also leaves early if 64 KB wait', async () => {
+  const { add, sizes } = openQueue();
+  await add(1);
+  await add(7, 'x'.repeat(8_192));
+  expect(sizes).toEqual([1]);
+  await add(1, 'x'.repeat(8_192));
+  expect(sizes).toEqual([1, 8]);
+});
+
 test('a content that is larger than a commit leaves alone', async () => {
   const { add, finish, sizes } = openQueue();
   await add(2, 'x'.repeat(MEBIBYTE + 1));
