@@ -141,7 +141,7 @@ export async function start(
     store: store.items,
     erasure: store.erasure,
     feed: store.feed,
-    events: new EventFinder(store.eventLog, store.items),
+    events: new EventFinder(store.eventLog, store.items, { isSaving: () => queue.pending > 0 }),
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
     submit: (request, waiter) => queue.submit(request, waiter),

@@ -11,7 +11,7 @@ import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event
 import { type MergedPage, mergePage } from './event-page.ts';
 import { type EventState, scanInState, scanTroubled, statesOf, type VisibleSubscriptions } from './event-states.ts';
 import { eventTypeOf } from './event-type.ts';
-import { createPace } from './pace.ts';
+import { createPace, type Pace } from './pace.ts';
 import { previewOf } from './preview.ts';
 import type { Query, Snippet } from './query.ts';
 import { termOfOrigin } from './terms.ts';
@@ -67,12 +67,17 @@ export class EventFinder {
   readonly log: EventLog;
   readonly #store: Pick<ItemStore, 'find'>;
   readonly #times: typeof PAGE_TIMES;
-  readonly #pace = createPace();
+  readonly #pace: Pace;
   readonly #lists = pLimit(LISTS.atOnce);
   readonly #searches = pLimit(SEARCHES.atOnce);
 
-  /** Tests shorten the times. */
-  constructor(log: EventLog, store: Pick<ItemStore, 'find'>, times = PAGE_TIMES) {
+  /** `isSaving`: whether saves are on their way in this instance. Tests shorten the times. */
+  constructor(
+    log: EventLog,
+    store: Pick<ItemStore, 'find'>,
+    { isSaving = (): boolean => false, times = PAGE_TIMES } = {},
+  ) {
+    this.#pace = createPace(isSaving);
     this.log = log;
     this.#store = store;
     this.#times = times;
@@ -132,7 +137,7 @@ export class EventFinder {
     const scan = this.#scanFor(filter, visible);
     const startedMs = performance.now();
     const { emptyMs, startedMs: withItemsMs } = this.#times;
-    const { items, ...page } = await mergePage(ranges, (range) => scan(range, { terms, keeps }), {
+    const { items, ...page } = await mergePage(ranges, (range) => scan(range, { terms, keeps, pace: this.#pace }), {
       items: isWanted() ? limit : 0,
       isTimeUp: (found) => !isWanted() || performance.now() - startedMs >= (found === 0 ? emptyMs : withItemsMs),
     });

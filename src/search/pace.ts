@@ -1,22 +1,30 @@
 // Lists and searches share the event loop with saves, so they work in short slices and rest in between.
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 
 /** Await it before each piece of work. */
 export type Pace = () => Promise<void>;
 
 const SLICE_MS = 2;
 const REST_MS = 1;
+/** So that a search still ends while saves never do. */
+const MAX_RESTS = 20;
 
-/** All who use it share one slice. */
-export function createPace(): Pace {
-  let sliceEndMs = 0;
+/** All who use it share one slice. While `isSaving`, the rest goes on: a save needs several turns of the event loop. */
+export function createPace(isSaving: () => boolean): Pace {
+  /** Null until somebody begins the next slice. */
+  let sliceEndMs: number | null = 0;
   let rest: Promise<void> | null = null;
   const takeRest = async (): Promise<void> => {
-    await setTimeout(REST_MS);
-    sliceEndMs = performance.now() + SLICE_MS;
+    for (let rests = 0; rests === 0 || (rests < MAX_RESTS && isSaving()); rests++) await setTimeout(REST_MS);
+    sliceEndMs = null;
     rest = null;
   };
+  const isSliceOver = (): boolean => performance.now() >= (sliceEndMs ??= performance.now() + SLICE_MS);
   return async () => {
-    if (performance.now() >= sliceEndMs) await (rest ??= takeRest());
+    while (isSliceOver()) {
+      await (rest ??= takeRest());
+      // One after the other, so that each sees how much of the slice is left.
+      await setImmediate();
+    }
   };
 }

@@ -53,7 +53,7 @@ async function open(times = NO_TIME, subscriptions: readonly Subscription[] = []
   const service = await createTestApp({
     keys: KEYS,
     store: store.items,
-    events: new EventFinder(store.eventLog, store.items, times),
+    events: new EventFinder(store.eventLog, store.items, { times }),
     partitions: () => store.partitions(),
     subscriptions: { consumers: () => consumers, deliveries: store.deliveries, pushMark: null },
   });

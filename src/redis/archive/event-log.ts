@@ -94,7 +94,8 @@ export class RedisEventLog implements EventLog {
     }
   }
 
-  async #stepInLog(partition: number, range: IdRange, count: number, { keeps }: ScanOptions): Promise<Step> {
+  async #stepInLog(partition: number, range: IdRange, count: number, { keeps, pace }: ScanOptions): Promise<Step> {
+    await pace();
     const wanted = { partition, first: range.last, last: `(${range.after}`, count, maxBytes: BYTES_PER_READ };
     const { entries, isLast, isOvertaken } = await this.#read(partition, async (redis) => {
       const part = await this.#inRedis.part(redis, { ...wanted, order: 'desc' });
@@ -138,7 +139,7 @@ export class RedisEventLog implements EventLog {
       if (files === null) throw new ArchiveError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
       segment = await this.#segmentWith(partition, last);
       const keeps = (line: Parameters<typeof entryOf>[0]) => options.keeps(itemOf(entryOf(line), partition));
-      for await (const step of scanSegment(files, segment, range, options.terms, keeps)) {
+      for await (const step of scanSegment(files, segment, range, options, keeps)) {
         const { kept, damage, covered, archiveBytes } = step;
         if (damage !== undefined) return yield unreadable(damage, step.last);
         const found = await this.#read(partition, (redis) => existing(redis, shards.keyspace, kept));

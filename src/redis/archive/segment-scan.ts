@@ -7,7 +7,7 @@ import { type ArchivedItem, itemIn, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import { inTime } from '../../archive/segment-cache.ts';
 import type { Block } from '../../archive/table.ts';
-import type { TermLists } from '../../search/query.ts';
+import type { ScanOptions } from '../../search/event-log.ts';
 
 export type SegmentStep = {
   /** Newest first. They may be erased. */
@@ -25,13 +25,16 @@ export async function* scanSegment(
   files: FileStore,
   segment: Segment,
   range: IdRange,
-  terms: TermLists,
+  { terms, pace }: Pick<ScanOptions, 'terms' | 'pace'>,
   keeps: (item: ArchivedItem) => Promise<boolean>,
 ): AsyncGenerator<SegmentStep, void> {
   let readBytes = 0;
   const read: FileStore['read'] = async (name, at, length) => {
     readBytes += length;
-    return inTime(() => files.read(name, at, length));
+    const bytes = await inTime(() => files.read(name, at, length));
+    // They are decompressed next.
+    await pace();
+    return bytes;
   };
   const reader = await openSegment({ read }, segment, 'parts');
   const { blocks } = reader.table;

@@ -4,6 +4,7 @@ import { NO_DETAILS } from '../../../src/items/content.ts';
 import { itemAt } from '../../../src/items/item.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';
+import { createPace } from '../../../src/search/pace.ts';
 import { Query } from '../../../src/search/query.ts';
 
 const END = { ms: 10 ** 12, seq: 0 };
@@ -28,7 +29,7 @@ function finderOf(times: typeof NEVER, beforeRead = async (): Promise<void> => {
     }
   };
   const log = { scan, ends: async () => [END], expiredUntilMs: async () => null };
-  return new EventFinder(log, { find: async () => null }, times);
+  return new EventFinder(log, { find: async () => null }, { times });
 }
 
 test('other work gets turns during a search, which ends when its client is gone', async () => {
@@ -38,6 +39,13 @@ test('other work gets turns during a search, which ends when its client is gone'
   let reads = 0;
   await finderOf(NEVER).page({ ...SEARCH, isWanted: () => turns < 20 && ++reads < 1_000_000 });
   expect(turns).toBe(20);
+});
+
+test('a rest goes on while saves are on their way, but not for ever', async () => {
+  let asked = 0;
+  await createPace(() => ++asked < 5)();
+  expect(asked).toBe(5);
+  await createPace(() => true)();
 });
 
 test('a page without results ends when its time is up, and has got further', async () => {
