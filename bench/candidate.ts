@@ -130,6 +130,7 @@ export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise
   least: (workshop) => startOnRedis(workshop, 'least', 2),
   indexed: (workshop) => startOnRedis(workshop, 'least', 2, 'indexed', { INDEXED: '1' }),
   locked: (workshop) => startOnRedis(workshop, 'least', 2, 'locked', { INDEXED: '1', LOCKED: '1' }),
+  complete: (workshop) => startOnRedis(workshop, 'least', 2, 'complete', { INDEXED: '1', LOCKED: '1', DUTIES: '1' }),
   async postgres(workshop) {
     const database = await startPostgres(workshop);
     const peer = await startPeer(workshop, 'postgres', { env: { POSTGRES_URL: database.url } });

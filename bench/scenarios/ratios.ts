@@ -7,6 +7,7 @@ import { comparedRows, cpuOfAll, cpuOfRole, type Figure, latencyAt, perSecond } 
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { pidsOf } from '../workshop.ts';
 
+const PEERS = ['least', 'locked', 'complete', 'postgres'];
 const WEBHOOKS: Shape = { connections: 32, work: { kind: 'webhook' } };
 const SMALL_ITEMS: Shape = { connections: 64, work: { kind: 'save', contentBytes: 100 } };
 /** Each round of deliveries takes seconds. */
@@ -17,7 +18,7 @@ export const ratios: Scenario = {
   title: 'Saves and deliveries of real events, compared with other services',
   async run(context) {
     const { workshop, times, say } = context;
-    const peers = await startCandidates(workshop, ['least', 'locked', 'postgres'], say);
+    const peers = await startCandidates(workshop, PEERS, say);
     const saves = await measureSaves(context, peers);
     const few = { ...times, rounds: Math.min(times.rounds, DELIVERY_ROUNDS) };
     say('pushes');
@@ -30,8 +31,7 @@ export const ratios: Scenario = {
 export const saves: Scenario = {
   name: 'saves',
   title: 'Only the saves of "ratios"',
-  run: async (context) =>
-    measureSaves(context, await startCandidates(context.workshop, ['least', 'locked', 'postgres'], context.say)),
+  run: async (context) => measureSaves(context, await startCandidates(context.workshop, PEERS, context.say)),
 };
 
 async function measureSaves({ workshop, times, say }: ScenarioContext, peers: readonly Candidate[]): Promise<Figure[]> {
@@ -55,12 +55,14 @@ async function measureSaves({ workshop, times, say }: ScenarioContext, peers: re
     ...roles.map(([role, name]) => comparedRows(`… only the ${name}`, many('ours'), many('least'), cpuOfRole(role))),
     comparedRows('… with nginx', many('nginx'), many('least'), cpuOfAll),
     comparedRows('… of the peer locked', many('locked'), many('least'), cpuOfAll),
+    comparedRows('… of the peer complete', many('complete'), many('least'), cpuOfAll),
     comparedRows('CPU of an event at /v1/items, by content, µs', many('content'), many('least'), cpuOfAll),
   ];
   if (postgres.length === 0) return cpu;
   return [
     comparedRows('webhooks per second', many('ours'), many('postgres'), perSecond),
     comparedRows('… through nginx', many('nginx'), many('postgres'), perSecond),
+    comparedRows('… of the peer complete', many('complete'), many('postgres'), perSecond),
     comparedRows('… of the peer locked', many('locked'), many('postgres'), perSecond),
     comparedRows('… of the peer least', many('least'), many('postgres'), perSecond),
     comparedRows('one webhook at a time, p50 in ms', single('ours'), single('postgres'), latencyAt(50)),
