@@ -4,7 +4,7 @@ import { FAILURES_WHEN_DOWN, ReceiverHealth } from '../../../src/push/receiver-h
 import { resultOf } from '../../../src/push/result.ts';
 
 const IDLE = { free: 10, busy: 0, heldRetries: 0, askedRetries: 0 };
-const answered = (status: number, retryAfter?: string) => resultOf({ status, retryAfter }, []);
+const answered = (status: number, retryAfter?: string) => resultOf({ status, retryAfter, body: Buffer.alloc(0) }, []);
 const REFUSED = resultOf({ status: null, reason: 'refused', wasReached: false }, []);
 
 function healthAfter(result: ReturnType<typeof resultOf>, times: number, isRetry = false) {
