@@ -13,8 +13,13 @@ export type OutgoingRequest = {
 };
 
 export type Answer =
-  /** `body` is its beginning. */
-  | { readonly status: number; readonly retryAfter: string | undefined; readonly body: Buffer }
+  /** `body` is its beginning, and `type` its Content-Type. */
+  | {
+      readonly status: number;
+      readonly retryAfter: string | undefined;
+      readonly body: Buffer;
+      readonly type?: string | undefined;
+    }
   /** `wasReached` is false if the receiver cannot have seen the request. */
   | { readonly status: null; readonly reason: string; readonly wasReached: boolean };
 
@@ -85,7 +90,10 @@ export class Connection {
         const { statusCode: status = 0, headers } = response;
         hasHead = this.#hasAnswered = true;
         this.#read(response, (body) =>
-          resolve({ answer: { status, retryAfter: headers['retry-after'], body }, wasStale: false }),
+          resolve({
+            answer: { status, retryAfter: headers['retry-after'], body, type: headers['content-type'] },
+            wasStale: false,
+          }),
         );
       });
       request.on('error', (error: NodeJS.ErrnoException) => {

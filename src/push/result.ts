@@ -1,5 +1,6 @@
 // What the answer of a receiver means.
 import type { Measured } from '../../client/delivery.ts';
+import { charsetOf } from '../items/body/media-type.ts';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import type { Answer } from './connection.ts';
 
@@ -56,13 +57,18 @@ export function measuredOf(
 ): Measured {
   const rounded = Math.round(durationMs);
   if (answer.status === null) return { durationMs: rounded };
-  const text = answerText(answer.body, result.kind === 'delivered', credentials);
+  const text = answerText(decoded(answer.body, answer.type), result.kind === 'delivered', credentials);
   return { durationMs: rounded, status: answer.status, answer: text };
 }
 
-function answerText(body: Buffer, isSuccess: boolean, credentials: readonly string[]): string {
-  if (body.length === 0) return '';
-  let text = body.toString();
+function decoded(body: Buffer, type = ''): string {
+  const charset = body.length === 0 ? null : charsetOf(type);
+  return charset === null ? body.toString() : new TextDecoder(charset).decode(body);
+}
+
+function answerText(whole: string, isSuccess: boolean, credentials: readonly string[]): string {
+  if (whole === '') return '';
+  let text = whole;
   for (const credential of credentials) text = text.replaceAll(credential, '(withheld)');
   return text.slice(0, MAX_ANSWER_LENGTH[isSuccess ? 'success' : 'failure']).replaceAll(CONTROL_CHARACTERS, '\uFFFD');
 }

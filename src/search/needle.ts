@@ -10,6 +10,8 @@ export type Term = { readonly hash: number; readonly length: number };
 const IS_WORD_CHAR = /^[a-z\d]$/i;
 /** A formatter may put spaces around these. */
 const IS_PUNCTUATION = /^[{}[\]:,<>]$/;
+/** Not the `s` of the pattern for a space. */
+const SHARP_S = /(?<!\\)ss|ß|ẞ/gi;
 
 /** What an end of the text must not cut. */
 type Edge = 'open' | 'number' | 'code';
@@ -46,7 +48,10 @@ export class Needle {
     this.terms = terms;
     this.isNarrowed = start !== 'open' || end !== 'open';
     // What comes before is checked after the first word, because the engine finds a plain beginning much faster.
-    const [first = '', ...rest] = partsOf(text);
+    const parts = partsOf(text);
+    // Capitals have SS for ß. The filters of the archive do not know that, so it holds only for texts that need none.
+    const [first = '', ...rest] =
+      terms.length > 0 ? parts : parts.map((part) => part.replaceAll(SHARP_S, '(?:ss|ß|ẞ)'));
     this.#source = first + AFTER_FIRST[start](first) + rest.join('') + AT_END[end];
   }
 

@@ -45,6 +45,7 @@ test.skipIf(!hasJq)('zstdcat and jq find an order (needs zstdcat and jq)', async
       .split('\n')
       .map((line) => JSON.parse(line) as unknown),
   ).toContainEqual(order);
+  expect(await run(withJq.replace(/\d{7}/, "'no JSON'"))).toContain('"no JSON,');
 });
 
 test.skipIf(duckdb === undefined)(
@@ -57,6 +58,7 @@ test.skipIf(duckdb === undefined)(
     expect(orders.toSorted((a, b) => a - b)).toEqual(
       ofShop.map((n) => orderOf(n).order_number).toSorted((a, b) => a - b),
     );
+    expect(await query(withDuckDb.replace("= 'shop'", 'is not null'))).toHaveLength(items.length);
 
     const all = `duckdb -c "select distinct id, hex(content) as hex from read_ndjson('**/*.zst')"`;
     const contents = (await query(all)).map(({ id, hex = '' }) => [id, Buffer.from(hex, 'hex').toString()] as const);

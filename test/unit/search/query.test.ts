@@ -44,6 +44,8 @@ describe('what a support desk types', () => {
     ['Müller', '{"file":"Mu\u0308ller.pdf"}'],
     ['Mu\u0308ller', '{"name":"Müller"}'],
     ['Müller', String.raw`{"Message":"{\"name\":\"M\\u00fcller\"}"}`],
+    ['Jürgen Größer', 'JÜRGEN GRÖSSER'],
+    ['GRÖSSER  sohn', 'Größer Sohn'],
     ['😀', String.raw`{"text":"\ud83d\ude00"}`],
     ['https://a.example/b', String.raw`{"url":"https:\/\/a.example\/b"}`],
     ['+49 170 1234', '{"phone":"+49 170 1234"}'],
