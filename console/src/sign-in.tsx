@@ -5,6 +5,7 @@ import { Heading, Notice } from './ui/parts.tsx';
 
 type Props = { readonly wasRejected: boolean; readonly onSession: (session: Session) => void };
 
+const CREATE_KEY = 'npm run key -- create --client support \\\n  --scopes items:read,subscriptions:manage';
 const WRONG = 'This key is not valid. It may be mistyped, expired or revoked.';
 
 export function SignIn({ wasRejected, onSession }: Props) {
@@ -48,7 +49,7 @@ export function SignIn({ wasRejected, onSession }: Props) {
       </label>
       <button class="button primary">Sign in</button>
       <p class="muted">No key yet? An operator creates one with:</p>
-      <pre class="command">npm run key -- create --client support --scopes items:read,subscriptions:manage</pre>
+      <pre class="command">{CREATE_KEY}</pre>
     </form>
   );
 }

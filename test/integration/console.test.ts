@@ -165,6 +165,29 @@ describe('the list', () => {
     await expectText(cardOf(page, 'Content'), 'the first new one');
   });
 
+  test('can be paused, and catches up afterwards', async () => {
+    const { page, seen } = await openPage();
+    await page.clock.install();
+    await page.goto(url);
+    await rowsOf(page).first().waitFor();
+    await buttonOf(page, 'Live').click();
+    await page.locator('.live[aria-pressed=false]').waitFor();
+    const asked = (path: string): number => seen.urls.filter((one) => one.includes(path)).length;
+    // The warning above the list is still refreshed, which shows that time has passed for the page.
+    const letTimePass = async (): Promise<void> => {
+      const before = asked('/v1/subscriptions');
+      await expect.poll(() => page.clock.runFor(30_000).then(() => asked('/v1/subscriptions'))).toBeGreaterThan(before);
+    };
+    await letTimePass();
+    const pages = asked('/v1/events');
+    await client.save('saved during the pause');
+    await letTimePass();
+    await letTimePass();
+    expect(asked('/v1/events')).toBe(pages);
+    await buttonOf(page, 'Live').click();
+    await expectText(rowsOf(page).first(), 'saved during the pause');
+  });
+
   test('has filters and pages, each with an address to paste', async () => {
     const { page } = await openPage(url);
     await rowsOf(page).first().waitFor();

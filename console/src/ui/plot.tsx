@@ -95,7 +95,7 @@ function optionsFor(props: () => Props, width: number, onPoint: (step: number | 
   return {
     width,
     height: HEIGHT,
-    padding: [8, 18, 0, 0],
+    padding: [8, 28, 0, 0],
     legend: { show: false },
     cursor: { y: false, points: { show: false }, drag: { x: false } },
     scales: {
