@@ -35,7 +35,7 @@ import { EventFinder } from '../search/event-finder.ts';
 import { StatusBoard } from '../status/board.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
-import { saveTotals, sourceTotals } from './status-totals.ts';
+import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
 import { watchStore } from './store-watch.ts';
 
 /**
@@ -126,7 +126,7 @@ export async function start(
       totals: await saveTotals(metrics),
       waiting: queue.pending,
       sources: await sourceTotals(metrics),
-      problems: [...setupProblems().map(({ text }) => text), ...sourceWatch.problems],
+      problems: [...(await fileProblems(metrics)), ...setupProblems().map(({ text }) => text), ...sourceWatch.problems],
     }),
     subscriptions: subscriptions.counts,
     intervalMs: STATUS_INTERVAL_MS,

@@ -1,4 +1,4 @@
-// Counts saves and webhooks for the status page.
+// What the status page takes from the metrics: counts of saves and webhooks, and invalid files.
 import type { Metrics, SaveMetricOutcome } from '../observability/metrics.ts';
 import type { PerOutcome, SourceCounts } from '../status/report.ts';
 
@@ -41,4 +41,13 @@ export async function sourceTotals({
     totals.set(counts.name, { ...counts, lastAt, expectEveryMs: 1_000 * value });
   }
   return [...totals.values()];
+}
+
+/** A sentence for each changed file that is invalid. Without the mistake itself, because the status page needs no key. */
+export async function fileProblems({ fileInvalid }: Metrics): Promise<string[]> {
+  const invalid = (await fileInvalid.get()).values.filter(({ value }) => value > 0);
+  return invalid.map(
+    ({ labels }) =>
+      `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the mistake.`,
+  );
 }
