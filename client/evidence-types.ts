@@ -34,6 +34,8 @@ export type ItemAction = 'resend' | 'park' | 'drop';
 export type TimelineDelivery = EventDelivery & {
   /** When the lease ends, or the next attempt begins. */
   readonly dueAt: string | null;
+  /** Its last error, while it is parked. This is known even if its attempts no longer are. */
+  readonly parkedBecause: string | null;
   /** What your key can do with it now. */
   readonly actions: readonly ItemAction[];
 };

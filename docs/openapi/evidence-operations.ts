@@ -73,6 +73,9 @@ const timeline = z
         }),
         isFailing: z.boolean().meta({ description: 'An attempt has failed or was put off, and more will follow.' }),
         dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
+        parkedBecause: text(
+          'Its last error, while it is parked. This is known even if its attempts no longer are.',
+        ).nullable(),
         actions: z.array(z.enum(ACTIONS)).meta({ description: 'What your API key can do with it now.' }),
       }),
     ),
@@ -89,6 +92,7 @@ const TIMELINE = {
       outcome: null,
       isFailing: false,
       dueAt: null,
+      parkedBecause: FAILURE.error,
       actions: ['resend', 'drop'],
     },
   ],

@@ -37,6 +37,7 @@ const GAPS = {
   expired: 'Answers, differences and actions were removed when the content expired.',
   old: `Answers, differences and actions are kept for at most ${MAX_AGE_MS / 86_400_000} days. Older ones are no longer kept.`,
   lost: 'Some attempts, answers, differences or actions may no longer be kept, because the room for them is limited.',
+  noFailure: 'The attempts before it was parked are no longer kept, for example after a rebuild from the archive.',
   noSuccess: 'The time and answer of a successful attempt are no longer kept, or are not recorded yet.',
 } as const;
 
@@ -60,6 +61,9 @@ function gapIn({ kept, hasExpired, createdMs, nowMs, deliveries }: Known, entrie
   if (nowMs - createdMs > MAX_AGE_MS) return GAPS.old;
   if (kept.mayLackSome || entries.some((entry) => entry.kind === 'repeated' && entry.changes === null))
     return GAPS.lost;
+  const lacksFailure = ({ subscription, state }: ItemDelivery): boolean =>
+    state === 'parked' && !entries.some((entry) => 'subscription' in entry && entry.subscription === subscription);
+  if (deliveries.some(lacksFailure)) return GAPS.noFailure;
   const lacksSuccess = ({ subscription, outcome }: ItemDelivery): boolean => {
     const own = entries.filter((entry) => 'subscription' in entry && entry.subscription === subscription);
     const sinceResend = own.slice(own.findLastIndex((entry) => entry.kind === 'action') + 1);

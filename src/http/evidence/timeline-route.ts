@@ -2,8 +2,8 @@
 import type { FastifyInstance } from 'fastify';
 import type { Action } from '../../evidence/store.ts';
 import { timelineOf } from '../../evidence/timeline.ts';
-import { type ExpiredItem, type Item, parseItemId } from '../../items/item.ts';
-import type { ItemState } from '../../subscriptions/deliveries.ts';
+import { type ExpiredItem, type Item, type ItemPosition, parseItemId } from '../../items/item.ts';
+import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -37,7 +37,8 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
       kept,
     });
     const mayAct = hasScope(request, 'subscriptions:manage');
-    const shown = states.map((state) => {
+    const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
+    const shown = states.map((state, index) => {
       const consumer = consumers().get(state.subscription);
       const isUnwanted = state.state === 'unread' && consumer && !('contentExpired' in item) && !wants(consumer, item);
       return {
@@ -46,11 +47,24 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
         outcome: isUnwanted ? 'filtered' : state.outcome,
         isFailing: state.isFailing,
         dueAt: timeOf(state.dueMs),
+        parkedBecause: reasons[index] ?? null,
         actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item) : [],
       };
     });
     return sendFresh(reply, { id: item.id, deliveries: shown, entries: entries.map(withTime), gap });
   });
+}
+
+/** The reason is stored with the parked item, so it also survives a rebuild from the archive. */
+async function whyParked(
+  deliveries: Deliveries,
+  { subscription, state }: ItemState,
+  { ms, seq, partition }: ItemPosition,
+): Promise<string | null> {
+  if (state !== 'parked') return null;
+  const [found] = await deliveries.newestIn(subscription, 'parked', partition, { ms, seq: seq + 1 }, 1);
+  // It may have been sent again meanwhile.
+  return found?.position.ms === ms && found.position.seq === seq ? (found.failure?.reason ?? null) : null;
 }
 
 /** Those that would have an effect. */
