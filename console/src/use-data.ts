@@ -18,8 +18,16 @@ const CHANGED = 'changed';
 /** After an action: all views load their data now. */
 export const refreshAll = (): void => void dispatchEvent(new Event(CHANGED));
 
-/** `key` names what is loaded; another key starts anew. With `everyMs` null, it loads until it succeeds once. */
-export function useData<T>(key: string, load: (signal: AbortSignal) => Promise<T>, everyMs: number | null): Data<T> {
+/**
+ * `key` names what is loaded; another key starts anew. With `everyMs` null, it loads until it succeeds once.
+ * Another `hint` says that the data has changed: it loads at once, and keeps the value meanwhile.
+ */
+export function useData<T>(
+  key: string,
+  load: (signal: AbortSignal) => Promise<T>,
+  everyMs: number | null,
+  hint = '',
+): Data<T> {
   const [state, setState] = useState<Data<T> & { key: string }>({ key, value: undefined, error: null });
   const loadedKey = useRef<string | null>(null);
 
@@ -48,7 +56,7 @@ export function useData<T>(key: string, load: (signal: AbortSignal) => Promise<T
     if (state.key !== key) loadedKey.current = null;
     void keepLoading();
     return () => stop.abort();
-  }, [key, everyMs]);
+  }, [key, everyMs, hint]);
 
   return state.key === key ? state : { value: undefined, error: null };
 }

@@ -1,4 +1,6 @@
 // The console in a real browser: a support desk's questions about the shop of `npm run demo`.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { Redis } from 'ioredis';
 import type { Page } from 'playwright-core';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
@@ -15,7 +17,7 @@ import {
 import { openShop } from '../support/open-shop.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
-const { url, shop } = await openShop();
+const { url, shop, files, redisUrl } = await openShop();
 // Five of these orders are parked in billing, with 4711.
 await shop.playDay(4700, 4719);
 const client = new ItemsClient({ baseUrl: url });
@@ -221,6 +223,19 @@ describe('the search', () => {
     expect(await rowsOf(page).getByRole('link').getAttribute('href')).toContain(event!.id);
   });
 
+  test('offers the number in a text that it does not find, and says if a number is only a part of longer ones', async () => {
+    await client.save({ invoice: 9_058_213_770 });
+    const { page } = await openPage(url);
+    await searchFor(page, 'order #58213770');
+    await page.getByRole('link', { name: 'Search for 58213770 alone' }).click();
+    await expectText(page.locator('.progress'), '1 event found, but only inside longer numbers');
+    for (const text of ['9058213770', 'invoice":9058213770']) {
+      await searchFor(page, text);
+      await page.getByRole('heading', { name: text }).waitFor();
+      await expectText(page.locator('.progress'), '1 event found The search is complete');
+    }
+  });
+
   test('can be stopped, and goes on where it was', async () => {
     const { page } = await openPage(url);
     await page.route('**/v1/events/search', () => {}, { times: 1 });
@@ -307,6 +322,13 @@ test('a long number is shown with all its digits, and the content folds', async 
   await expectText(page.locator('.json'), 'customer: { 1 field }');
 });
 
+test('a form is read in its charset', async () => {
+  const headers = { 'content-type': 'application/x-www-form-urlencoded; charset=ISO-8859-1', 'x-key': 'form' };
+  const response = await fetch(`${url}/v1/sources/open`, { method: 'POST', headers, body: 'name=J%FCrgen+Gr%F6%DFer' });
+  const { page } = await openPage(`${url}/console/events/${((await response.json()) as { id: string }).id}`);
+  await expectText(page.locator('.pairs'), 'name\nJürgen Größer');
+});
+
 test('says so when what it shows is out of date, and recovers', async () => {
   const { page } = await openPage(`${url}/console/subscriptions`);
   await expectText(page.getByRole('main'), 'billing');
@@ -314,4 +336,71 @@ test('says so when what it shows is out of date, and recovers', async () => {
   await expectText(page.getByRole('alert'), /does not respond.*out of date/);
   await page.context().setOffline(false);
   await expect.poll(() => page.getByRole('alert').count()).toBe(0);
+});
+
+test('characters that turn text round are named', async () => {
+  const name = 'photo\u202Egnp.exe';
+  const id = await failingItem({ name }, `cannot open ${name}`);
+  const { page } = await openPage(`${url}/console/events/${id}`);
+  for (const place of ['.json', '.answer']) await expectText(page.locator(place), 'photo<U+202E>gnp.exe');
+  expect(await page.locator('body').innerText()).not.toContain('\u202E');
+  await buttonOf(page, 'Copy the content').click();
+  await expect.poll(() => clipboardOf(page)).toContain(name);
+});
+
+test('the groups of errors follow the figures above them', async () => {
+  const { page } = await openPage(`${url}/console/subscriptions/billing`);
+  await expectText(cardOf(page, 'Errors'), 'Nothing is failing or parked');
+  await page.route('**/billing/errors', () => {});
+  await page.route('**/v1/subscriptions/billing', async (route) => {
+    await route.fulfill({ json: { ...(await client.subscription('billing').state()), parked: 22 } });
+  });
+  await expectText(page.getByRole('link', { name: /^Parked/ }), '22');
+  expect(await cardOf(page, 'Errors').innerText()).not.toContain('Nothing');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+test('a parked event keeps its reason when its history is gone, as after a rebuild, and says so', async () => {
+  const { id } = (await client.save({ for: 'mine', order: 4 })).item;
+  for await (const delivery of mine) {
+    if (delivery.item.id !== id) continue;
+    delivery.park('unknown currency');
+    break;
+  }
+  const { page } = await openPage(`${url}/console/events/${id}`);
+  await expectText(cardOf(page, 'Timeline'), 'Failed and parked');
+  const redis = new Redis(redisUrl);
+  await redis.del([...(await redis.keys('*evidence.*')), ...(await redis.keys('*failures*'))]);
+  redis.disconnect();
+  await expectText(cardOf(page, 'Timeline'), 'The attempts before it was parked are no longer kept');
+  await expectText(page.getByRole('group', { name: 'mine' }), 'unknown currency');
+});
+
+// The last ones, because they change the files.
+test('an event says why its subscription delivers nothing, and a removed one has no dead buttons', async () => {
+  await failingItem({ order: 2 }, 'no such customer');
+  const { subscriptions } = JSON.parse(readFileSync(files.subscriptions, 'utf8')) as { subscriptions: object };
+  const late = {
+    from: 'beginning',
+    push: { url: 'http://127.0.0.1:1', secretFile: 'missing.secret', allow: ['127.0.0.1'] },
+  };
+  writeFileSync(files.subscriptions, JSON.stringify({ subscriptions: { ...subscriptions, mine: undefined, late } }));
+  await expect.poll(async () => (await mine.state()).state).toBe('paused');
+  const { id } = (await client.save({ for: 'mine', order: 3 })).item;
+  const { page } = await openPage(`${url}/console/events/${id}`);
+  await expectText(page.getByRole('group', { name: 'late' }), /late is stopped\..*missing\.secret/);
+  await expectText(page.getByRole('group', { name: 'mine' }), 'It is not in the subscriptions file');
+  expect(await cardOf(page, 'Subscriptions').innerText()).not.toContain('in its turn');
+  await page.goto(`${url}/console/subscriptions/mine`);
+  await expectText(cardOf(page, 'Errors'), 'no such customer');
+  expect(await buttonOf(page, /^(Retry|Replay)/).count()).toBe(0);
+});
+
+test('an invalid file is among the problems, until it is mended', async () => {
+  const { page } = await openPage(`${url}/console/overview`);
+  const good = readFileSync(files.sources);
+  writeFileSync(files.sources, '{"sources":');
+  await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE is invalid, so its previous version stays in use');
+  writeFileSync(files.sources, good);
+  await expect.poll(() => cardOf(page, 'Problems').innerText()).not.toContain('SOURCES_FILE');
 });

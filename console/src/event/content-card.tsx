@@ -5,6 +5,7 @@ import { Action, Choice, copy } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Card } from '../ui/parts.tsx';
 import { textOf } from './curl.ts';
+import { fieldOf } from './form-fields.ts';
 import { JsonTree } from './json-tree.tsx';
 import { LongText, patternFor } from './marked-text.tsx';
 import type { StoredEvent } from './stored-event.ts';
@@ -57,9 +58,19 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
 }
 
 function Text({ event, text, pattern }: Props & { readonly text: string }) {
-  const isForm = event.original.headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
+  const type = event.original.headers['content-type'] ?? '';
   // Tools such as curl give any text this type.
-  if (isForm && /^[^\s={]+=/.test(text)) return <Pairs pairs={[...new URLSearchParams(text)]} pattern={pattern} />;
+  if (/^application\/x-www-form-urlencoded/i.test(type) && /^[^\s={]+=/.test(text)) {
+    const fields = text.split('&').filter(Boolean);
+    return (
+      <>
+        <Pairs pairs={fields.slice(0, MAX_FIELDS).map((field) => fieldOf(field, type))} pattern={pattern} />
+        {fields.length > MAX_FIELDS && (
+          <p class="muted">{number(fields.length - MAX_FIELDS)} more fields are under Request.</p>
+        )}
+      </>
+    );
+  }
   return (
     <pre>
       <LongText text={text} pattern={pattern} firstLength={TEXT_LENGTH} />
@@ -69,23 +80,18 @@ function Text({ event, text, pattern }: Props & { readonly text: string }) {
 
 function Pairs({ pairs, pattern }: { readonly pairs: readonly [string, string][]; readonly pattern: RegExp | null }) {
   return (
-    <>
-      <dl class="pairs">
-        {pairs.slice(0, MAX_FIELDS).map(([name, value], index) => (
-          <div key={index}>
-            <dt>
-              <LongText text={name} pattern={pattern} firstLength={200} />
-            </dt>
-            <dd>
-              <LongText text={value} pattern={pattern} firstLength={400} />
-            </dd>
-          </div>
-        ))}
-      </dl>
-      {pairs.length > MAX_FIELDS && (
-        <p class="muted">{number(pairs.length - MAX_FIELDS)} more fields are under Request.</p>
-      )}
-    </>
+    <dl class="pairs">
+      {pairs.map(([name, value], index) => (
+        <div key={index}>
+          <dt>
+            <LongText text={name} pattern={pattern} firstLength={200} />
+          </dt>
+          <dd>
+            <LongText text={value} pattern={pattern} firstLength={400} />
+          </dd>
+        </div>
+      ))}
+    </dl>
   );
 }
 

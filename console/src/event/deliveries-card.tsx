@@ -1,14 +1,16 @@
 // What became of an event in each subscription, why, and the buttons that change it.
 import { useState } from 'preact/hooks';
-import type { AttemptEntry, ItemAction, Timeline, TimelineDelivery } from '../../../client/index.ts';
+import type { AttemptEntry, ItemAction, SubscriptionState, Timeline, TimelineDelivery } from '../../../client/index.ts';
+import { sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Icon } from '../ui/icon.tsx';
-import { Card, Empty } from '../ui/parts.tsx';
+import { Card, Empty, Notice } from '../ui/parts.tsx';
 import { byUrgency, type DeliveryStatus, lookOf, StatusBadge, statusOf } from '../ui/status.tsx';
 import { Ago } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
 
 const DONE: Readonly<Record<string, string>> = {
   resent: 'Sent again to',
@@ -26,6 +28,8 @@ const WHY_NOT: Readonly<Record<string, string>> = {
 };
 
 export function DeliveriesCard({ timeline }: { readonly timeline: Timeline }) {
+  const { client } = useSession();
+  const states = useData('subscriptions', (signal) => client.subscriptions({ signal }), 2 * LIVE_MS).value;
   const deliveries = timeline.deliveries.map((delivery) => ({ ...delivery, status: statusOf(delivery) }));
   // The order of the first moment stays, so that a button does not move away when it has worked.
   const [order] = useState(() => deliveries.toSorted(byUrgency).map(({ subscription }) => subscription));
@@ -40,19 +44,35 @@ export function DeliveriesCard({ timeline }: { readonly timeline: Timeline }) {
         </Empty>
       )}
       {wanted.map((one) => (
-        <Delivery key={one.subscription} timeline={timeline} {...one} />
+        <Delivery
+          key={one.subscription}
+          timeline={timeline}
+          owner={states?.find(({ name }) => name === one.subscription)}
+          {...one}
+        />
       ))}
       {filtered.length > 0 && <p class="card-foot muted">Filtered out by {filtered.join(', ')}.</p>}
     </Card>
   );
 }
 
-type DeliveryProps = TimelineDelivery & { readonly status: DeliveryStatus; readonly timeline: Timeline };
+/** Why the subscription delivers nothing now. */
+function holdUpOf({ name, state, problem, pausedUntil }: SubscriptionState) {
+  if (problem !== null) return `${name} is ${state}. ${sentence(problem)}`;
+  return pausedUntil ? [`${name} has asked for a pause, which ends `, <Ago key="end" at={pausedUntil} />, '.'] : null;
+}
 
-function Delivery({ timeline, subscription, status, dueAt, actions }: DeliveryProps) {
+type DeliveryProps = TimelineDelivery & {
+  readonly status: DeliveryStatus;
+  readonly timeline: Timeline;
+  readonly owner: SubscriptionState | undefined;
+};
+
+function Delivery({ timeline, owner, state, parkedBecause, subscription, status, dueAt, actions }: DeliveryProps) {
   const { client } = useSession();
   const [asking, setAsking] = useState<ItemAction | null>(null);
   const needsHelp = status === 'parked' || status === 'failing';
+  const holdUp = state === 'finished' || state === 'leased' || owner === undefined ? null : holdUpOf(owner);
   const last = timeline.entries.findLast(
     (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
   );
@@ -82,7 +102,7 @@ function Delivery({ timeline, subscription, status, dueAt, actions }: DeliveryPr
             <StatusBadge status={status} />
           </div>
           <p class="muted">
-            {lookOf(status).meaning}
+            {status === 'pending' && holdUp !== null ? 'It waits for the subscription.' : lookOf(status).meaning}
             {status === 'failing' && dueAt !== null && [' The next is due ', <Ago key="due" at={dueAt} />, '.']}
           </p>
         </div>
@@ -103,7 +123,8 @@ function Delivery({ timeline, subscription, status, dueAt, actions }: DeliveryPr
           {actions.includes('drop') && ask('drop', 'trash', 'Drop')}
         </div>
       </div>
-      {needsHelp && last !== undefined && <Answer {...last} />}
+      {holdUp !== null && <Notice tone="warn">{holdUp}</Notice>}
+      {needsHelp && <Answer {...(last ?? { error: parkedBecause, status: null, answer: null })} />}
       {asking !== null && (
         <Dialog
           title={asking === 'drop' ? `Drop this event from ${subscription}?` : 'Send it a second time?'}

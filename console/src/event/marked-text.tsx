@@ -13,7 +13,7 @@ export function patternFor(searched: string): RegExp | null {
 }
 
 export function Marked({ text, pattern }: { readonly text: string; readonly pattern: RegExp | null }) {
-  if (pattern === null) return text;
+  if (pattern === null) return <>{text}</>;
   const parts = text.split(pattern, 2 * MAX_MARKS);
   const rest = text.slice(parts.join('').length);
   return <>{[...parts.map((part, index) => (index % 2 === 0 ? part : <mark key={index}>{part}</mark>)), rest]}</>;

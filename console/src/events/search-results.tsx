@@ -15,6 +15,7 @@ export function SearchResults({ text, filter, match }: Props) {
   const search = useSearch(useSession().client, text, { ...filter, match });
   const { events, last, isRunning, isComplete, error, unreadable } = search;
   const mayBeInside = last?.match === 'whole' && events.length > 0 && /\d/.test(text);
+  const isOnlyInside = search.wasWhole && last?.match === 'anywhere' && events.length > 0;
   return (
     <>
       {error !== null && <Notice tone="bad">The search has stopped. {messageOf(error)}</Notice>}
@@ -22,7 +23,10 @@ export function SearchResults({ text, filter, match }: Props) {
       <div class="card list">
         <div class="card-head progress">
           <span role="status">
-            <b>{counted(events.length, 'event')} found</b> <span class="muted">{progressText(search)}</span>
+            <b>
+              {counted(events.length, 'event')} found{isOnlyInside && ', but only inside longer numbers or codes.'}
+            </b>{' '}
+            <span class="muted">{progressText(search)}</span>
           </span>
           {!isComplete && (
             <button class="button" onClick={() => (isRunning ? search.stop() : search.resume())}>
@@ -64,6 +68,12 @@ function progressText({ last, isRunning, isComplete, unreadable }: Search) {
   return [`${doing} at ${Math.floor(last.progress * 100)}%, back to `, <Clock key="reached" at={last.reachedAt} />];
 }
 
+/** People type `order 58213`, and several words are searched as one text. */
+const longestCodeIn = (text: string): string | undefined =>
+  (text.slice(0, 200).match(/[\p{L}\d][\p{L}\d_.@+-]*[\p{L}\d]/gu) ?? [])
+    .filter((word) => /[\d@]/.test(word))
+    .toSorted((a, b) => b.length - a.length)[0];
+
 function NothingFound({ text, filter, isCertain }: Omit<Props, 'match'> & { readonly isCertain: boolean }) {
   if (!isCertain) return <Empty icon="alert" title="Not found in the part that could be read" />;
   if (isFiltered(filter)) {
@@ -73,8 +83,14 @@ function NothingFound({ text, filter, isCertain }: Omit<Props, 'match'> & { read
       </Empty>
     );
   }
+  const code = /\s/.test(text) ? longestCodeIn(text) : undefined;
   return (
     <Empty icon="search" title="No event contains this text">
+      {code !== undefined && (
+        <a class="button primary" href={eventsPath({}, code)}>
+          Search for {code} alone
+        </a>
+      )}
       <p>
         Try a shorter part of it. If the sender says that it was sent, it may have been rejected: look at the rejected
         requests of its <a href={pathTo('sources')}>source</a>.

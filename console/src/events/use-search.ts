@@ -9,6 +9,8 @@ type Found = {
   readonly events: readonly FoundEvent[];
   readonly unreadable: readonly Unreadable[];
   readonly last: SearchPage | null;
+  /** A page has looked for the text as a whole number or code. */
+  readonly wasWhole: boolean;
   readonly isRunning: boolean;
   readonly error: unknown;
 };
@@ -16,7 +18,14 @@ export type Search = Found & { readonly isComplete: boolean; stop(): void; resum
 
 /** One search for the life of the component. */
 export function useSearch(client: ItemsClient, text: string, call: SearchCall): Search {
-  const [found, setFound] = useState<Found>({ events: [], unreadable: [], last: null, isRunning: true, error: null });
+  const [found, setFound] = useState<Found>({
+    events: [],
+    unreadable: [],
+    last: null,
+    wasWhole: false,
+    isRunning: true,
+    error: null,
+  });
   const running = useRef<AbortController>(null);
 
   async function run(cursor: string | undefined): Promise<void> {
@@ -32,6 +41,7 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
           events: [...before.events, ...page.events],
           unreadable: [...before.unreadable, ...page.unreadable],
           last: page,
+          wasWhole: before.wasWhole || page.match === 'whole',
         }));
         count += page.events.length;
         if (count >= ENOUGH) break;

@@ -14,6 +14,9 @@ export function backlogOf(state: SubscriptionState): Backlog {
   return { ...state, behindSeconds: oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000 };
 }
 
+/** One that was removed from the file keeps its position, and can deliver nothing. */
+export const isInFile = ({ state }: SubscriptionState): boolean => state !== 'paused';
+
 /** Below this, items are only on their way. */
 const UP_TO_DATE_SECONDS = 5;
 

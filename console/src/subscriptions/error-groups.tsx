@@ -1,6 +1,6 @@
 // Failing and parked events, grouped by their error.
 import { useState } from 'preact/hooks';
-import type { ErrorGroup } from '../../../client/index.ts';
+import type { ErrorGroup, SubscriptionState } from '../../../client/index.ts';
 import { EventTable } from '../events/event-table.tsx';
 import { counted, number } from '../format.ts';
 import { eventsPath } from '../router.ts';
@@ -8,23 +8,29 @@ import { useSession } from '../session.ts';
 import { Action, bad, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Badge, Card, Empty } from '../ui/parts.tsx';
+import { Badge, Card, Empty, Loading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
+import { isInFile } from './backlog.tsx';
 
 const EVENTS_AT_ONCE = 10;
 
-export function ErrorGroupsCard({ name, title }: { readonly name: string; readonly title: string }) {
-  const { client } = useSession();
-  const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 3 * LIVE_MS);
+export function ErrorGroupsCard({ state, title }: { readonly state: SubscriptionState; readonly title: string }) {
+  const { client, access } = useSession();
+  const { name, parked, waiting } = state;
+  // The figures load more often, and the groups must not contradict them.
+  const hint = `${parked > 0} ${waiting > 0}`;
+  const mayRetry = access.may.manage && isInFile(state);
+  const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 3 * LIVE_MS, hint);
   return (
     <Card title={title} note="failing and parked events, by their last error">
       <Loaded data={data}>
         {({ groups, isComplete }) => (
           <>
-            {groups.length === 0 && <Empty icon="check" title="Nothing is failing or parked" />}
+            {groups.length === 0 &&
+              (parked > 0 ? <Loading /> : <Empty icon="check" title="Nothing is failing or parked" />)}
             {groups.map((group) => (
-              <Group key={group.id} name={name} group={group} />
+              <Group key={group.id} name={name} group={group} mayRetry={mayRetry} />
             ))}
             {!isComplete && (
               <p class="card-foot muted">There are more errors. They appear when these are dealt with.</p>
@@ -38,8 +44,8 @@ export function ErrorGroupsCard({ name, title }: { readonly name: string; readon
 
 type GroupProps = { readonly name: string; readonly group: ErrorGroup };
 
-function Group({ name, group }: GroupProps) {
-  const { client, access } = useSession();
+function Group({ name, group, mayRetry }: GroupProps & { readonly mayRetry: boolean }) {
+  const { client } = useSession();
   const [isOpen, setOpen] = useState(false);
   const { parked, failing, lastAt } = group;
   const count = parked + failing;
@@ -73,7 +79,7 @@ function Group({ name, group }: GroupProps) {
           <button class="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
             {isOpen ? 'Hide events' : 'Show events'}
           </button>
-          {access.may.manage && (
+          {mayRetry && (
             <Action icon="send" kind="primary" run={retry}>
               {count === 1 ? 'Retry this one' : `Retry these ${number(count)}`}
             </Action>

@@ -10,7 +10,7 @@ import { Figure, Heading, Notice } from '../ui/parts.tsx';
 import { Ago, Clock } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { aboutText, backlogOf, behindText, countText, StateBadge } from './backlog.tsx';
+import { aboutText, backlogOf, behindText, countText, isInFile, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
 
@@ -38,7 +38,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
             View events
           </a>
         )}
-        {state && access.may.manage && (
+        {state && access.may.manage && isInFile(state) && (
           <button class="button" onClick={() => setReplaying(true)}>
             <Icon name="replay" />
             Replay…
@@ -50,7 +50,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
           <>
             <Notices {...loaded} />
             <Figures {...loaded} />
-            <ErrorGroupsCard name={name} title="Errors" />
+            <ErrorGroupsCard state={loaded} title="Errors" />
             <TrafficCard
               title="Attempts"
               query={place.query}

@@ -26,8 +26,8 @@ export function SubscriptionsView() {
           </div>
         )}
       </Loaded>
-      {failing.map(({ name }) => (
-        <ErrorGroupsCard key={name} name={name} title={`Errors in ${name}`} />
+      {failing.map((state) => (
+        <ErrorGroupsCard key={state.name} state={state} title={`Errors in ${state.name}`} />
       ))}
     </>
   );

@@ -1,6 +1,7 @@
 // Small parts that all views use.
 import { type ComponentChildren, createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
+import { visible } from '../visible-text.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
@@ -25,7 +26,7 @@ type HeadingProps = Children & {
 /** The title of a view and of the browser's tab. Children are its buttons. */
 export function Heading({ title, badge, about, parent, children }: HeadingProps) {
   useEffect(() => {
-    document.title = `${title} · Item integration`;
+    document.title = `${visible(title)} · Item integration`;
   }, [title]);
   return (
     <div class="heading">
