@@ -9,22 +9,31 @@ const READS = 5;
 
 /**
  * Waits until no save is running and the replicas have everything, then reads. Reads again if there were writes meanwhile:
- * instances write some counts after their saves, and seconds later after a fault.
+ * instances write some counts after their saves, and seconds later after a fault. Also after an error, because a busy
+ * machine can answer late, or fail over once more.
  */
 export async function readQuietly<T>(stack: ChaosStack, read: () => Promise<T>): Promise<T> {
   await Promise.all(stack.instances.map((instance) => instance.ready(LONGEST_MS)));
   const isIdle = async (): Promise<boolean> =>
     (await Promise.all(stack.instances.map(({ url }) => pendingSaves(url)))).every((pending) => pending === 0);
   await waitFor(isIdle, { what: 'the instances did not finish their saves' });
-  const shards = shardsOf(stack.redis);
-  const masters = await Promise.all(shards.map((_, shard) => masterOf(stack.redis, shard, LONGEST_MS)));
-  for (let reads = 0; reads < READS; reads++) {
-    const before = await Promise.all(masters.map(changesOf));
-    await Promise.all(masters.map((master, shard) => untilReplicated(master, (shards[shard] ?? []).length - 1)));
-    const result = await read();
-    if (isDeepStrictEqual(await Promise.all(masters.map(changesOf)), before)) return result;
+  for (let reads = 1; ; reads++) {
+    try {
+      return await readOnce(stack, read);
+    } catch (error) {
+      if (reads === READS) throw error;
+    }
   }
-  throw new Error(`There were writes during all ${READS} reads, long after the last save.`);
+}
+
+async function readOnce<T>({ redis }: ChaosStack, read: () => Promise<T>): Promise<T> {
+  const shards = shardsOf(redis);
+  const masters = await Promise.all(shards.map((_, shard) => masterOf(redis, shard, LONGEST_MS)));
+  const before = await Promise.all(masters.map(changesOf));
+  await Promise.all(masters.map((master, shard) => untilReplicated(master, (shards[shard] ?? []).length - 1)));
+  const result = await read();
+  if (isDeepStrictEqual(await Promise.all(masters.map(changesOf)), before)) return result;
+  throw new Error('There were writes during the read, long after the last save.');
 }
 
 async function untilReplicated(master: RedisNode, replicas: number): Promise<void> {
