@@ -85,12 +85,13 @@ function commandsUnderAlerts(): string[] {
 }
 
 test('the commands for finding faults work, also those under the alerts', SLOW, async () => {
-  await client.save('an order', { dedupKey: 'evt_1QxYz' });
+  const { item } = await client.save('order 4711');
   const sections = ['An order is missing', 'Something is wrong', 'Redis is full'];
   const failures: string[] = [];
   for (const written of [...sections.map((one) => commandsOf('runbook.md', one)), ...commandsUnderAlerts()]) {
     const command = written
-      .replace('npx --no-install items', `ITEMS_URL=${url} ${ITEMS_COMMAND}`)
+      .replace(/\d{13}-\d+-\d+/, item.id)
+      .replaceAll('npx --no-install items', `ITEMS_URL=${url} ${ITEMS_COMMAND}`)
       .replace(':8082', `:${env['STATUS_PORT']}`)
       .replace(' NAME', ' all')
       // A healthy stack has no such lines in its log.
