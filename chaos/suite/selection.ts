@@ -6,8 +6,8 @@ import { isInNamespace } from '../system/namespace.ts';
 import { planOf } from './control-plans.ts';
 import type { ChaosFlags } from './flags.ts';
 
-/** On two cores that do nothing else, with the check. */
-const SECONDS_PER_RUN = 30;
+/** The average on two busy cores, with the check. */
+const SECONDS_PER_RUN = 45;
 
 const NEEDS: Readonly<Record<Need | 'managed', { readonly what: string; isMet(shards: number): boolean }>> = {
   namespace: {
