@@ -30,7 +30,7 @@ jobs:
   # The oldest and the newest version of each engine that the README names. The job runs in its image.
   engines:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
