@@ -102,6 +102,7 @@ test('the image runs as an ordinary user, with production dependencies only, on 
   expect((await stack.exec(api!, 'ls', '-A', '/app')).split('\n')).toEqual([
     // Of the client, only what the push workers use.
     'client',
+    'console',
     'docs',
     'node_modules',
     'package.json',

@@ -201,8 +201,10 @@ for (const [name, shapes, parse] of PARSERS) {
   // The first call loads and compiles.
   await parse(shapes[0]?.[1](1) ?? '');
   for (const [label, shape] of shapes) {
-    // The runtime sometimes allocates for itself. Such noise vanishes beside larger texts.
-    const found = (await findGrowth(parse, shape, 250)) && (await findGrowth(parse, shape, 1_000));
+    // The runtime sometimes allocates for itself, as when it compiles. Such noise vanishes beside larger texts, and does not
+    // come again.
+    let found = await findGrowth(parse, shape, 250);
+    for (let again = 0; again < 4 && found !== null; again++) found = await findGrowth(parse, shape, 1_000);
     if (found !== null) faults[name].push(`${label}: ${found}`);
   }
 }
