@@ -51,7 +51,7 @@ export class Eraser {
       await sleep(this.#dice.between(0, MAX_AGE_MS), undefined, { signal }).catch(() => {});
       if (outcome.kind !== 'saved' || signal.aborted) continue;
       await this.#erase(outcome.id);
-      // An erased item can be saved again, and must then stay.
+      // Post some erased contents again, to check that the erasure does not also remove the new item.
       if (this.#dice.pick([true, false])) await this.#post(client, content);
     }
   }

@@ -11,7 +11,7 @@ Runs the whole system under load, causes faults, and compares the responses with
   --list           the scenarios
   --only A,B       these scenarios and no others
   --seed N         the seed of all random choices (by default random, and printed)
-  --minutes M      repeat the scenarios for this time, 1 to 1440 (one round)
+  --minutes M      repeat the scenarios for M minutes, 1 to 1440 (without it, each runs once)
   --shards N       Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
   --rate R         requests per second, 10 to 5000 (250)
   --with-controls  after the scenarios, run the controls: each removes a protection, which the checker must notice

@@ -26,7 +26,7 @@ local start, json = ARGV[1], ARGV[2]
 
 local call, state = cjson.decode(json), start .. 'state'
 local SLOTS = 6
--- Redis needs about this much for a field, and its allocator rounds sizes up.
+-- To estimate memory: the bytes that Redis adds to each field of a hash, and a factor for what its allocator rounds up.
 local FIELD_BYTES, ROUNDING = 100, 1.25
 local MAX_ITEM_BYTES = 16384
 local CUT = '["cut"]\n'
