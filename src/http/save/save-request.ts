@@ -24,8 +24,12 @@ export function readRequestIds(request: FastifyRequest, deps: AppDeps) {
 }
 
 /** The id of this request for all retries of the proxy, or undefined. */
-export const proxyAttemptOf = ({ socket, headers }: FastifyRequest, { isTrustedProxy }: AppDeps): string | undefined =>
-  isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
+export function proxyAttemptOf({ socket, headers }: FastifyRequest, { isTrustedProxy }: AppDeps): string | undefined {
+  // A connection that has ended has no address. The proxy may have given up on it, and its retry must find the same id.
+  // Other clients gain nothing by that: they get no response, and their own retry does not count as one.
+  const address = socket.remoteAddress;
+  return address === undefined || isTrustedProxy(address) ? attemptIdOf(headers) : undefined;
+}
 
 /** Throws the problem of an item that cannot be saved, unless it is saved already. */
 export async function rejectIfNew(item: SentItem, source: string, { store }: AppDeps): Promise<void> {
