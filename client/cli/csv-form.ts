@@ -1,7 +1,7 @@
 // Detects the delimiter and header of a CSV file from its first rows.
 import { UsageError } from './command.ts';
 import { type CsvRow, CsvRows, type CsvSyntax, isEmptyCell } from './csv-rows.ts';
-import type { TextSource } from './import-source.ts';
+import type { TextSample } from './text-encoding.ts';
 
 export type CsvForm = CsvSyntax & {
   readonly format: 'csv';
@@ -34,7 +34,7 @@ const DUMP = /\t\\N[\t\r\n]|\\\r?\n/;
  * `UsageError` for an unusable header.
  */
 export function csvForm(
-  { sample, isWhole }: TextSource,
+  { sample, isWhole }: TextSample,
   chance: 'certain' | 'likely' | 'possible',
 ): CsvForm | { readonly format: 'text' } {
   const escape = BACKSLASHED_QUOTE.test(sample) && !DOUBLED_QUOTE.test(sample) ? '\\' : '"';

@@ -3,20 +3,23 @@ import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { UsageError } from './command.ts';
 import type { CsvRow } from './csv-rows.ts';
-import { decoderFor, encodingOf, refuseControls, refuseUnreadable, sampleOf } from './text-encoding.ts';
+import {
+  decoderFor,
+  encodingOf,
+  refuseControls,
+  refuseUnreadable,
+  sampleOf,
+  type TextSample,
+} from './text-encoding.ts';
 import type { SheetTable, WorkbookOptions } from './workbook/workbook.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
-export type TextSource = {
+export type TextSource = TextSample & {
   /** Such as `gzip, UTF-16LE`; empty for plain UTF-8. */
   readonly encodedAs: string;
   /** Of a workbook. The text is then its CSV. */
   readonly table?: SheetTable;
-  /** The beginning of the text. */
-  readonly sample: string;
-  /** Whether the sample is the whole text. */
-  readonly isWhole: boolean;
   /** The text as UTF-8. */
   readonly chunks: Bytes;
 };

@@ -1,6 +1,6 @@
 // Rejects what can only be imported by mistake, such as the error that a service returned instead of a file.
 import { UsageError } from './command.ts';
-import type { TextSource } from './import-source.ts';
+import type { TextSample } from './text-encoding.ts';
 
 const OTHER = [
   [/^BEGIN:V(CARD|CALENDAR)\b/, 'contacts or dates'],
@@ -37,7 +37,7 @@ function isError(value: unknown): boolean {
 }
 
 /** Throws a `UsageError` for one document that is an error, or a table in another notation. */
-export function refuseAnswer({ sample, isWhole }: TextSource, isDownload: boolean): void {
+export function refuseAnswer({ sample, isWhole }: TextSample, isDownload: boolean): void {
   if (isDownload && isWhole && isError(parse(sample))) {
     throw new UsageError(
       `The file has an error instead of data: ${sample.trim().slice(0, 200)} To save it as it is, use --format json.`,
@@ -61,7 +61,7 @@ const ABOUT_LIST =
   /^(@|_(?!embedded)|odata|schema$|done$|timed_out$|max_score$|object$|kind$|etag$|url$|href$|links?$|meta(data)?$|pag(e|ing|ination|es|e_?info|e_?size)$|per_?page$|limit$|offset$|(total|count|size)|has_?more$|next|prev|first$|last$|cursor|self$|status$|success$|ok$|error|message|version$|time(stamp)?$|took$|request)/i;
 
 /** Throws a `UsageError` for documents that only wrap a list, as shops return it. */
-export function refuseWrapper({ sample }: TextSource, lines: readonly string[]): void {
+export function refuseWrapper({ sample }: TextSample, lines: readonly string[]): void {
   if (!sample.trimStart().startsWith('{')) return;
   const isOnLines = isObject(parse(lines[0] ?? ''));
   // Several objects with a list of numbers or texts each are rather items.

@@ -3,6 +3,13 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import iconv from 'iconv-lite';
 import { UsageError } from './command.ts';
 
+export type TextSample = {
+  /** The beginning of the text. */
+  readonly sample: string;
+  /** Whether the sample is the whole text. */
+  readonly isWhole: boolean;
+};
+
 /** The first bytes of files that cannot be imported as they are. */
 const UNREADABLE: readonly (readonly [string, string])[] = [
   ['d0cf11e0', 'an old or encrypted Excel workbook. Save it as .xlsx without a password, or as "CSV UTF-8"'],
