@@ -10,6 +10,10 @@ export const HEADERS = {
     'The id that the client sent, or a new one. It is in every log line of the request.',
     /^[A-Za-z0-9._:+/=@-]{1,128}$/,
   ),
+  traceparent: header(
+    'The trace of the request (W3C Trace Context), if tracing is on. It continues a traceparent that the client sent. Probes and the feed have none.',
+    /^00-[0-9a-f]{32}-[0-9a-f]{16}-0[01]$/,
+  ),
   Location: header('The path of the item.', /^\/v1\/items\/[0-9-]+$/),
   ETag: header(
     'The version of the response (RFC 9110, section 8.8.3). It is strong, or weak if a proxy compressed the response. If-None-Match accepts both.',
@@ -52,12 +56,15 @@ function mapHeaders(create: (name: HeaderName) => z.ZodType): Readonly<Record<He
   return Object.fromEntries(names.map((name) => [name, create(name)])) as Record<HeaderName, z.ZodType>;
 }
 
-/** The headers of a response. Every response has X-Request-Id, and the rate limit if there is one. */
+/** The headers of a response. Every response has X-Request-Id, and can have a rate limit and a trace. */
 export function headersOf(always: readonly HeaderName[], sometimes: readonly HeaderName[] = []) {
   return z.object(
     Object.fromEntries([
       ...(['X-Request-Id', ...always] as const).map((name) => [name, ALWAYS[name]]),
-      ...(['RateLimit-Policy', 'RateLimit', ...sometimes] as const).map((name) => [name, SOMETIMES[name]]),
+      ...(['RateLimit-Policy', 'RateLimit', 'traceparent', ...sometimes] as const).map((name) => [
+        name,
+        SOMETIMES[name],
+      ]),
     ]),
   );
 }

@@ -62,6 +62,16 @@ test('spans that a collector rejects, or that do not fit into the queue, are cou
   expect(lines).toEqual([expect.stringContaining('the collector rejects traces')]);
 });
 
+test('a response names its trace, as the OpenAPI document says', async () => {
+  using collector = await startReceiver();
+  const { tracer, close } = tracingTo(collector.url);
+  await using service = await createTestApp({ tracer });
+  const traceId = 'ab'.repeat(16);
+  const { headers } = await service.get('/v1/items', { traceparent: `00-${traceId}-${'cd'.repeat(8)}-01` });
+  expect(headers['traceparent']).toMatch(new RegExp(`^00-${traceId}-[0-9a-f]{16}-01$`));
+  await close();
+});
+
 test('probes and feeds are not traced', async () => {
   using collector = await startReceiver();
   const { tracer, close } = tracingTo(collector.url);
