@@ -1,4 +1,4 @@
-// What only subscriptions in Redis have: several instances, connections that break, and logs that are read elsewhere. See
+// What only subscriptions in Redis have: several instances, connections that break, and limited memory. See
 // delivery-examples.test.ts for the states of an item.
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
@@ -6,11 +6,9 @@ import { ServiceFailure } from '../../src/items/errors.ts';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import {
-  AT_ONCE,
   DONE,
   ENDED,
   idsOf,
-  LATER,
   numbered,
   ofType,
   ORDERED,
@@ -186,93 +184,6 @@ describe('a connection', () => {
     const ids = await save(numbered(2));
     unconfirmed = ids[1];
     expect(idsOf(await take())).toEqual([ids[0]]);
-  });
-});
-
-/** Moves the log to another key, which only the reader knows. */
-async function archived(contents: readonly object[], more = {}) {
-  const { redis, keyspace, save, instance } = await openRedisStore(1);
-  const ids = await save(contents);
-  const elsewhere = { ...keyspace, prefix: `${keyspace.prefix}elsewhere:` };
-  await redis.rename(itemsKey(keyspace, 0), itemsKey(elsewhere, 0));
-  const reader = redisLogReader(onlyShard(redis, elsewhere));
-  const broken = new Set<'after' | 'at'>();
-  const failure = new ServiceFailure('store-unavailable', 'the archive is away');
-  const log: LogReader = {
-    ...reader,
-    after: (...args) => (broken.has('after') ? Promise.reject(failure) : reader.after(...args)),
-    at: (...args) => (broken.has('at') ? Promise.reject(failure) : reader.at(...args)),
-  };
-  const open = async () => subscribe({ deliveries: await instance({ log }) }, more);
-  return { ids, broken, failure, open };
-}
-
-describe('entries from elsewhere', () => {
-  test('are delivered in order, and again', async () => {
-    const { ids, open } = await archived(numbered(2, { order: 1 }), ORDERED);
-    for (const [id, result] of [
-      [ids[0], AT_ONCE],
-      [ids[0], DONE],
-      [ids[1], DONE],
-    ] as const) {
-      const { take, settle } = await open();
-      const taken = await take();
-      expect(idsOf(taken)).toEqual([id]);
-      await settle(taken, result);
-    }
-  });
-
-  test('are never skipped while they cannot be read, and hold up no others', async () => {
-    const { ids, broken, failure, open } = await archived(numbered(3));
-    await (await open()).take({ ...ENDED, max: 1 });
-    broken.add('after');
-    const { take, state } = await open();
-    expect(idsOf(await take(ENDED))).toEqual([ids[0]]);
-    broken.add('at');
-    await expect(take()).rejects.toBe(failure);
-    broken.delete('after');
-    expect(idsOf(await take())).toEqual(ids.slice(1));
-    expect(await state()).toMatchObject({ waiting: 1, leased: 2, missed: 0 });
-  });
-});
-
-describe('what earlier versions have left', () => {
-  // In 0.2.0, each log had its own clock, so ids were equal in a batch, and reversed after a failover.
-  test.each(['1000-0', '2000-0'])('keeps its order if the first id is %s', async (id) => {
-    const store = await openRedisStore();
-    const saveAt = (partition: number, at: string, n: number) =>
-      store.redis.xadd(itemsKey(store.keyspace, partition), at, 'c', `{"order":1,"n":${n}}`, 'm', 'j anonymous token');
-    const { take, settle } = await subscribe(store, ORDERED);
-    await saveAt(3, id, 1);
-    const first = await take();
-    await saveAt(2, '1000-0', 2);
-    expect(await take()).toEqual([]);
-    await settle(first, DONE);
-    expect(idsOf(await take())).toEqual(['1000-0-2']);
-  });
-
-  test('is filtered when its turn comes, is found, and has no outcome that nobody knows', async () => {
-    const store = await openRedisStore(1);
-    const { redis, keyspace, erase } = store;
-    const types = ['paid', 'paid', 'paid', 'draft', 'paid'];
-    const ids = await store.save(types.map((type, n) => ({ type, n, order: 1 })));
-    const { name, take, settle, state, history, outcomes } = await subscribe(store, ORDERED);
-    await settle(await take(), DONE);
-    await settle(await take(), LATER);
-    // As 0.3.0 leaves it, which queues items before it applies the filter.
-    const keys = keysOfSubscription(keyspace, 0, name);
-    await redis.del(keys.keys, keys.marks);
-    await redis.hdel(keys.state, 'own', 'filter');
-    const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
-    expect(await state()).toMatchObject({ hasFormerDone: true });
-    expect(await history(ids[4])).toMatchObject({ state: 'waiting' });
-    await erase(ids[1]!);
-    for (const id of [ids[2], ids[4]]) {
-      const taken = await updated.take();
-      expect(idsOf(taken)).toEqual([id]);
-      await settle(taken, DONE);
-    }
-    expect(await outcomes(ids)).toEqual([null, null, 'done', 'filtered', 'done']);
   });
 });
 

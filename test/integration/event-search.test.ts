@@ -2,103 +2,25 @@
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { EventPage, FoundEvent, SearchPage } from '../../client/events.ts';
-import type { KeyCheck } from '../../src/access/keyring.ts';
+import type { SearchPage } from '../../client/events.ts';
 import { openFile } from '../../src/archive/file-reader.ts';
-import { urlOf } from '../../src/http/app.ts';
-import { formatItemId, type Item, type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import { type Item, type ItemPosition, parseItemId } from '../../src/items/item.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { nameIn } from '../../src/items/space.ts';
-import { EventFinder, PAGE_TIMES } from '../../src/search/event-finder.ts';
+import { PAGE_TIMES } from '../../src/search/event-finder.ts';
 import { Query } from '../../src/search/query.ts';
-import type { Subscription } from '../../src/subscriptions/deliveries.ts';
-import type { Consumer } from '../../src/subscriptions/subscription-file.ts';
 import { event } from '../../stack/events.ts';
-import {
-  damage,
-  listAll,
-  newArchivePlace,
-  openArchiver,
-  openStoreAt,
-  pathsIn,
-  webhook,
-  webhooks,
-} from '../support/archive.ts';
-import { atEnd } from '../support/ending.ts';
-import { items as runItems, startItems } from '../support/items-command.ts';
-import { command, expire, redisAtMaster, saved } from '../support/open-store.ts';
-import { createTestApp } from '../support/test-app.ts';
-
-/** Each page ends after its first reads, so that cursors are used wherever they can be. */
-const NO_TIME = { emptyMs: 0, startedMs: 0 };
-
-/** `Bearer acme` is a key in that space. Requests without a key have none. */
-const KEYS: KeyCheck = {
-  areRequired: () => true,
-  isStillValid: () => true,
-  callerOf: (header = '') => ({
-    client: header === 'Bearer acme' ? 'acme/desk' : 'desk',
-    keyId: 'a'.repeat(12),
-    scopes: new Set(header === 'Bearer writer' ? ['items:write'] : ['items:read']),
-  }),
-};
-const keyOf = (space: string) => ({ authorization: `Bearer ${space || 'none'}` });
-
-type Asked = Readonly<Record<string, string | number | undefined>>;
-
-async function open(times = NO_TIME, subscriptions: readonly Subscription[] = []) {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const consumers = new Map(subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as Consumer]));
-  const service = await createTestApp({
-    keys: KEYS,
-    store: store.items,
-    events: new EventFinder(store.eventLog, store.items, { times }),
-    partitions: () => store.partitions(),
-    subscriptions: { consumers: () => consumers, deliveries: store.deliveries, pushMark: null },
-  });
-  atEnd(() => service.app.close());
-  const page = async (asked: Asked = {}, space = ''): Promise<EventPage> => {
-    const given = Object.entries(asked).filter(([, value]) => value !== undefined);
-    const query = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]));
-    const response = await service.get(`/v1/events?${query.toString()}`, keyOf(space));
-    expect(response.statusCode, response.body).toBe(200);
-    return response.json();
-  };
-  const searchPage = async (asked: Asked, space = ''): Promise<SearchPage> => {
-    const response = await service.post(JSON.stringify(asked), keyOf(space), '/v1/events/search');
-    expect(response.statusCode, response.body).toBe(200);
-    return response.json();
-  };
-  return {
-    place,
-    store,
-    service,
-    archiver: await openArchiver(place),
-    page,
-    searchPage,
-    save: async (commands: readonly SaveCommand[]) => (await saved(store, ...commands)).map(formatItemId),
-    list: (asked: Asked = {}, space = '') => follow((cursor) => page({ ...asked, cursor }, space)),
-    search: (asked: Asked, space = '') => follow((cursor) => searchPage({ ...asked, cursor }, space)),
-  };
-}
-
-async function follow<P extends EventPage | SearchPage>(read: (cursor: string | undefined) => Promise<P>) {
-  const pages: P[] = [await read(undefined)];
-  for (let next; (next = pages.at(-1)?.nextCursor);) pages.push(await read(next));
-  const ids = pages.flatMap(({ events }) => events.map(({ id }) => id));
-  return { pages, ids, unreadable: pages.flatMap(({ unreadable }) => unreadable) };
-}
+import { damage, listAll, pathsIn, webhook, webhooks } from '../support/archive.ts';
+import { follow, keyOf, openEvents } from '../support/event-service.ts';
+import { command, expire, redisAtMaster } from '../support/open-store.ts';
 
 const positionOf = (id: string | undefined): ItemPosition => parseItemId(id ?? '') as ItemPosition;
 const mixed = (first: number, count: number): SaveCommand[] =>
   Array.from({ length: count }, (_, i) => webhook(first + i, { space: i % 4 === 0 ? 'acme' : '' }));
-const ofShop = (first: number, count: number) =>
-  Array.from({ length: count }, (_, i) => webhook(first + i, { source: 'shop' }));
 const atOnce = async (): Promise<void> => {};
 
 test.each(['in Redis', 'partly in the archive'])('lists and searches equal a plain scan, %s', async (where) => {
-  const { store, archiver, save, list, search } = await open();
+  const { store, archiver, save, list, search } = await openEvents();
   const ids = await save(mixed(0, 150));
   if (where !== 'in Redis') await archiver.trimAll();
   ids.push(...(await save(mixed(150, 30))));
@@ -146,7 +68,7 @@ test.each(['in Redis', 'partly in the archive'])('lists and searches equal a pla
 });
 
 test('an order number, a key and an id are found with few of the bytes of the archive', async () => {
-  const { place, archiver, save, search } = await open(PAGE_TIMES);
+  const { place, archiver, save, search } = await openEvents(PAGE_TIMES);
   const ids = await save(webhooks(0, 1_500));
   await archiver.trimAll();
   const bytes = pathsIn(place.files, 'items').reduce((sum, path) => sum + statSync(path).size, 0);
@@ -163,7 +85,7 @@ test('an order number, a key and an id are found with few of the bytes of the ar
 });
 
 test('a number is found as a whole, and inside others if it is not', async () => {
-  const { save, search } = await open();
+  const { save, search } = await openEvents();
   const [whole] = await save([command('order 4711')]);
   const [inside] = await save([command('parcel 99471100')]);
   expect(await search({ text: '4711' })).toMatchObject({
@@ -176,7 +98,7 @@ test('a number is found as a whole, and inside others if it is not', async () =>
 });
 
 test('an erased item is not found, and a sweep takes it out of the filter', async () => {
-  const { place, store, archiver, save, search } = await open();
+  const { place, store, archiver, save, search } = await openEvents();
   const [id] = await save([command('card 987654321'), ...webhooks(0, 20)]);
   await archiver.trimAll();
   const isInFilter = async (): Promise<boolean> => {
@@ -197,7 +119,7 @@ test('an erased item is not found, and a sweep takes it out of the filter', asyn
 });
 
 test('a search continues while its items move to the archive and their files are replaced', async () => {
-  const { store, archiver, save, searchPage } = await open();
+  const { store, archiver, save, searchPage } = await openEvents();
   const ids = await save(webhooks(0, 120));
   const expected = (await listAll(store, 'desc')).map(({ id }) => id).filter((id) => id !== ids[0]);
   const changes = [
@@ -216,7 +138,7 @@ test('a search continues while its items move to the archive and their files are
 });
 
 test('what cannot be read is reported, and everything else is found', async () => {
-  const { place, store, archiver, save, search, list } = await open();
+  const { place, store, archiver, save, search, list } = await openEvents();
   await save(webhooks(0, 200));
   await archiver.trimAll();
   const recent = await save(webhooks(200, 10));
@@ -244,7 +166,7 @@ test('what cannot be read is reported, and everything else is found', async () =
 });
 
 test('a damaged filter hides nothing', async () => {
-  const { place, archiver, save, search } = await open();
+  const { place, archiver, save, search } = await openEvents();
   const ids = await save(webhooks(0, 30));
   await archiver.trimAll();
   for (const path of pathsIn(place.files, 'items')) {
@@ -257,77 +179,15 @@ test('a damaged filter hides nothing', async () => {
 });
 
 test('a search says that contents have expired', async () => {
-  const { place, save, search } = await open();
+  const { place, save, search } = await openEvents();
   await save([command('old order')]);
   await expire(await redisAtMaster(), place.keyspace, -60_000);
   const { ids, pages } = await search({ text: 'old order' });
   expect([ids, typeof pages.at(-1)?.expiredUntil]).toEqual([[], 'string']);
 });
 
-test('the live view gets each new event once, also if there are more than a page', async () => {
-  const { page, list, save } = await open();
-  await save(webhooks(0, 5));
-  const after = (await page()).newerCursor ?? '';
-  expect((await list({ after })).ids).toEqual([]);
-  const added = await save(webhooks(5, 12));
-  const { ids, pages } = await list({ after, limit: 5 });
-  expect(ids.toSorted()).toEqual(added.toSorted());
-  expect((await list({ after: pages[0]?.newerCursor ?? '' })).ids).toEqual([]);
-});
-
-test('events are listed by their state, and a space sees only its own subscriptions', async () => {
-  const billing: Subscription = { name: 'billing', from: 'beginning', sources: ['shop'] };
-  const theirs: Subscription = { name: 'theirs', from: 'beginning', space: 'acme' };
-  const { store, service, archiver, save, list, search } = await open(NO_TIME, [billing, theirs]);
-  const { deliveries } = store;
-  await deliveries.create(theirs);
-  await save(ofShop(0, 70));
-  const settled: Record<string, string[]> = { parked: [], failing: [], done: [] };
-  for (let n = 0; n < 70;) {
-    for (const { attempt, item } of await deliveries.take(billing, { max: 100, leaseMs: 600_000, waitMs: 1_000 })) {
-      const state = n % 2 === 0 ? 'parked' : n % 5 === 0 ? 'failing' : 'done';
-      const verdict =
-        state === 'done'
-          ? ({ verdict: 'done' } as const)
-          : ({ verdict: state === 'parked' ? 'park' : 'retry', afterMs: 600_000, reason: 'no' } as const);
-      await deliveries.settle(billing, [{ attempt, ...verdict }]);
-      settled[state]?.push(item.id);
-      n++;
-    }
-  }
-  await archiver.trimAll();
-  settled['unread'] = await save(ofShop(70, 2));
-  settled['filtered'] = await save([webhook(80, { source: 'code' })]);
-  const [foreign] = await save([webhook(81, { space: 'acme' })]);
-
-  const newestFirst = (await list()).ids;
-  for (const [state, ids] of Object.entries(settled)) {
-    expect((await list({ state, limit: 20 })).ids, state).toEqual(newestFirst.filter((id) => ids.includes(id)));
-  }
-  expect((await list({ subscription: 'billing' })).ids).toHaveLength(72);
-  const [parked] = settled['parked'] ?? [];
-  const [found] = (await search({ text: parked, state: 'parked' })).pages[0]?.events ?? [];
-  expect(found).toMatchObject({
-    id: parked,
-    snippet: { place: 'id' },
-    deliveries: [{ subscription: 'billing', state: 'parked' }],
-  });
-  expect((await search({ text: parked, state: 'done' })).ids).toEqual([]);
-
-  expect((await list({}, 'acme')).pages.flatMap(({ events }) => events)).toMatchObject([
-    { id: foreign, deliveries: [{ subscription: 'theirs', state: 'unread' }] },
-  ]);
-  expect((await list({ state: 'parked' }, 'acme')).ids).toEqual([]);
-  expect((await search({ text: parked }, 'acme')).ids).toEqual([]);
-  const statusOf = async (url: string, space: string) => (await service.get(url, keyOf(space))).statusCode;
-  expect(await statusOf('/v1/events?subscription=billing', 'acme')).toBe(404);
-  expect([await statusOf(`/v1/events/${parked}`, ''), await statusOf(`/v1/events/${parked}`, 'acme')]).toEqual([
-    200, 404,
-  ]);
-});
-
 test('the text reaches no log, and invalid requests say what is wrong', async () => {
-  const { service, save, page, search } = await open();
+  const { service, save, page, search } = await openEvents();
   await save([command('jo@example.com'), command('other')]);
   await search({ text: 'jo@example.com' });
   const ask = async (body: object, key = '') =>
@@ -341,28 +201,4 @@ test('the text reaches no log, and invalid requests say what is wrong', async ()
   expect((await service.get(`/v1/events?after=${ofList}`, keyOf(''))).statusCode).toBe(422);
   expect(service.log()).toContain('/v1/events/search');
   expect(service.log()).not.toContain('example.com');
-});
-
-test('items search prints what it finds, and fails if the search is incomplete', async () => {
-  const { place, service, archiver, save } = await open();
-  const [id] = await save([command('\u001B[2J for Jo@example.com'), ...webhooks(0, 20)]);
-  await archiver.trimAll();
-  await service.app.listen({ host: '127.0.0.1', port: 0 });
-  const url = urlOf(service.app);
-  expect(await runItems(url, 'search', 'jo@EXAMPLE.com', '--since', '2020-01-01')).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(
-      new RegExp(`^${id}  \\S+  anonymous\n    \uFFFD\\[2J for Jo@example.com\n$`),
-    ) as unknown,
-    stderr: '1 event found.\n',
-  });
-  const pasted = await startItems(url, ['search', '-', '--json'], JSON.stringify(JSON.parse(event(4).body), null, 4))
-    .ended;
-  expect((JSON.parse(pasted.stdout) as FoundEvent).dedupKey).toBe(event(4).key);
-  expect(await runItems(url, 'search', 'nobody@example.org')).toMatchObject({ code: 4, stdout: '' });
-  for (const path of pathsIn(place.files, 'items')) damage(path);
-  expect(await runItems(url, 'search', 'nobody@example.org', '--anywhere', '--ids')).toMatchObject({
-    code: 3,
-    stderr: expect.stringMatching(/^Not searched: .*The search is incomplete/s) as unknown,
-  });
 });

@@ -1,61 +1,9 @@
 // Subscriptions over HTTP: workers take and settle items, operators look after what failed.
-import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, type Scope } from '../../../../src/access/key-file.ts';
-import { isPushKey, Keyring, PUSH_CALLER } from '../../../../src/access/keyring.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
-import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
-import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
-const FILE = {
-  billing: { where: { '/type': 'paid' }, from: 'beginning', retryAfter: ['10s', '1m'], parkAfter: '1h' },
-  shop: { from: 'beginning', parkAfter: 3 },
-  audit: { sources: ['payments'], from: 'beginning' },
-  tenant: { space: 'acme', from: 'beginning' },
-  pushed: { push: { url: 'https://a.example/', secretFile: 'a.secret' } },
-};
-const readFile = (changes = {}) => readSubscriptions(JSON.stringify({ subscriptions: { ...FILE, ...changes } }));
-let consumers = readFile();
-const deliveries = new MemoryDeliveries();
-const PUSH_KEY = 'k'.repeat(32);
-let keyring: Keyring | null = null;
-const service = await sharedTestApp({
-  subscriptions: { pushMark: 'own', consumers: () => consumers, deliveries },
-  keys: {
-    areRequired: () => keyring !== null,
-    callerOf: (header) => (isPushKey(header, PUSH_KEY) ? PUSH_CALLER : (keyring?.callerOf(header, Date.now()) ?? null)),
-    isStillValid: (caller) =>
-      caller === null || caller === PUSH_CALLER || keyring?.isStillValid(caller, Date.now()) === true,
-  },
-});
-beforeEach(() => {
-  deliveries.reset();
-  keyring = null;
-  consumers = readFile();
-});
-
-type Taken = { receipt: string; attempt: number; item: { id: string; content: unknown } };
-const post = async (path: string, body: object = {}, headers: Headers = {}) =>
-  service.post(JSON.stringify(body), headers, `/v1/subscriptions/${path}`);
-async function pull(name: string, body: object = {}, headers: Headers = {}): Promise<Taken[]> {
-  const response = await post(`${name}/pull`, body, headers);
-  expect(response.statusCode, response.body).toBe(200);
-  return response.json<{ deliveries: Taken[] }>().deliveries;
-}
-/** The only delivery of a pull. */
-async function take(name: string, body: object = {}): Promise<Taken> {
-  const taken = await pull(name, body);
-  expect(taken).toHaveLength(1);
-  return taken[0] as Taken;
-}
-async function settle(name: string, body: object): Promise<string[]> {
-  const response = await post(`${name}/settle`, body);
-  expect(response.statusCode, response.body).toBe(200);
-  return response.json<{ results: { outcome: string }[] }>().results.map(({ outcome }) => outcome);
-}
-const read = async (path: string, headers?: Headers) =>
-  (await service.get(`/v1/${path}`, headers)).json<Record<string, unknown>>();
-const remove = async (path: string) =>
-  (await service.app.inject({ method: 'DELETE', url: `/v1/subscriptions/${path}` })).statusCode;
+const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =
+  await sharedSubscriptionApp();
 
 const paid = (n: number) => ({ attempt: 1, item: { content: { type: 'paid', n } } });
 
@@ -104,7 +52,7 @@ describe('a worker', () => {
   test('that waits gets an item that a changed filter wants, and none of another space', async () => {
     const waiting = [pull('billing', { waitSeconds: 20 }), pull('shop', { waitSeconds: 20 })];
     await expect.poll(() => deliveries.takes).toBe(2);
-    consumers = readFile({ billing: { where: { '/type': 'refunded' } }, shop: { space: 'acme' } });
+    changeFile({ billing: { where: { '/type': 'refunded' } }, shop: { space: 'acme' } });
     deliveries.save('{"type":"refunded"}');
     expect(await Promise.all(waiting)).toMatchObject([[{ item: { content: { type: 'refunded' } } }], []]);
   });
@@ -153,7 +101,7 @@ describe('an item that fails', () => {
   });
 
   test.each([1, 3])('by killing its workers is parked alone, with parkAfter %i', async (parkAfter) => {
-    consumers = readFile({ shop: { from: 'beginning', parkAfter } });
+    changeFile({ shop: { from: 'beginning', parkAfter } });
     for (let n = 0; n < 10; n++) deliveries.save(`${n}`);
     for (let round = 0; round < 20; round++) {
       const taken = await pull('shop', { max: 10 });
@@ -240,91 +188,6 @@ test('past items that meet the filter are counted', async () => {
   expect(await read(`${matches}?since=yesterday`)).toMatchObject({ code: 'validation-failed' });
 });
 
-const saved = async (body: object) => (await service.post(JSON.stringify(body))).json<{ id: string }>().id;
-
-const found = async (text: string) =>
-  (await service.post(JSON.stringify({ text }), {}, '/v1/items/search')).json<{ items: object[] }>().items;
-
-describe('the pages for items of any sender', () => {
-  test('find one by its id, its deduplication key, or its content', async () => {
-    const keyed = { id: await saved({ content: 'a', dedupKey: 'order 17' }) };
-    const json = { id: await saved({ content: { order: 17, total: 1 } }) };
-    const text = await saved({ content: 'a line\nand another' });
-    expect(await found(keyed.id)).toMatchObject([keyed]);
-    expect(await found('order 17')).toMatchObject([keyed]);
-    expect(await found('{ "total": 1.0, "order": 17 }')).toMatchObject([json]);
-    expect(await found('order 18')).toEqual([]);
-
-    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-    const search = (searched: string, url = '/item') =>
-      service.post(new URLSearchParams({ text: searched }).toString(), headers, url);
-    expect((await search('a line\r\nand another')).body).toContain(`/item/${text}`);
-    expect((await search('order 18')).statusCode).toBe(404);
-    // Other websites can send forms.
-    expect((await search('x', '/v1/items')).statusCode).toBe(415);
-  });
-
-  test('show all that became of it, without scripts', async () => {
-    const id = await saved({ content: '<b>bold</b>' });
-    deliveries.repeats.set(id, [{ atMs: 1_763_712_005_000, count: 3, differing: 1 }]);
-    deliveries.save('1');
-    await deliveries.create({ name: 'shop', from: 'beginning' });
-    const { body, headers } = await service.get(`/item/${id}`);
-    expect(headers['cache-control']).toBe('no-store');
-    expect(headers['content-security-policy']).toContain("default-src 'none'");
-    expect(body).toMatch(/repeated it 3 times, last at .*2025-11-21 08:00:05 UTC.* Repeats with another content: 1\./);
-    expect(body).toContain('<td>shop<td>unread');
-    expect(body).toContain('&lt;b&gt;bold&lt;/b&gt;');
-    expect(body).not.toContain('<script');
-    expect((await service.get('/item/1-0-0')).statusCode).toBe(404);
-  });
-
-  test('show how far each subscription is, and what is parked and why', async () => {
-    const { id } = deliveries.save('1');
-    const { receipt } = await take('shop');
-    await settle('shop', { park: [{ receipt, error: 'no <b>customer</b>' }] });
-    const { body } = await service.get('/item');
-    expect(body).toMatch(/<td>pushed<td>stopped: No push workers run\./);
-    expect(body).toMatch(/<td>shop<td>active<td><td>0<td>0<td>0<td>1<td>0<td>/);
-    expect(body).toContain(`<td><a href="/item/${id}">${id}</a><td>no &lt;b&gt;customer&lt;/b&gt;`);
-  });
-
-  test('find one by any text in it, also with a space after it', async () => {
-    const ids = [await saved({ content: { order: 4711 } }), await saved({ content: '<i>4711', dedupKey: 'evt_1' })];
-    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-    const search = async (text: string) =>
-      (await service.post(new URLSearchParams({ text }).toString(), headers, '/item')).body;
-    const list = await search('4711');
-    for (const id of ids) expect(list).toContain(`/item/${id}`);
-    expect(list).not.toContain('<i>');
-    expect(await search('evt_1 ')).toContain(`<h1>Item ${ids[1]}</h1>`);
-  });
-
-  test('lead to every parked item, however many there are', async () => {
-    const ids = [];
-    for (let order = 0; order < 45; order++) {
-      ids.push(deliveries.save(`${order}`).id);
-      await settle('shop', { park: [{ receipt: (await take('shop')).receipt, error: 'no currency' }] });
-    }
-    const listed = [];
-    for (let path: string | undefined = '/item'; path !== undefined;) {
-      const body: string = (await service.get(path)).body;
-      listed.push(...[...body.matchAll(/<tr><td><a href="\/item\/([^"]+)"/g)].map(([, id]) => id));
-      path = /href="([^"]+)">Newer ones/.exec(body)?.[1]?.replaceAll('&amp;', '&');
-    }
-    expect(listed).toEqual(ids);
-  });
-
-  test('accept an API key as the password of a browser, which no other route does', async () => {
-    const { headers } = keyWith(['items:read']);
-    const basic = { authorization: `Basic ${btoa(`any:${headers['authorization']?.slice(7)}`)}` };
-    expect((await service.get('/item')).headers['www-authenticate']).toMatch(/^Basic /);
-    expect((await service.get('/item', basic)).statusCode).toBe(200);
-    expect((await service.get('/item', headers)).statusCode).toBe(200);
-    expect((await service.get('/v1/items', basic)).statusCode).toBe(401);
-  });
-});
-
 test('invalid requests are rejected with the place of each mistake', async () => {
   const response = await post('shop/pull', { max: 0, waitSeconds: 21, done: ['x'.repeat(201)], wait: 1 });
   expect(response.statusCode).toBe(422);
@@ -333,55 +196,6 @@ test('invalid requests are rejected with the place of each mistake', async () =>
   expect((await post('shop/settle', { retry: ['x'] })).statusCode).toBe(422);
   expect((await post('shop/settle', { done: Array.from({ length: 9_001 }, () => []) })).statusCode).toBe(413);
   expect((await post('shop/pull', {}, { 'content-type': 'text/plain' })).statusCode).toBe(415);
-});
-
-/** Makes API keys required, and this the only one. */
-function keyWith(
-  scopes: readonly Scope[],
-  more: { subscriptions?: readonly string[]; space?: string | undefined } = {},
-) {
-  const created = createKey(EMPTY_KEY_FILE, { client: 'acme', scopes, expiresAt: null, ...more }, new Date());
-  keyring = new Keyring(created.file);
-  const headers: Headers = { authorization: `Bearer ${created.key}` };
-  return { headers, revoke: () => keyring?.replace(EMPTY_KEY_FILE) };
-}
-
-describe('with API keys', () => {
-  test('a key uses only its own subscriptions', async () => {
-    deliveries.save('1');
-    const { headers } = keyWith(['items:deliver'], { subscriptions: ['shop'] });
-    expect(await pull('shop', {}, headers)).toHaveLength(1);
-    expect((await post('audit/pull', {}, headers)).statusCode).toBe(404);
-    expect((await service.get('/v1/subscriptions/audit', headers)).statusCode).toBe(404);
-    expect(await read('subscriptions', headers)).toMatchObject({ subscriptions: [{ name: 'shop' }] });
-    expect((await post('shop/seek', { to: 'now' }, headers)).statusCode).toBe(403);
-    expect((await post('shop/pull')).statusCode).toBe(401);
-  });
-
-  test('the push workers take the items of every space, and read nothing else', async () => {
-    const headers = { authorization: `Bearer ${PUSH_KEY}` };
-    const wrong = { authorization: `Bearer ${PUSH_KEY}k` };
-    expect(await pull('tenant', {}, headers)).toEqual([]);
-    expect((await post('tenant/pull', {}, wrong)).statusCode).toBe(404);
-    keyWith(['items:read']);
-    expect(await pull('tenant', {}, headers)).toEqual([]);
-    expect((await post('tenant/pull', {}, wrong)).statusCode).toBe(401);
-    expect((await service.get('/v1/items', headers)).statusCode).toBe(403);
-  });
-
-  test('one that is not in the file stays in its space', async () => {
-    const { id } = deliveries.save('1', 'acme/shop');
-    const former = { name: 'former', space: 'acme', from: 'beginning' } as const;
-    const [taken] = await deliveries.take(former, { max: 1, leaseMs: 1_000, waitMs: 0 });
-    await deliveries.settle(former, [{ attempt: taken!.attempt, verdict: 'park', reason: 'broken' }]);
-    const seenBy = async (space?: string): Promise<string> => {
-      const { headers } = keyWith(['items:read', 'subscriptions:manage'], { space });
-      const paths = ['subscriptions', 'subscriptions/former/parked', `items/${id}/deliveries`];
-      return JSON.stringify(await Promise.all(paths.map((path) => read(path, headers))));
-    };
-    for (const space of [undefined, 'other']) expect(await seenBy(space)).not.toMatch(/"former"|broken/);
-    expect(await seenBy('acme')).toMatch(/"name":"former","state":"paused".*"error":"broken"/);
-  });
 });
 
 // The last one, because the application stays so.

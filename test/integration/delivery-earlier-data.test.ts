@@ -1,0 +1,45 @@
+// Subscriptions on logs and queues in the shape that earlier releases gave them.
+import { describe, expect, test } from 'vitest';
+import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
+import { DONE, idsOf, LATER, ofType, ORDERED, subscribe } from '../support/delivery-examples.ts';
+import { openRedisStore } from '../support/redis-deliveries.ts';
+
+describe('what earlier versions have left', () => {
+  // In 0.2.0, each log had its own clock, so ids were equal in a batch, and reversed after a failover.
+  test.each(['1000-0', '2000-0'])('keeps its order if the first id is %s', async (id) => {
+    const store = await openRedisStore();
+    const saveAt = (partition: number, at: string, n: number) =>
+      store.redis.xadd(itemsKey(store.keyspace, partition), at, 'c', `{"order":1,"n":${n}}`, 'm', 'j anonymous token');
+    const { take, settle } = await subscribe(store, ORDERED);
+    await saveAt(3, id, 1);
+    const first = await take();
+    await saveAt(2, '1000-0', 2);
+    expect(await take()).toEqual([]);
+    await settle(first, DONE);
+    expect(idsOf(await take())).toEqual(['1000-0-2']);
+  });
+
+  test('is filtered when its turn comes, is found, and has no outcome that nobody knows', async () => {
+    const store = await openRedisStore(1);
+    const { redis, keyspace, erase } = store;
+    const types = ['paid', 'paid', 'paid', 'draft', 'paid'];
+    const ids = await store.save(types.map((type, n) => ({ type, n, order: 1 })));
+    const { name, take, settle, state, history, outcomes } = await subscribe(store, ORDERED);
+    await settle(await take(), DONE);
+    await settle(await take(), LATER);
+    // As 0.3.0 leaves it, which queues items before it applies the filter.
+    const keys = keysOfSubscription(keyspace, 0, name);
+    await redis.del(keys.keys, keys.marks);
+    await redis.hdel(keys.state, 'own', 'filter');
+    const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
+    expect(await state()).toMatchObject({ hasFormerDone: true });
+    expect(await history(ids[4])).toMatchObject({ state: 'waiting' });
+    await erase(ids[1]!);
+    for (const id of [ids[2], ids[4]]) {
+      const taken = await updated.take();
+      expect(idsOf(taken)).toEqual([id]);
+      await settle(taken, DONE);
+    }
+    expect(await outcomes(ids)).toEqual([null, null, 'done', 'filtered', 'done']);
+  });
+});

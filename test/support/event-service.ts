@@ -1,0 +1,77 @@
+// The routes of lists and searches, with real Redis and an archive.
+import { expect } from 'vitest';
+import type { EventPage, SearchPage } from '../../client/events.ts';
+import type { KeyCheck } from '../../src/access/keyring.ts';
+import { formatItemId } from '../../src/items/item.ts';
+import type { SaveCommand } from '../../src/items/ports.ts';
+import { EventFinder } from '../../src/search/event-finder.ts';
+import type { Subscription } from '../../src/subscriptions/deliveries.ts';
+import type { Consumer } from '../../src/subscriptions/subscription-file.ts';
+import { newArchivePlace, openArchiver, openStoreAt, webhook } from './archive.ts';
+import { atEnd } from './ending.ts';
+import { saved } from './open-store.ts';
+import { createTestApp } from './test-app.ts';
+
+/** Each page ends after its first reads, so that cursors are used wherever they can be. */
+export const NO_TIME = { emptyMs: 0, startedMs: 0 };
+
+/** `Bearer acme` is a key in that space. Requests without a key have none. */
+const KEYS: KeyCheck = {
+  areRequired: () => true,
+  isStillValid: () => true,
+  callerOf: (header = '') => ({
+    client: header === 'Bearer acme' ? 'acme/desk' : 'desk',
+    keyId: 'a'.repeat(12),
+    scopes: new Set(header === 'Bearer writer' ? ['items:write'] : ['items:read']),
+  }),
+};
+export const keyOf = (space: string) => ({ authorization: `Bearer ${space || 'none'}` });
+
+export type Asked = Readonly<Record<string, string | number | undefined>>;
+
+export async function openEvents(times = NO_TIME, subscriptions: readonly Subscription[] = []) {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const consumers = new Map(subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as Consumer]));
+  const service = await createTestApp({
+    keys: KEYS,
+    store: store.items,
+    events: new EventFinder(store.eventLog, store.items, { times }),
+    partitions: () => store.partitions(),
+    subscriptions: { consumers: () => consumers, deliveries: store.deliveries, pushMark: null },
+  });
+  atEnd(() => service.app.close());
+  const page = async (asked: Asked = {}, space = ''): Promise<EventPage> => {
+    const given = Object.entries(asked).filter(([, value]) => value !== undefined);
+    const query = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]));
+    const response = await service.get(`/v1/events?${query.toString()}`, keyOf(space));
+    expect(response.statusCode, response.body).toBe(200);
+    return response.json();
+  };
+  const searchPage = async (asked: Asked, space = ''): Promise<SearchPage> => {
+    const response = await service.post(JSON.stringify(asked), keyOf(space), '/v1/events/search');
+    expect(response.statusCode, response.body).toBe(200);
+    return response.json();
+  };
+  return {
+    place,
+    store,
+    service,
+    archiver: await openArchiver(place),
+    page,
+    searchPage,
+    save: async (commands: readonly SaveCommand[]) => (await saved(store, ...commands)).map(formatItemId),
+    list: (asked: Asked = {}, space = '') => follow((cursor) => page({ ...asked, cursor }, space)),
+    search: (asked: Asked, space = '') => follow((cursor) => searchPage({ ...asked, cursor }, space)),
+  };
+}
+
+export async function follow<P extends EventPage | SearchPage>(read: (cursor: string | undefined) => Promise<P>) {
+  const pages: P[] = [await read(undefined)];
+  for (let next; (next = pages.at(-1)?.nextCursor);) pages.push(await read(next));
+  const ids = pages.flatMap(({ events }) => events.map(({ id }) => id));
+  return { pages, ids, unreadable: pages.flatMap(({ unreadable }) => unreadable) };
+}
+
+export const ofShop = (first: number, count: number) =>
+  Array.from({ length: count }, (_, i) => webhook(first + i, { source: 'shop' }));

@@ -1,0 +1,124 @@
+// Clients that send or read slowly meet limits of time and memory.
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { describe, expect, test, vi } from 'vitest';
+import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
+import { problemInBody } from '../../../support/problem-of.ts';
+import { CLOSE, HEAD, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
+import { settle } from '../../../support/virtual-clock.ts';
+
+const { service, open, exchange, expectAllClosed } = await sharedSocketApp();
+
+describe('408 for a body that is late', () => {
+  const head = `${HEAD}Content-Length: 15\r\n\r\n`;
+
+  test('and the connection is closed', async () => {
+    holdTimers();
+    const { received, ended } = await open(`${head}{"con`);
+    // The timeout of the body begins after the headers.
+    await soon(() => {
+      vi.advanceTimersByTime(15_000);
+      expect(received()).toContain(' 408 ');
+    });
+    await ended;
+    const answer = parse(received());
+    expect(answer.headers['connection']).toBe('close');
+    problemInBody(answer, '/', 408, 'request-timeout');
+    expect(service.items.saves).toEqual([]);
+  });
+
+  test('also if it comes in chunks', async () => {
+    holdTimers();
+    const { received } = await open(`${HEAD}Transfer-Encoding: chunked\r\n\r\n5\r\n{"con\r\n`);
+    await soon(() => {
+      vi.advanceTimersByTime(15_000);
+      expect(received()).toContain(' 408 ');
+    });
+  });
+
+  test('also if the response did not wait for the body', async () => {
+    holdTimers();
+    const { received } = await open(`${head.replace('/v1/items', '/nowhere')}{"con`);
+    await soon(() => expect(received()).toContain('404'));
+    vi.advanceTimersByTime(15_000);
+    vi.useRealTimers();
+    await expectAllClosed();
+    expect(received()).not.toContain(' 408 ');
+  });
+
+  test('but not for a stream of items', async () => {
+    holdTimers();
+    const stream = HEAD.replace('/v1/items', '/v1/items/batch').replace('application/json', 'application/x-ndjson');
+    const { socket, received } = await open(`${stream}Content-Length: 32\r\n\r\n{"content":"a"}\n`);
+    await soon(() => expect(service.items.saves).toHaveLength(1));
+    await settle();
+    vi.advanceTimersByTime(15_000);
+    vi.useRealTimers();
+    socket.write('{"content":"b"}\n');
+    await soon(() => expect(service.items.saves).toHaveLength(2));
+    expect(received()).not.toContain(' 408 ');
+  });
+
+  test('but not for an item whose save takes longer', async () => {
+    const resolve = service.items.hold();
+    holdTimers();
+    const requested = once(service.app.server, 'request');
+    const { socket, received } = await open(`${head}{"content"`);
+    // The timer runs only for a body that did not come with its headers.
+    await requested;
+    await settle();
+    socket.write(':"a"}');
+    await soon(() => expect(service.items.saves).toHaveLength(1));
+    vi.advanceTimersByTime(60_000);
+    resolve();
+    vi.useRealTimers();
+    await soon(() => expect(received()).toContain(' 201 '));
+  });
+});
+
+/**
+ * Slow clients with requests of 8 MiB, or for pages of as much: sixteen fit. Returns when the service has counted all, and
+ * lets them leave.
+ */
+async function holdAll(text: string | Buffer, isCounted: (response: ServerResponse) => boolean) {
+  const responses: ServerResponse[] = [];
+  const closed: Promise<unknown>[] = [];
+  const note = (_request: unknown, response: ServerResponse): void => {
+    responses.push(response);
+    closed.push(once(response, 'close'));
+  };
+  service.app.server.on('request', note);
+  const slow = await Promise.all(Array.from({ length: 18 }, () => open()));
+  const leave = async (): Promise<void> => {
+    for (const { socket } of slow) socket.destroy();
+    await Promise.all(closed);
+  };
+  for (const { socket } of slow) socket.pause().write(text);
+  await soon(() => expect(responses.filter(isCounted)).toHaveLength(slow.length));
+  service.app.server.off('request', note);
+  return leave;
+}
+
+const save = async (length: number) =>
+  (await exchange(post(JSON.stringify({ content: 'x'.repeat(length) }), CLOSE))).statusCode;
+
+describe('the memory that slow clients hold is limited', () => {
+  test('unfinished bodies: further large ones get 503, small ones are saved, and the memory is returned', async () => {
+    // No body times out meanwhile.
+    holdTimers();
+    const leave = await holdAll(post(Buffer.alloc(MAX_BODY_BYTES)).subarray(0, 200), () => true);
+    expect([await save(20_000), await save(10)]).toEqual([503, 201]);
+    await leave();
+    expect(await save(20_000)).toBe(201);
+  });
+
+  test('unread pages: further ones get 503, items are saved, and the memory is returned', async () => {
+    for (let i = 0; i < 128; i++) await service.save(`${i} `.padEnd(65_000, 'x'));
+    const page = `GET /v1/items?limit=1000 HTTP/1.1\r\nHost: x\r\n`;
+    const statusOfPage = async () => (await exchange(`${page}${CLOSE}\r\n`)).statusCode;
+    const leave = await holdAll(`${page}\r\n`, ({ headersSent }) => headersSent);
+    expect([await statusOfPage(), await save(10)]).toEqual([503, 201]);
+    await leave();
+    expect(await statusOfPage()).toBe(200);
+  });
+});

@@ -1,0 +1,90 @@
+// The pages below /item, which show items and subscriptions without JavaScript.
+import { describe, expect, test } from 'vitest';
+import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
+
+const { service, deliveries, take, settle, keyWith } = await sharedSubscriptionApp();
+
+const saved = async (body: object) => (await service.post(JSON.stringify(body))).json<{ id: string }>().id;
+
+const found = async (text: string) =>
+  (await service.post(JSON.stringify({ text }), {}, '/v1/items/search')).json<{ items: object[] }>().items;
+
+describe('the pages for items of any sender', () => {
+  test('find one by its id, its deduplication key, or its content', async () => {
+    const keyed = { id: await saved({ content: 'a', dedupKey: 'order 17' }) };
+    const json = { id: await saved({ content: { order: 17, total: 1 } }) };
+    const text = await saved({ content: 'a line\nand another' });
+    expect(await found(keyed.id)).toMatchObject([keyed]);
+    expect(await found('order 17')).toMatchObject([keyed]);
+    expect(await found('{ "total": 1.0, "order": 17 }')).toMatchObject([json]);
+    expect(await found('order 18')).toEqual([]);
+
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const search = (searched: string, url = '/item') =>
+      service.post(new URLSearchParams({ text: searched }).toString(), headers, url);
+    expect((await search('a line\r\nand another')).body).toContain(`/item/${text}`);
+    expect((await search('order 18')).statusCode).toBe(404);
+    // Other websites can send forms.
+    expect((await search('x', '/v1/items')).statusCode).toBe(415);
+  });
+
+  test('show all that became of it, without scripts', async () => {
+    const id = await saved({ content: '<b>bold</b>' });
+    deliveries.repeats.set(id, [{ atMs: 1_763_712_005_000, count: 3, differing: 1 }]);
+    deliveries.save('1');
+    await deliveries.create({ name: 'shop', from: 'beginning' });
+    const { body, headers } = await service.get(`/item/${id}`);
+    expect(headers['cache-control']).toBe('no-store');
+    expect(headers['content-security-policy']).toContain("default-src 'none'");
+    expect(body).toMatch(/repeated it 3 times, last at .*2025-11-21 08:00:05 UTC.* Repeats with another content: 1\./);
+    expect(body).toContain('<td>shop<td>unread');
+    expect(body).toContain('&lt;b&gt;bold&lt;/b&gt;');
+    expect(body).not.toContain('<script');
+    expect((await service.get('/item/1-0-0')).statusCode).toBe(404);
+  });
+
+  test('show how far each subscription is, and what is parked and why', async () => {
+    const { id } = deliveries.save('1');
+    const { receipt } = await take('shop');
+    await settle('shop', { park: [{ receipt, error: 'no <b>customer</b>' }] });
+    const { body } = await service.get('/item');
+    expect(body).toMatch(/<td>pushed<td>stopped: No push workers run\./);
+    expect(body).toMatch(/<td>shop<td>active<td><td>0<td>0<td>0<td>1<td>0<td>/);
+    expect(body).toContain(`<td><a href="/item/${id}">${id}</a><td>no &lt;b&gt;customer&lt;/b&gt;`);
+  });
+
+  test('find one by any text in it, also with a space after it', async () => {
+    const ids = [await saved({ content: { order: 4711 } }), await saved({ content: '<i>4711', dedupKey: 'evt_1' })];
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const search = async (text: string) =>
+      (await service.post(new URLSearchParams({ text }).toString(), headers, '/item')).body;
+    const list = await search('4711');
+    for (const id of ids) expect(list).toContain(`/item/${id}`);
+    expect(list).not.toContain('<i>');
+    expect(await search('evt_1 ')).toContain(`<h1>Item ${ids[1]}</h1>`);
+  });
+
+  test('lead to every parked item, however many there are', async () => {
+    const ids = [];
+    for (let order = 0; order < 45; order++) {
+      ids.push(deliveries.save(`${order}`).id);
+      await settle('shop', { park: [{ receipt: (await take('shop')).receipt, error: 'no currency' }] });
+    }
+    const listed = [];
+    for (let path: string | undefined = '/item'; path !== undefined;) {
+      const body: string = (await service.get(path)).body;
+      listed.push(...[...body.matchAll(/<tr><td><a href="\/item\/([^"]+)"/g)].map(([, id]) => id));
+      path = /href="([^"]+)">Newer ones/.exec(body)?.[1]?.replaceAll('&amp;', '&');
+    }
+    expect(listed).toEqual(ids);
+  });
+
+  test('accept an API key as the password of a browser, which no other route does', async () => {
+    const { headers } = keyWith(['items:read']);
+    const basic = { authorization: `Basic ${btoa(`any:${headers['authorization']?.slice(7)}`)}` };
+    expect((await service.get('/item')).headers['www-authenticate']).toMatch(/^Basic /);
+    expect((await service.get('/item', basic)).statusCode).toBe(200);
+    expect((await service.get('/item', headers)).statusCode).toBe(200);
+    expect((await service.get('/v1/items', basic)).statusCode).toBe(401);
+  });
+});

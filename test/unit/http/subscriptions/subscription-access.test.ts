@@ -1,0 +1,43 @@
+// Which subscriptions an API key, and the key of the push workers, can use.
+import { describe, expect, test } from 'vitest';
+import { PUSH_KEY, sharedSubscriptionApp } from '../../../support/subscription-app.ts';
+
+const { service, deliveries, post, pull, read, keyWith } = await sharedSubscriptionApp();
+
+describe('with API keys', () => {
+  test('a key uses only its own subscriptions', async () => {
+    deliveries.save('1');
+    const { headers } = keyWith(['items:deliver'], { subscriptions: ['shop'] });
+    expect(await pull('shop', {}, headers)).toHaveLength(1);
+    expect((await post('audit/pull', {}, headers)).statusCode).toBe(404);
+    expect((await service.get('/v1/subscriptions/audit', headers)).statusCode).toBe(404);
+    expect(await read('subscriptions', headers)).toMatchObject({ subscriptions: [{ name: 'shop' }] });
+    expect((await post('shop/seek', { to: 'now' }, headers)).statusCode).toBe(403);
+    expect((await post('shop/pull')).statusCode).toBe(401);
+  });
+
+  test('the push workers take the items of every space, and read nothing else', async () => {
+    const headers = { authorization: `Bearer ${PUSH_KEY}` };
+    const wrong = { authorization: `Bearer ${PUSH_KEY}k` };
+    expect(await pull('tenant', {}, headers)).toEqual([]);
+    expect((await post('tenant/pull', {}, wrong)).statusCode).toBe(404);
+    keyWith(['items:read']);
+    expect(await pull('tenant', {}, headers)).toEqual([]);
+    expect((await post('tenant/pull', {}, wrong)).statusCode).toBe(401);
+    expect((await service.get('/v1/items', headers)).statusCode).toBe(403);
+  });
+
+  test('one that is not in the file stays in its space', async () => {
+    const { id } = deliveries.save('1', 'acme/shop');
+    const former = { name: 'former', space: 'acme', from: 'beginning' } as const;
+    const [taken] = await deliveries.take(former, { max: 1, leaseMs: 1_000, waitMs: 0 });
+    await deliveries.settle(former, [{ attempt: taken!.attempt, verdict: 'park', reason: 'broken' }]);
+    const seenBy = async (space?: string): Promise<string> => {
+      const { headers } = keyWith(['items:read', 'subscriptions:manage'], { space });
+      const paths = ['subscriptions', 'subscriptions/former/parked', `items/${id}/deliveries`];
+      return JSON.stringify(await Promise.all(paths.map((path) => read(path, headers))));
+    };
+    for (const space of [undefined, 'other']) expect(await seenBy(space)).not.toMatch(/"former"|broken/);
+    expect(await seenBy('acme')).toMatch(/"name":"former","state":"paused".*"error":"broken"/);
+  });
+});
