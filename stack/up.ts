@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { IS_CHECKOUT } from '../src/access/command-name.ts';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
-import { HAS_CHECKSUM } from '../src/archive/zstd.ts';
+import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { announce } from './demo/running-stack.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';

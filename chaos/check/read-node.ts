@@ -1,4 +1,5 @@
 // Reads all data of a Redis node, without code of the service.
+import { zstdDecompressSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { clientOptions, type RedisAddress } from '../../stack/ask-redis.ts';
 import { StringPool } from '../journal/string-pool.ts';
@@ -51,12 +52,13 @@ export async function readCopy({ node, prefix, pool = new StringPool() }: NodeTo
 
 async function readLog(redis: Redis, { name, partition }: StoreKey, entries: Entry[], pool: StringPool): Promise<void> {
   for (let from = '-'; ;) {
-    const page = await redis.xrange(name, from, '+', 'COUNT', ENTRIES_PER_READ);
-    for (const [id, fields] of page) {
+    const page = await redis.xrangeBuffer(name, from, '+', 'COUNT', ENTRIES_PER_READ);
+    for (const [id, stored] of page) {
+      const fields = stored.map(textOf);
       const valueOf = (field: string): string | null =>
         fields.find((_, i) => i % 2 === 1 && fields[i - 1] === field) ?? null;
       const entry = entryOf({
-        id: `${id}-${partition}`,
+        id: `${id.toString()}-${partition}`,
         isJson: valueOf('m')?.startsWith('j') === true,
         content: valueOf('c') ?? '',
         details: valueOf('d'),
@@ -67,9 +69,13 @@ async function readLog(redis: Redis, { name, partition }: StoreKey, entries: Ent
     }
     const last = page.at(-1);
     if (last === undefined || page.length < ENTRIES_PER_READ) return;
-    from = `(${last[0]}`;
+    from = `(${last[0].toString()}`;
   }
 }
+
+/** A compressed content begins with this byte and its size. */
+const textOf = (field: Buffer): string =>
+  (field[0] === 0xff ? zstdDecompressSync(field.subarray(5)) : field).toString();
 
 /** HSCAN, because the client library would convert the binary digests of HGETALL to text. */
 async function readIndexes(redis: Redis, keys: readonly StoreKey[], pool: StringPool): Promise<[string, string][]> {

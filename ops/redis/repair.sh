@@ -60,10 +60,13 @@ if grep -qvE '^[0-9]+-[0-9]+-[0-9]+ ' "$changed"; then fail 'some calls failed, 
 # In one step, or an interruption would leave two layouts.
 # shellcheck disable=SC2086 # its two numbers
 cli eval '
+  -- Items of a later format may have moved to any partition.
+  local version = 5
+  for p = 0, 255 do version = math.max(version, redis.call("HGET", ARGV[1] .. "meta:{" .. p .. "}", "version") or 0) end
   for p = 0, 255 do
     local meta = ARGV[1] .. "meta:{" .. p .. "}"
     if p < tonumber(ARGV[2]) then
-      redis.call("HSET", meta, "version", "5", "partitions", ARGV[2], "buckets", ARGV[3], "records", "k")
+      redis.call("HSET", meta, "version", version, "partitions", ARGV[2], "buckets", ARGV[3], "records", "k")
     else redis.call("DEL", meta) end
   end
   return redis.call("DEL", ARGV[1] .. "lock:{set}")' 0 "$prefix" $right >/dev/null

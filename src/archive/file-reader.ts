@@ -15,7 +15,7 @@ import {
   MAX_FRAME_BYTES,
   type Table,
 } from './table.ts';
-import { checksum, decompress, SKIPPABLE_HEADER_BYTES } from './zstd.ts';
+import { checksum, decompress, SKIPPABLE_HEADER_BYTES } from '../zstd.ts';
 
 /** Most tables are within so many bytes of the end, so that one read gets them. A search reads them of each file. */
 const tailBytesOf = (fileSize: number): number => Math.min(4_096, 512 + Math.floor(fileSize / 512));

@@ -14,7 +14,7 @@ import {
   MAX_FRAME_BYTES,
   type Table,
 } from './table.ts';
-import { checksum, compress, skippableHeader } from './zstd.ts';
+import { checksum, compress, skippableHeader } from '../zstd.ts';
 
 /** Larger blocks compress better, but reading one item decompresses its whole block. */
 const BLOCK_BYTES = 256 * 1024;

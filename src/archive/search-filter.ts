@@ -6,7 +6,7 @@ import type { TermLists } from '../search/query.ts';
 import { searchedTexts } from '../search/searched-texts.ts';
 import { findTerms, mixed, termOfOrigin } from '../search/terms.ts';
 import type { ArchivedItem } from './line.ts';
-import { checksum } from './zstd.ts';
+import { checksum } from '../zstd.ts';
 
 const BITS_PER_PAGE = 4_096;
 const DATA_BYTES = BITS_PER_PAGE / 8;

@@ -1,7 +1,7 @@
 // Opens a folder or bucket with the settings for the archive.
 import type { FileStore } from '../archive/file-store.ts';
 import { openFileStore, type Place } from '../archive/place.ts';
-import { HAS_CHECKSUM } from '../archive/zstd.ts';
+import { HAS_CHECKSUM } from '../zstd.ts';
 import { type Config, ConfigError } from './config.ts';
 
 type BucketSettings = Pick<Config, 'ARCHIVE_REGION' | 'ARCHIVE_ACCESS_KEY_ID' | 'ARCHIVE_SECRET_ACCESS_KEY'>;

@@ -20,8 +20,8 @@ import {
   subscriptionsKey,
 } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
-import { savedItem, sourceIn, type StreamEntry } from '../redis/data/stream-entry.ts';
-import { redisLogs, wholeEntry } from '../redis/read/read-log.ts';
+import { savedItem, sourceIn, type StoredEntry, textFields } from '../redis/data/stream-entry.ts';
+import { readStored } from '../redis/read/read-log.ts';
 import { type Command, keysLike, sendAll, sendImported } from './node-connection.ts';
 
 const ENTRIES_PER_READ = 500;
@@ -115,8 +115,7 @@ export class PartitionCopy {
 
   /** Copies the next items, and returns how many. With `indexed`: only up to this id, and without their index entries. */
   async #copyItems(indexed?: string): Promise<number> {
-    const logs = redisLogs(this.#keyspace);
-    const { entries } = await logs.part(this.#source, {
+    const { entries } = await readStored(this.#source, this.#keyspace, {
       partition: this.#partition,
       order: 'asc',
       first: this.#next,
@@ -124,13 +123,16 @@ export class PartitionCopy {
       count: ENTRIES_PER_READ,
       maxBytes: BYTES_PER_READ,
     });
-    const whole = await Promise.all(entries.map((read) => wholeEntry(logs, this.#source, this.#partition, read)));
-    const items = whole.filter((entry) => entry !== null);
+    // A large entry comes as an id. It may have been erased meanwhile.
+    const whole = entries.map(async (read) =>
+      read.length === 2 ? [read] : this.#source.xrangeBuffer(this.#items, read[0], read[0]),
+    );
+    const items: StoredEntry[] = (await Promise.all(whole)).flat();
     const additions = items.map(([id, fields]): Command => ['XADD', this.#items, id, ...fields]);
     await sendImported(this.#target, additions);
     if (indexed === undefined) await this.#copyIndexEntries(items.flatMap(possibleIdentities));
     const last = entries.at(-1);
-    if (last !== undefined) this.#next = `(${last[0]}`;
+    if (last !== undefined) this.#next = `(${last[0].toString()}`;
     this.copied += entries.length;
     return entries.length;
   }
@@ -224,7 +226,8 @@ export async function clearPartition(
 }
 
 /** The log does not say which of its two digests an event has in the index, see `Identity.shared`. */
-function possibleIdentities([, fields]: StreamEntry): Identity[] {
+function possibleIdentities([, stored]: StoredEntry): Identity[] {
+  const fields = textFields(stored);
   const identity = identityOfEvent(savedItem(fields), sourceIn(fields));
   return identity.shared === undefined ? [identity] : [identity, new Identity(identity.shared)];
 }

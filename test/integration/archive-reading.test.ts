@@ -18,7 +18,7 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
-import { command, confirmed, redisAtMaster, saved, type TestStore } from '../support/open-store.ts';
+import { command, confirmed, redisAtMaster, saved, type TestStore, useFormat5 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
 /** The same body without a key. */
@@ -66,14 +66,14 @@ test('single items, pages, the feed and the counts are the same after a trim', a
     feed: await readFeed(store, count),
     counts: await store.items.counts(),
   });
+  await useFormat5(redis, store);
   const before = await readAll(commands.length);
   expect(before.up).toHaveLength(commands.length - 1);
-  expect(await redis.hget(metaKey(store.keyspace, 1), 'version')).toBe('5');
 
   await trimAll();
   expect(await entriesInRedis(store)).toBe(0);
   expect(await readAll(commands.length)).toEqual(before);
-  expect(await redis.hget(metaKey(store.keyspace, 1), 'version')).toBe('6');
+  expect(await redis.hget(metaKey(store.keyspace, 1), 'version')).toBe('7');
 
   const newer = await saved(store, ...webhooks(200, 20));
   const ids = [...before.up.map(({ id }) => id), ...newer.map(formatItemId)];
@@ -163,7 +163,7 @@ test('a hole in the catalog is an error, not an absent item', async () => {
 
 test('nothing is trimmed until an instance has read the archive', async () => {
   const place = newArchivePlace();
-  const store = await openStoreAt(place, { archive: undefined });
+  const store = await useFormat5(redis, await openStoreAt(place, { archive: undefined }));
   await saved(store, ...webhooks(0, 10));
   const { archiver, sealAll } = await openArchiver(place);
   await sealAll();

@@ -18,7 +18,7 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
-import { DECIDES_AT_ONCE, openUncheckedStore, redisAtMaster, saved } from '../support/open-store.ts';
+import { DECIDES_AT_ONCE, openUncheckedStore, redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const redis = await redisAtMaster();
@@ -123,7 +123,7 @@ test('a Redis that has lost its last items and saved others gets them back, and 
 
 test('a Redis that lacks no item keeps its entries and its data version when it catches up', async () => {
   const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const store = await useFormat5(redis, await openStoreAt(place));
   const { journal, sealAll, states } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await states();

@@ -37,8 +37,14 @@ test('data of 0.1.0 needs its layout in the settings of 0.2.0, and no deduplicat
   expect(await check(redis, '0.1.0')).toMatch(/^1 .*\n- It knows no deduplication keys/);
 });
 
-test('a newer format in one partition is enough to refuse', async () => {
+test('data that this version has begun cannot go to 0.3.0', async () => {
   const server = await RedisServer.started();
+  await new ServiceProcess({ REDIS_URL: server.url }).ready();
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 7/);
+});
+
+test('a newer format in one partition is enough to refuse', async () => {
+  const server = await startReleasedRedis('b8304e4');
   expect(await check(server, '0.3.0')).toMatch(/^0 /);
   const redis = new Redis(server.url);
   onTestFinished(() => redis.disconnect());

@@ -83,7 +83,7 @@ async function copyWhile(change: () => Promise<unknown>): Promise<void> {
 
 async function valueOf(redis: Redis, key: string): Promise<unknown> {
   const type = await redis.type(key);
-  if (type === 'stream') return redis.xrange(key, '-', '+');
+  if (type === 'stream') return redis.xrangeBuffer(key, '-', '+');
   if (type === 'hash') return redis.hgetall(key);
   if (type === 'set') return redis.smembers(key);
   return [await redis.get(key), await redis.call('PEXPIRETIME', key)];

@@ -83,7 +83,7 @@ test('a listing names expired items only if it has missed them, and never to a s
 test('a read is repeated while Redis loads its data, but not after another error', async () => {
   const { add, items } = own();
   await add(0, '1-0');
-  using reads = vi.spyOn(redis, 'xrange');
+  using reads = vi.spyOn(redis, 'xrangeBuffer');
   reads.mockRejectedValueOnce(new Error('LOADING Redis is loading the dataset in memory'));
   expect(await items.find({ ms: 1, seq: 0, partition: 0 })).toMatchObject({ id: '1-0-0' });
   reads.mockRejectedValueOnce(new Error('NOPERM'));
@@ -91,7 +91,7 @@ test('a read is repeated while Redis loads its data, but not after another error
 });
 
 test('an id of a partition that does not exist is not read, because no master of a cluster is known for it', async () => {
-  using reads = vi.spyOn(redis, 'xrange');
+  using reads = vi.spyOn(redis, 'xrangeBuffer');
   expect(await own().items.find({ ms: 1, seq: 0, partition: 1 })).toBeNull();
   expect(reads).not.toHaveBeenCalled();
 });

@@ -131,7 +131,7 @@ test('after FLUSHALL, instances report the loss and continue with their layout',
   expect(await store.checkDataVersion()).toBe(null);
   expect(store.seen).toContainEqual(expect.stringMatching(/^data error: data has vanished/));
   expect(await metas(4)).toEqual([
-    ...Array.from({ length: 3 }, () => ({ version: '5', partitions: '3', buckets: '7' })),
+    ...Array.from({ length: 3 }, () => ({ version: '7', partitions: '3', buckets: '7' })),
     {},
   ]);
 });

@@ -18,7 +18,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   search: { ours: ['items', 'subscriptions'], packages: ['p-limit'] },
   archive: {
     ours: ['items', 'search'],
-    packages: ['@aws-sdk/client-s3', '@hpcc-js/wasm-zstd', 'lru-cache', 'p-limit'],
+    packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'],
   },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
@@ -62,6 +62,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },
   'poll-loop': { ours: [], packages: [] },
+  zstd: { ours: [], packages: ['@hpcc-js/wasm-zstd'] },
 };
 
 /** The rooms of redis, from the bottom. Each may only know rooms before its own; even types count, because readers follow them. */
@@ -116,7 +117,7 @@ function whyForbidden(from: string, to: string, sources: Sources): string | null
   const path = to.slice('src/'.length);
   if (sources[path] === undefined) return 'there is no such file in src';
   const target = layerOf(path);
-  if (target === 'poll-loop') return null;
+  if (target === 'poll-loop' || target === 'zstd') return null;
   if (target === 'redis' && layer === 'redis' && posix.dirname(path) !== posix.dirname(from)) {
     return from === 'redis/store.ts' || floorOf(path) < floorOf(from)
       ? null

@@ -8,7 +8,15 @@ import type { ItemPosition } from '../../src/items/item.ts';
 import type { Claim } from '../../src/items/ports.ts';
 import type { OpenStore, SaveCommand, Verdict } from '../../src/items/ports.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
-import { contentLockKey, countsKey, indexKey, itemsKey, type Keyspace, placeOf } from '../../src/redis/data/keys.ts';
+import {
+  contentLockKey,
+  countsKey,
+  indexKey,
+  itemsKey,
+  type Keyspace,
+  metaKey,
+  placeOf,
+} from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../src/redis/data/shards.ts';
 import { positionOf } from '../../src/redis/data/stream-entry.ts';
 import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
@@ -202,8 +210,16 @@ export const singleShard = (shard: Shard, keyspace: Keyspace): Shards => ({
   isCluster: false,
 });
 
+/** Gives new data the format that release 0.3.0 would have given it. */
+export async function useFormat5(redis: Redis, store: TestStore): Promise<TestStore> {
+  for (const partition of allPartitions(store.keyspace))
+    await redis.hset(metaKey(store.keyspace, partition), 'version', 5);
+  await store.checkDataVersion();
+  return store;
+}
+
 /** For a save store whose data is never replaced. */
-export const sameData = { isCheckedAt: () => true, problemAt: async () => null };
+export const sameData = { isCheckedAt: () => true, problemAt: async () => null, mayCompress: () => true };
 
 /** Writes an item as the save script does, at a time in the past. In a partition, the oldest must be written first. */
 export async function saveAged(redis: Redis, keyspace: Keyspace, text: string, ageMs: number): Promise<ItemPosition> {

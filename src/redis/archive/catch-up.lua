@@ -38,7 +38,7 @@ function catchUp.index(keys, call)
   end
   if added == 0 then return 0 end
   redis.call('HINCRBY', keys.counts, 'saved', added)
-  if redis.call('EXISTS', keys.meta) == 1 then redis.call('HSET', keys.meta, 'version', TRIMMED_VERSION) end
+  if redis.call('EXISTS', keys.meta) == 1 then raiseVersion(keys, TRIMMED_VERSION) end
   advance(keys, 'trimmed', call.last)
   removeUpTo(keys, call.last)
   return added

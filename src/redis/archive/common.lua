@@ -24,7 +24,7 @@
 local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'
 -- See data-version.ts.
-local TRIMMED_VERSION = '6'
+local TRIMMED_VERSION, COMPRESSED_VERSION = 6, 7
 
 local steps, catchUp = {}, {}
 
@@ -39,6 +39,10 @@ local function isAfter(a, b) return sortable(a) > sortable(b) end
 local function markOf(keys, name) return redis.call('HGET', keys.counts, name) or NO_ID end
 local function countOf(keys, name) return tonumber(redis.call('HGET', keys.counts, name) or 0) end
 local function setCount(keys, name, count) redis.call('HSET', keys.counts, name, string.format('%.0f', count)) end
+
+local function raiseVersion(keys, version)
+  if tonumber(redis.call('HGET', keys.meta, 'version') or 0) < version then redis.call('HSET', keys.meta, 'version', version) end
+end
 
 -- Marks only move forward.
 local function advance(keys, name, id)

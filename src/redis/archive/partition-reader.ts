@@ -4,7 +4,7 @@ import { compareIds, type IdRange, isAfter, isIn, latest } from '../../archive/i
 import type { ArchivedItem, ItemKey } from '../../archive/line.ts';
 import { identityOfEvent } from '../../items/content.ts';
 import { archiveKeys, itemsKey, type Keyspace } from '../data/keys.ts';
-import { savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
+import { readEntries, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
 import { archivedItemOf } from './archived-entry.ts';
 import { Catalog } from './catalog.ts';
 import { existing, indexEntries, isIndexed } from './index-entries.ts';
@@ -35,7 +35,7 @@ export class PartitionReader {
   async *items({ after, last }: IdRange): AsyncGenerator<{ readonly items: ArchivedItem[]; readonly last: string }> {
     let count = FIRST_ENTRIES_PER_READ;
     for (let read = after; isAfter(last, read);) {
-      const entries = (await this.#redis.xrange(this.#log, `(${read}`, last, 'COUNT', count)) as StreamEntry[];
+      const entries = await readEntries(this.#redis, this.#log, `(${read}`, last, count);
       const items = await Promise.all(entries.map((entry) => this.#itemOf(entry)));
       checkConnection(this.#state);
       read = entries.at(count - 1)?.[0] ?? last;

@@ -86,7 +86,7 @@ function steps.replace(keys, call)
 end
 
 function steps.raiseVersion(keys)
-  redis.call('HSET', keys.meta, 'version', TRIMMED_VERSION)
+  raiseVersion(keys, TRIMMED_VERSION)
   redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', nowMs()))
   noteRelief(keys)
   return 1
@@ -97,6 +97,7 @@ function steps.trim(keys, call)
   local raisedMs = redis.call('HGET', keys.counts, 'raised')
   if not raisedMs or math.abs(nowMs() - raisedMs) < OLD_INSTANCES_END_MS then return 0 end
   if not redis.call('ZSCORE', keys.catalog, call.member) then return 0 end
+  raiseVersion(keys, COMPRESSED_VERSION)
   -- Entries can remain for a moment after they have expired. They do not count as archived.
   removeUpTo(keys, markOf(keys, 'expired'))
   redis.call('HINCRBY', keys.counts, 'archived', removeUpTo(keys, call.last))

@@ -20,7 +20,12 @@ export type ConfirmingConnection = {
   readonly onRefusal?: (error: Error) => void;
 };
 
-export type ScriptCall = { readonly keys: readonly string[]; readonly args: readonly (string | Buffer)[] };
+export type ScriptCall = {
+  readonly keys: readonly string[];
+  readonly args: readonly (string | Buffer)[];
+  /** The strings of the reply come as buffers. */
+  readonly wantsBytes?: boolean;
+};
 
 /**
  * `confirmed`: the script ran, and all required replicas have its writes. `unknown`: if `mayHaveRun`, its writes may exist,
@@ -67,13 +72,13 @@ export class ConfirmedScript {
   }
 
   /** Uses EVALSHA directly, because ioredis would repeat a missing script after the WAIT. */
-  async #send(at: ConfirmingConnection, { keys, args }: ScriptCall): Promise<ScriptResult> {
+  async #send(at: ConfirmingConnection, { keys, args, wantsBytes }: ScriptCall): Promise<ScriptResult> {
     const { redis, ackRule, shard } = at;
     const attempt = ackRule(redis);
     if (typeof attempt === 'string') return unknown(attempt, false);
     const startedMs = performance.now();
     holdWrites(redis);
-    const script = redis.evalsha(this.#sha1, keys.length, ...keys, ...args);
+    const script = redis[wantsBytes ? 'callBuffer' : 'call']('evalsha', [this.#sha1, keys.length, ...keys, ...args]);
     const send = (commands: typeof attempt.commands): Promise<unknown[]> =>
       Promise.all(commands.map(([name, ...rest]) => redis.call(name, ...rest)));
     const proof = send(attempt.commands);
@@ -110,9 +115,9 @@ export class ScriptWhenFull {
   }
 
   /** See `ConfirmedScript.run`. */
-  async run(at: ConfirmingConnection, { keys, args }: ScriptCall): Promise<ScriptResult> {
-    const result = await this.#script.run(at, { keys, args });
+  async run(at: ConfirmingConnection, call: ScriptCall): Promise<ScriptResult> {
+    const result = await this.#script.run(at, call);
     if (result.kind === 'confirmed' || result.reason !== 'oom') return result;
-    return this.#whenFull.run(at, { keys, args: [...args, '1'] });
+    return this.#whenFull.run(at, { ...call, args: [...call.args, '1'] });
   }
 }

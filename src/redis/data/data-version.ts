@@ -1,31 +1,37 @@
 // Decides which layout the stored data has, or why this version cannot use it. No I/O.
 import type { Layout } from './keys.ts';
 
-/** The format of the data. A test opens the data of every release with it. */
-const DATA_VERSION = 5;
+/** The format of new data: like 6, and contents may be compressed. Older data gets it with the first trim of a partition. */
+export const DATA_VERSION = 7;
+/** The format of 0.2.0 and 0.3.0. Their data keeps it, so that they can work beside this version, and after it. */
+export const SHARED_VERSION = 5;
 /**
  * Format 2 has one meta hash for all partitions, and all records of idempotency keys in one slot. Such data keeps both, so
  * that old instances can work beside new ones.
  */
 const FORMER_VERSION = 2;
-/** Format 5 with entries that are only in the archive, which earlier releases would skip. The first trim sets it. */
+/** Format 5 with entries that are only in the archive, which earlier releases would skip. It is set before the first trim. */
 const TRIMMED_VERSION = 6;
-const VERSIONS = [FORMER_VERSION, DATA_VERSION, TRIMMED_VERSION];
+const VERSIONS = [FORMER_VERSION, SHARED_VERSION, TRIMMED_VERSION, DATA_VERSION];
 
 /** The fields of a hash that describes the data, as stored. */
 export type Meta = Readonly<Record<string, string>>;
 
-export const metaOf = ({ partitions, buckets, records }: Layout): Meta => ({
-  version: `${DATA_VERSION}`,
+export const metaOf = ({ partitions, buckets, records }: Layout, version = SHARED_VERSION): Meta => ({
+  version: `${version}`,
   partitions: `${partitions}`,
   buckets: `${buckets}`,
   ...(records === undefined ? {} : { records }),
 });
 
 export function isMetaOf(layout: Layout, meta: Meta): boolean {
-  const untrimmed: Meta = meta['version'] === `${TRIMMED_VERSION}` ? { ...meta, version: `${DATA_VERSION}` } : meta;
-  return Object.entries(metaOf(layout)).every(([name, value]) => untrimmed[name] === value);
+  const version = versionIn(meta);
+  if (version < SHARED_VERSION || !VERSIONS.includes(version)) return false;
+  return Object.entries(metaOf(layout, version)).every(([name, value]) => meta[name] === value);
 }
+
+/** 0 if the hash has none. */
+export const versionIn = (meta: Meta): number => Number(meta['version'] ?? 0);
 
 export const describe = ({ partitions, buckets }: Layout): string => `${partitions} partitions and ${buckets} buckets`;
 

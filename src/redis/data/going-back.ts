@@ -1,9 +1,9 @@
 // What an earlier release would expose or misread in the stored data.
 import { spaceOf } from '../../items/space.ts';
-import { describe } from './data-version.ts';
+import { describe, SHARED_VERSION, versionIn } from './data-version.ts';
 import { itemsKey, type Layout, metaKey } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
-import { type EntryFields, savedItem, sourceIn, type StreamEntry } from './stream-entry.ts';
+import { type EntryFields, readEntries, savedItem, sourceIn } from './stream-entry.ts';
 
 /** The release to return to, and the layout that its settings name. */
 export type EarlierRelease = { readonly version: string; readonly layout: Layout };
@@ -25,8 +25,8 @@ const OBSTACLES: readonly Obstacle[] = [
     since: '0.4.0',
     async find(shards) {
       const format = await highestFormat(shards);
-      return format > 5
-        ? `The data has format ${format}, because contents have moved to the archive, and it cannot read them there. ${RESTORE} that.`
+      return format > SHARED_VERSION
+        ? `The data has format ${format}, and it cannot read contents that are compressed or in the archive. Stay with this version, or restore a backup in an earlier format.`
         : null;
     },
   },
@@ -80,7 +80,7 @@ async function highestFormat(shards: Shards): Promise<number> {
   const metas = await readEach(shards, 'commands', allPartitions(shards.keyspace), (redis, partition) =>
     redis.hgetall(metaKey(shards.keyspace, partition)),
   );
-  return Math.max(...metas.map(({ version }) => Number(version ?? 0)));
+  return Math.max(...metas.map(versionIn));
 }
 
 /** Reads all logs, because nothing else records what their entries have. */
@@ -90,7 +90,7 @@ async function findEntry(shards: Shards, isWanted: (fields: EntryFields) => bool
     const key = itemsKey(shards.keyspace, partition);
     let start: string | null = '-';
     while (start !== null) {
-      const entries = (await pages.xrange(key, start, '+', 'COUNT', PAGE)) as StreamEntry[];
+      const entries = await readEntries(pages, key, start, '+', PAGE);
       const found = entries.find(([, fields]) => isWanted(fields));
       if (found !== undefined) return found[1];
       start = entries.length < PAGE ? null : `(${entries.at(-1)?.[0]}`;

@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { holdWrites } from '../connection/connect.ts';
 import { itemsKey } from './keys.ts';
 import type { Shards } from './shards.ts';
-import { positionOf, type RawEntry, type StreamEntry } from './stream-entry.ts';
+import { positionOf, rawEntry, type RawEntry, readEntry, type StoredEntry } from './stream-entry.ts';
 
 /** A stream id in the log of a partition. */
 export type LogPosition = { readonly partition: number; readonly id: string };
@@ -32,7 +32,7 @@ export type LogReader = {
   countAfter(redis: Redis, position: LogPosition): Promise<number>;
 };
 
-type Streams = [key: Buffer, entries: [id: Buffer, fields: Buffer[]][]][] | null;
+type Streams = [key: Buffer, entries: StoredEntry[]][] | null;
 
 /** Up to this number, entries are counted exactly. */
 const COUNTED = 16;
@@ -47,7 +47,7 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
     const reply = (await redis.callBuffer('XREAD', 'COUNT', count, ...block, ...streams)) as Streams;
     const found = new Map(reply?.map(([key, entries]) => [key.toString(), entries]));
     const pages = positions.map((position): LogPage => {
-      const entries = found.get(keyOf(position))?.map(([id, fields]) => [id.toString(), fields] as const) ?? [];
+      const entries = found.get(keyOf(position))?.map(rawEntry) ?? [];
       return { partition: position.partition, entries, isEnd: entries.length < count };
     });
     // After it has waited, Redis 7.0 returns only the log that ended the wait.
@@ -62,10 +62,9 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
       return (await Promise.all(positions.map((position) => read(redis, [position], count)))).flat();
     },
 
-    async at(redis, position) {
+    at(redis, position) {
       holdWrites(redis);
-      const [entry = null] = (await redis.xrange(keyOf(position), position.id, position.id)) as StreamEntry[];
-      return entry;
+      return readEntry(redis, keyOf(position), position.id);
     },
 
     async countAfter(redis, position) {
@@ -85,4 +84,4 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
   };
 }
 
-const timeOf = (entry: StreamEntry | undefined): number => positionOf(entry?.[0] ?? '0-0', 0).ms;
+const timeOf = (entry: [id: string, fields: unknown] | undefined): number => positionOf(entry?.[0] ?? '0-0', 0).ms;

@@ -4,7 +4,16 @@ import { allPartitions, type Shards } from './shards.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
 import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import type { DataLoss } from './data-loss.ts';
-import { decideLayout, describe, isMetaOf, type Meta, metaOf } from './data-version.ts';
+import {
+  DATA_VERSION,
+  decideLayout,
+  describe,
+  isMetaOf,
+  type Meta,
+  metaOf,
+  SHARED_VERSION,
+  versionIn,
+} from './data-version.ts';
 import {
   IMPORTING,
   type Layout,
@@ -35,6 +44,8 @@ export class StoredData {
   readonly #options: StoredDataOptions;
   /** The connections that `problemAt` has checked. After a reconnect, the same address could have other data. */
   readonly #checked = new WeakSet<object>();
+  /** The format of each partition, as it was last read or written. */
+  readonly #versions = new Map<number, number>();
   /** When `ops/redis/backup.sh` last made a backup, in seconds since 1970; 0 if it is not known. */
   lastBackup = 0;
 
@@ -58,6 +69,7 @@ export class StoredData {
     const { layout } = keyspace;
     const found = await this.#readAll();
     this.lastBackup = Math.max(0, ...found.map(({ meta }) => Number(meta['backup'] ?? 0)));
+    for (const { partition, meta } of found) this.#noteVersion(partition, meta);
     if (layout !== null && found.every(({ meta }) => isMetaOf(layout, meta))) return null;
     const metas = found.map(({ meta }) => meta);
     const decided = decideLayout(metas, await this.#readFormer(metas));
@@ -68,8 +80,9 @@ export class StoredData {
       return `the data in Redis was replaced, and now has ${describe(decided)} instead of ${describe(layout)}: start again`;
     }
     const current = decided ?? layout ?? (await this.#createLayout(found));
+    const version = Math.max(SHARED_VERSION, ...this.#versions.values());
     const missing = found.filter(({ partition, meta }) => partition < current.partitions && !isMetaOf(current, meta));
-    const written = await Promise.all(missing.map(({ partition }) => this.#write(partition, current)));
+    const written = await Promise.all(missing.map(({ partition }) => this.#write(partition, current, version)));
     if (!written.every((meta) => isMetaOf(current, meta))) throw new Error('TRYAGAIN another layout was written');
     if (layout === null) this.#noticeDifference(current);
     keyspace.layout = current;
@@ -83,6 +96,9 @@ export class StoredData {
     try {
       const meta = await redis.hgetall(metaKey(keyspace, partition));
       if (!isMetaOf(keyspace, meta)) return 'setup';
+      // An older backup may have been restored. The next check reads the other partitions again.
+      if (versionIn(meta) < (this.#versions.get(partition) ?? 0)) this.#versions.clear();
+      this.#noteVersion(partition, meta);
     } catch (error) {
       return reasonOf(error as Error);
     }
@@ -93,6 +109,9 @@ export class StoredData {
 
   /** Whether `problemAt` has found no problem since this client was connected. */
   isCheckedAt = ({ stream }: Redis): boolean => this.#checked.has(stream);
+
+  /** Whether no earlier release can read this partition any more. */
+  mayCompress = (partition: number): boolean => this.#versions.get(partition) === DATA_VERSION;
 
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {
@@ -159,13 +178,21 @@ export class StoredData {
     }
     await this.#noticeOthers();
     // All instances use what the first one writes here.
-    const { partitions, buckets } = await this.#write(0, whenEmpty);
+    const { partitions, buckets } = await this.#write(0, whenEmpty, DATA_VERSION);
     return { partitions: Number(partitions), buckets: Number(buckets) };
   }
 
-  #write(partition: number, layout: Layout): Promise<Meta> {
+  async #write(partition: number, layout: Layout, version: number): Promise<Meta> {
     const { shards, keyspace } = this.#options;
-    return addToMeta(shards.shardOf(partition).commands, metaKey(keyspace, partition), metaOf(layout));
+    const { commands } = shards.shardOf(partition);
+    const meta = await addToMeta(commands, metaKey(keyspace, partition), metaOf(layout, version));
+    this.#noteVersion(partition, meta);
+    return meta;
+  }
+
+  /** If the data has vanished, its format is remembered. */
+  #noteVersion(partition: number, meta: Meta): void {
+    if (versionIn(meta) > 0) this.#versions.set(partition, versionIn(meta));
   }
 
   #noticeDifference(layout: Layout): void {

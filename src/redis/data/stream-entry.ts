@@ -10,6 +10,7 @@ import {
 } from '../../items/content.ts';
 import { type Item, itemAt, type ItemPosition } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
+import { decompressed } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
@@ -18,11 +19,36 @@ import { allPartitions, readEach, type Shards } from './shards.ts';
  * there are any or if `o` follows. `o` is the original request of a webhook. Earlier releases read only the first three.
  */
 export type EntryFields = readonly string[];
-/** An entry as XRANGE returns it. */
+/** An entry as Redis has it, so its content may be compressed. */
+export type StoredEntry = readonly [id: Buffer, fields: readonly Buffer[]];
+/** An entry as text. */
 export type StreamEntry = [id: string, fields: EntryFields];
 /** The same with fields that may still be bytes, so that a content can go out without being decoded. */
 export type RawEntry = readonly [id: string, fields: RawFields];
 type RawFields = readonly (string | Buffer)[];
+
+const plainFields = (stored: StoredEntry[1]): Buffer[] =>
+  stored.map((field, i) => (i === 1 ? decompressed(field) : field));
+
+export const textFields = (stored: StoredEntry[1]): EntryFields => plainFields(stored).map((field) => field.toString());
+export const textEntry = ([id, fields]: StoredEntry): StreamEntry => [id.toString(), textFields(fields)];
+export const rawEntry = ([id, fields]: StoredEntry): RawEntry => [id.toString(), plainFields(fields)];
+
+/** Up to `count` entries between the bounds of XRANGE. Throws the errors of ioredis. */
+export async function readEntries(
+  redis: Redis,
+  log: string,
+  first: string,
+  last: string,
+  count: number,
+): Promise<StreamEntry[]> {
+  return (await redis.xrangeBuffer(log, first, last, 'COUNT', count)).map(textEntry);
+}
+
+/** Null if the log does not have it. Throws the errors of ioredis. */
+export async function readEntry(redis: Redis, log: string, id: string): Promise<StreamEntry | null> {
+  return (await readEntries(redis, log, id, id, 1))[0] ?? null;
+}
 
 /** The kind of a content as one byte. */
 export const kindCode = ({ kind }: Content): string => (kind === 'json' ? 'j' : 's');

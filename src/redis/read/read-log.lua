@@ -17,11 +17,14 @@
 local items = KEYS[1]
 local order, first, last, count, maxBytes = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
+-- The bytes that a content has for a reader, see compression.ts.
+local function sizeOf(content) return content:byte(1) == 255 and struct.unpack('>I4', content, 2) or #content end
+
 local entries = redis.call(order == 'asc' and 'XRANGE' or 'XREVRANGE', items, first, last, 'COUNT', count)
 local reply = { #entries < tonumber(count) and 1 or 0 }
 local bytes = 0
 for i, entry in ipairs(entries) do
-  bytes = bytes + #entry[2][2]
+  bytes = bytes + sizeOf(entry[2][2])
   if bytes > tonumber(maxBytes) then
     if i == 1 then reply[2] = { entry[1] } end
     if i > 1 or #entries > 1 then reply[1] = 0 end

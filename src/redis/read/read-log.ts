@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import type { ListOrder } from '../../items/ports.ts';
 import { itemsKey, type Keyspace } from '../data/keys.ts';
 import type { LogPosition } from '../data/log-reader.ts';
-import type { StreamEntry } from '../data/stream-entry.ts';
+import { readEntry, type StoredEntry, type StreamEntry, textEntry } from '../data/stream-entry.ts';
 
 const SCRIPT = readFileSync(new URL('read-log.lua', import.meta.url), 'utf8');
 
@@ -36,21 +36,22 @@ export type Logs = {
 
 /** Reads what is in Redis. */
 export const redisLogs = (keyspace: Keyspace): Logs => ({
-  part: (redis, range) => readLog(redis, keyspace, range),
-  async at(redis, { partition, id }) {
-    const [entry = null] = (await redis.xrange(itemsKey(keyspace, partition), id, id)) as StreamEntry[];
-    return entry;
+  async part(redis, range) {
+    const { entries, isLast } = await readStored(redis, keyspace, range);
+    return { entries: entries.map((entry) => (entry.length === 2 ? textEntry(entry) : [entry[0].toString()])), isLast };
   },
+  at: (redis, { partition, id }) => readEntry(redis, itemsKey(keyspace, partition), id),
 });
 
-/** Reads a part of a range. Throws the errors of ioredis. */
-async function readLog(
+/** A `LogPart` as Redis has it. Throws the errors of ioredis. */
+export async function readStored(
   redis: Redis,
   keyspace: Keyspace,
   { partition, order, first, last, count, maxBytes }: LogRange,
-): Promise<LogPart> {
-  const reply = await redis.eval(SCRIPT, 1, itemsKey(keyspace, partition), order, first, last, count, maxBytes);
-  const [isLast, ...entries] = reply as [number, ...ReadEntry[]];
+) {
+  const log = itemsKey(keyspace, partition);
+  const reply = await redis.callBuffer('EVAL', SCRIPT, 1, log, order, first, last, count, maxBytes);
+  const [isLast, ...entries] = reply as [number, ...(StoredEntry | readonly [id: Buffer])[]];
   return { entries, isLast: isLast === 1 };
 }
 

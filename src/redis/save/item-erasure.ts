@@ -21,7 +21,7 @@ import {
   partitionLockKey,
   placeOf,
 } from '../data/keys.ts';
-import { isBefore, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
+import { isBefore, readEntry, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
 import type { Shards } from '../data/shards.ts';
 
@@ -123,8 +123,8 @@ export class RedisItemErasure {
     const { partition, ms, seq } = position;
     const at = shards.shardOf(partition).commits;
     const id = `${ms}-${seq}`;
-    const [entry] = (await at.redis.xrange(itemsKey(shards.keyspace, partition), id, id)) as StreamEntry[];
-    if (entry === undefined) {
+    const entry = await readEntry(at.redis, itemsKey(shards.keyspace, partition), id);
+    if (entry === null) {
       const identity = await this.#findRemoved(at.redis, position);
       return { at, identity, isForeign: identity !== null && !isMarkedFor(identity.hex, ofSpace) };
     }

@@ -15,7 +15,7 @@
 --   3 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
 --   4 batch          the short values of all items, packed, because one argument for each took longer than the rest of the script
 -- then two for each item. They are not packed, because Lua reads every byte of a string again when it unpacks it:
---   content  the text
+--   content  the text, as it is stored
 --   request  JSON of the original request of a webhook; otherwise empty
 -- then:
 --   isFull   1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
@@ -131,6 +131,9 @@ local function isReused(record, digest)
   return false
 end
 
+-- The bytes that a content has for a reader, see compression.ts.
+local function sizeOf(content) return content:byte(1) == 255 and struct.unpack('>I4', content, 2) or #content end
+
 -- Whether the entry of this item may have left the log: it has expired, or is stored elsewhere.
 local function hasLeft(id, counts)
   for _, newest in ipairs(redis.call('HMGET', counts, 'expired', 'trimmed')) do
@@ -176,7 +179,7 @@ local function decideNext(content, request)
     savedKind, source, creator = fields[4]:match(META)
     if savedKind ~= kind or fields[2] ~= content or (fields[6] or '') ~= details or (fields[8] or '') ~= request then
       original = fields
-      local bytes = #fields[2] + #(fields[8] or '')
+      local bytes = sizeOf(fields[2]) + #(fields[8] or '')
       returned = returned + bytes
       if returned > MAX_RETURNED and returned > bytes then return undecided(claims, 'postponed') end
     end

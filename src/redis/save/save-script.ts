@@ -1,7 +1,9 @@
 // The arguments and replies of save-items.lua. Only this file knows them.
 import { readFileSync } from 'node:fs';
+import type { NewItem } from '../../items/content.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
+import { compressed } from '../data/compression.ts';
 import {
   countsKey,
   keyLine,
@@ -20,6 +22,7 @@ import {
   originalText,
   positionOf,
   savedItem,
+  textFields,
 } from '../data/stream-entry.ts';
 import { ByteWriter } from './byte-writer.ts';
 
@@ -34,24 +37,16 @@ export type LockedCommand = { readonly command: SaveCommand; readonly lockKey: s
 /** What the script decided about an item, or why it could not. */
 export type Decision = Verdict | { readonly kind: 'unlocked' } | { readonly kind: 'moved'; readonly error: Error };
 
-export type SaveReply =
-  | string
-  | [
-      kind: 'saved' | 'duplicate',
-      id: string,
-      source: string,
-      token: string,
-      reused: string[],
-      unrecorded?: string[],
-      fields?: EntryFields,
-    ]
-  | ['unlocked' | 'key_reused' | 'full' | 'postponed']
-  | ['damaged', id: string]
-  | ['moved', error: string];
+/** The reply for one item: the id of a new one, or else a kind and its values. */
+export type SaveReply = Buffer | [kind: Buffer, ...values: unknown[]];
+
+/** The values of the kinds `saved` and `duplicate`. */
+type Found = [id: Buffer, source: Buffer, token: Buffer, reused: Buffer[], unrecorded?: Buffer[], fields?: Buffer[]];
 
 export function saveCall(
   commands: readonly LockedCommand[],
   { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
+  mayCompress: (partition: number) => boolean,
 ): ScriptCall {
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
@@ -76,7 +71,8 @@ export function saveCall(
       // In a cluster, another script has checked the idempotency keys.
       batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
     }
-    texts.push(item.content.bytes ?? item.content.text, originalText(item.original));
+    const { content, original } = item;
+    texts.push(mayCompress(partition) ? compressed(content) : (content.bytes ?? content.text), originalText(original));
   }
   const keysOf = (partition: number): string =>
     keyLine([
@@ -85,32 +81,46 @@ export function saveCall(
     ]);
   const clock = isCluster ? '' : countsKey(keyspace, 0);
   const ttl = String(IDEMPOTENCY_KEY_TTL_SECONDS);
-  return { keys: [], args: [ttl, partitions.map(keysOf).join('\n'), clock, batch.bytes, ...texts] };
+  return { keys: [], args: [ttl, partitions.map(keysOf).join('\n'), clock, batch.bytes, ...texts], wantsBytes: true };
 }
 
 export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, partition: number): Decision {
-  if (typeof reply === 'string') {
+  if (Buffer.isBuffer(reply)) {
     const [first] = claims;
     if (first === undefined) throw new Error('an item was saved without a claim');
     const { source, token } = first;
-    return { kind: 'saved', position: positionOf(reply, partition), item, source, token, reused: [], unrecorded: [] };
+    const position = positionOf(reply.toString(), partition);
+    return { kind: 'saved', position, item, source, token, reused: [], unrecorded: [] };
   }
-  switch (reply[0]) {
+  const [name, ...values] = reply;
+  const kind = name.toString();
+  switch (kind) {
     case 'saved':
     case 'duplicate': {
-      const [kind, id, source, token, reused, unrecorded = [], fields] = reply;
-      const stored = fields === undefined ? item : hasExpired(fields) ? null : savedItem(fields);
-      return { kind, position: positionOf(id, partition), item: stored, source, token, reused, unrecorded };
+      const [id, source, token, reused, unrecorded = [], fields] = values as Found;
+      return {
+        kind,
+        position: positionOf(id.toString(), partition),
+        item: fields === undefined ? item : itemIn(textFields(fields)),
+        source: source.toString(),
+        token: token.toString(),
+        reused: reused.map(String),
+        unrecorded: unrecorded.map(String),
+      };
     }
     case 'unlocked':
     case 'key_reused':
     case 'full':
-      return { kind: reply[0] };
+      return { kind };
     case 'postponed':
       return { kind: 'busy' };
     case 'damaged':
-      return { kind: 'damaged', position: positionOf(reply[1], partition) };
+      return { kind, position: positionOf(String(values[0]), partition) };
     case 'moved':
-      return { kind: 'moved', error: new Error(reply[1]) };
+      return { kind, error: new Error(String(values[0])) };
+    default:
+      throw new Error(`the save script replied "${kind}"`);
   }
 }
+
+const itemIn = (fields: EntryFields): NewItem | null => (hasExpired(fields) ? null : savedItem(fields));

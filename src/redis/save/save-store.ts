@@ -34,7 +34,7 @@ const LOCK_TTL_MS = 1_500;
 
 type SaveStoreDeps = StoreHooks & {
   readonly shards: Shards;
-  readonly data: Pick<StoredData, 'isCheckedAt' | 'problemAt'>;
+  readonly data: Pick<StoredData, 'isCheckedAt' | 'problemAt' | 'mayCompress'>;
   readonly observer: AckObserver & LockObserver;
 };
 
@@ -101,13 +101,13 @@ export class RedisSaveStore implements SaveStore {
 
   /** Also sends the items whose lock we did not get: if they are duplicates, they need none. */
   async #save(at: ConfirmingConnection, commands: readonly SaveCommand[], locks: Locks): Promise<Verdict[]> {
-    const { shards, observer, probe } = this.#deps;
+    const { shards, data, observer, probe } = this.#deps;
     const locked = commands.map((command): LockedCommand => {
       const lockKey = contentLockKey(shards.keyspace, command.identity);
       const result = locks.get(lockKey);
       return { command, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
     });
-    const result = await this.#script.run(at, saveCall(locked, shards));
+    const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));
     if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
     await probe?.('after-acknowledgement');
 

@@ -26,7 +26,7 @@ describe('the layout', () => {
 
 describe('is refused', () => {
   test.each<[string, readonly Meta[], Meta, RegExp]>([
-    ['a newer format', [{ ...metaOf(DEFAULT), version: '7' }], {}, /has format 7, .*: start the newer version/],
+    ['a newer format', [{ ...metaOf(DEFAULT), version: '8' }], {}, /has format 8, .*: start the newer version/],
     ['a format without a release', [{ ...metaOf(DEFAULT), version: '4' }], {}, /has format 4, .*: export the items/],
     ['such a one before there were partitions', [], { ...FORMER, version: '1' }, /has format 1, .*: export the items/],
     [

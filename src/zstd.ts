@@ -18,6 +18,18 @@ export function compress(bytes: Buffer): Buffer {
   return zlib.zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length });
 }
 
+const FAST_LEVEL = 1;
+const FAST_PARAMS = portable === null ? { [zlib.constants.ZSTD_c_compressionLevel]: FAST_LEVEL } : {};
+/** Most results fit, and Node takes a buffer of this size from its pool. */
+const FAST_CHUNK_BYTES = 4_000;
+
+/** For one content on the way of a save. Without a checksum. */
+export function compressFast(bytes: Buffer): Buffer {
+  if (portable !== null) return Buffer.from(portable.compress(bytes, FAST_LEVEL));
+  const chunkSize = Math.max(FAST_CHUNK_BYTES, bytes.length >> 2);
+  return zlib.zstdCompressSync(bytes, { params: FAST_PARAMS, pledgedSrcSize: bytes.length, chunkSize });
+}
+
 /** Check the frame before, and the size afterwards: Node returns the beginning of a frame that is cut off, without an error. */
 export function decompress(frame: Buffer, size: number): Buffer {
   if (portable !== null) return Buffer.from(portable.decompress(frame));

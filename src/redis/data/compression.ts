@@ -1,0 +1,35 @@
+// Contents in the log, compressed or not. Three nodes then receive, keep and write a quarter of a real event.
+import type { Content } from '../../items/content.ts';
+import { compressFast, decompress } from '../../zstd.ts';
+
+/**
+ * A compressed content is this byte, which UTF-8 never has, then its size in four bytes, big-endian, then a zstd frame.
+ * read-log.lua and save-items.lua read the size, to limit their replies.
+ */
+const MARK = 0xff;
+const HEAD_BYTES = 5;
+/** Below this, the call costs more than Redis saves. */
+const MIN_BYTES = 1_024;
+
+/** The content as it is stored in data that allows compression. */
+export function compressed(content: Content): string | Buffer {
+  if (content.bytes === undefined && content.text.length < MIN_BYTES) return content.text;
+  const plain = content.bytes ?? Buffer.from(content.text);
+  if (plain.length < MIN_BYTES) return plain;
+  const frame = compressFast(plain);
+  if (HEAD_BYTES + frame.length >= plain.length) return plain;
+  const stored = Buffer.allocUnsafe(HEAD_BYTES + frame.length);
+  stored[0] = MARK;
+  stored.writeUInt32BE(plain.length, 1);
+  frame.copy(stored, HEAD_BYTES);
+  return stored;
+}
+
+/** The text of a stored content in UTF-8. Throws if it is damaged. */
+export function decompressed(stored: Buffer): Buffer {
+  if (stored[0] !== MARK) return stored;
+  const size = stored.readUInt32BE(1);
+  const plain = decompress(stored.subarray(HEAD_BYTES), size);
+  if (plain.length !== size) throw new Error(`a content in the log has ${plain.length} bytes instead of ${size}`);
+  return plain;
+}

@@ -1,0 +1,42 @@
+import { randomBytes } from 'node:crypto';
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { EncodedContent } from '../../../../src/items/content.ts';
+import { compressed, decompressed } from '../../../../src/redis/data/compression.ts';
+import { event } from '../../../../stack/events.ts';
+
+const storedOf = (text: string): Buffer => Buffer.from(compressed({ kind: 'string', text }));
+
+test('every text comes back, and never takes more room', () => {
+  const repeated = fc
+    .tuple(fc.string({ unit: 'binary', maxLength: 40 }), fc.nat(300))
+    .map(([text, times]) => text.repeat(times));
+  fc.assert(
+    fc.property(repeated, (text) => {
+      const stored = storedOf(text);
+      expect(decompressed(stored).toString()).toBe(text);
+      expect(stored.length).toBeLessThanOrEqual(Buffer.byteLength(text));
+    }),
+    { seed: 1 },
+  );
+});
+
+test('real events take less than half, as text or as bytes', () => {
+  const bodies = Array.from({ length: 100 }, (_, n) => event(n).body);
+  const stored = bodies.map((body) => Buffer.from(compressed(new EncodedContent('json', Buffer.from(body)))));
+  expect(stored.map((bytes) => decompressed(bytes).toString())).toEqual(bodies);
+  expect(Buffer.concat(stored).length).toBeLessThan(bodies.join('').length / 2);
+});
+
+test('a small content stays as it is', () => {
+  expect(storedOf('a'.repeat(1_023)).toString()).toBe('a'.repeat(1_023));
+});
+
+test('a content that is cut off, or has another size than it says, is an error', () => {
+  const stored = storedOf(randomBytes(200_000).toString('hex'));
+  expect(() => decompressed(stored.subarray(0, -100))).toThrow(/instead of|end of file/);
+  for (const size of [1_000, 500_000]) {
+    stored.writeUInt32BE(size, 1);
+    expect(() => decompressed(stored)).toThrow(/instead of|larger than/);
+  }
+});
