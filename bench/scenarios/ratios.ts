@@ -35,9 +35,13 @@ export const saves: Scenario = {
 };
 
 async function measureSaves({ workshop, times, say }: ScenarioContext, peers: readonly Candidate[]): Promise<Figure[]> {
-  const stack = await startForEvents(workshop, 'ours');
+  // Like each peer, an instance does one kind of work.
+  const [stack, forContents] = await Promise.all([
+    startForEvents(workshop, 'ours'),
+    startForEvents(workshop, 'content'),
+  ]);
   const ours = instanceOf(stack);
-  const byContent: Candidate = { ...ours, name: 'content', work: { kind: 'event' } };
+  const byContent: Candidate = { ...instanceOf(forContents, 'content'), work: { kind: 'event' } };
   const proxied: Candidate = { name: 'nginx', url: stack.url, pids: { ...ours.pids, nginx: pidsOf([stack.nginx]) } };
   const measure = async (what: string, shape: Shape, candidates: readonly Candidate[]) => {
     say(what);
@@ -45,6 +49,7 @@ async function measureSaves({ workshop, times, say }: ScenarioContext, peers: re
   };
   const postgres = peers.filter(({ name }) => name === 'postgres');
   const many = await measure('webhooks', WEBHOOKS, [ours, byContent, proxied, ...peers]);
+  await forContents.stop();
   const single = await measure('one webhook at a time', { ...WEBHOOKS, connections: 1 }, [ours, ...postgres]);
   const small = await measure('small items', SMALL_ITEMS, [ours, ...postgres]);
   await stack.stop();
