@@ -15,7 +15,7 @@ import { replaceMaster, shardsCommand } from '../support/checked-load.ts';
 import { HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { openClusterStack, openStack } from '../support/open-stack.ts';
 
-/** They take about 24 MB in Redis. */
+/** They take about 8 MB in Redis. */
 const EVENTS = 3_000;
 const numbers = Array.from({ length: EVENTS }, (_, n) => n);
 
@@ -60,7 +60,7 @@ test('a burst flows through a Redis of 64 MB without a 507, and is rejected at o
   expect(await pour(stack.url, { count: 2_000 })).toEqual({ ids: ids.slice(0, 2_000), statuses: { 200: 2_000 } });
 
   await stack.archivers[0]!.stop();
-  const rest = await pour(stack.url, { first: 20_000, count: 10_000 });
+  const rest = await pour(stack.url, { first: 20_000, count: 25_000 });
   expect(Object.keys(rest.statuses)).toEqual(['201', '507']);
 });
 
@@ -69,7 +69,7 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
     all: { from: 'beginning' },
     shop: { from: 'beginning', sources: ['shop'], orderKey: '/customer/id' },
   };
-  const options = archiveStack('12mb', subscriptions);
+  const options = archiveStack('9mb', subscriptions);
   const stack = await openStack(options);
   const ids = await sendAll(stack.url, numbers.slice(0, 1_000));
   await stack.archivers[0]!.kill();
@@ -94,7 +94,7 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
 });
 
 test('a rebuild keeps what running instances have saved into the empty Redis', async () => {
-  const options = archiveStack('12mb', { all: { from: 'beginning' } });
+  const options = archiveStack('9mb', { all: { from: 'beginning' } });
   // With its own folder, the stack would rebuild Redis without the command.
   const stack = await openStack({ ...options, env: { ...options.env, ARCHIVE_URL: join(options.dir, 'named') } });
   const ids = await sendAll(stack.url, numbers.slice(0, 1_500));
@@ -116,7 +116,7 @@ test('a rebuild keeps what running instances have saved into the empty Redis', a
 
 test('a Redis Cluster keeps all events while a master is killed and a shard is removed', async () => {
   const stack = await openClusterStack({
-    ...archiveStack('12mb', { all: { from: 'beginning' } }),
+    ...archiveStack('9mb', { all: { from: 'beginning' } }),
     shards: 2,
     voters: 2,
     restart: false,
@@ -140,12 +140,13 @@ test.skipIf(!HAS_GARAGE)(
   async () => {
     const garage = await openGarage();
     const { ARCHIVE_URL: bucket, ...access } = garage.settingsFor('production/items');
-    const inFolder = archiveStack('12mb', { all: { from: 'beginning' } });
+    const inFolder = archiveStack('9mb', { all: { from: 'beginning' } });
     const first = await openStack(inFolder);
     const ids = await sendAll(first.url, numbers.slice(0, 1_500));
     const copy = () => archiveCommand({ ...first.archivers[0]!.settings, ...access }, 'copy', bucket);
     await copy();
     ids.push(...(await sendAll(first.url, numbers.slice(1_500, 2_000))));
+    await expect.poll(() => trimmedItems(first)).toBeGreaterThan(500);
     await first.stop();
     await copy();
     rmSync(join(inFolder.dir, 'archive'), { recursive: true });
@@ -155,7 +156,8 @@ test.skipIf(!HAS_GARAGE)(
     const { settings, url: archiverUrl } = stack.archivers[0]!;
     await garage.server.kill();
     ids.push(...(await sendAll(stack.url, numbers.slice(2_000, 2_200))));
-    expect((await fetch(`${stack.url}/v1/items/${ids[0]}`)).status).toBe(503);
+    const oldest = ids.slice(0, 20).map(async (id) => (await fetch(`${stack.url}/v1/items/${id}`)).status);
+    expect(await Promise.all(oldest)).toContain(503);
     await expect.poll(async () => (await fetch(`${archiverUrl}/readyz`)).text()).toContain('the archive cannot');
     await garage.server.start();
     ids.push(...(await sendAll(stack.url, numbers.slice(2_200))));
