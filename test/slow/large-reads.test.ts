@@ -1,5 +1,5 @@
 // Many parallel reads of the largest items keep the connection, and other requests are served.
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { FeedEvent } from '../../src/items/ports.ts';
 import { numbered, read, saveAll, withReader } from '../support/feed-reading.ts';
@@ -10,7 +10,8 @@ const COUNT = 160;
 const redis = await ownRedisSet({ downAfterMs: 60_000 });
 const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 16, buckets: 8 };
 const store = await openTestStore({ access: accessTo(redis.sentinels), keyspace });
-const texts = numbered('large', COUNT).map((text) => text.padEnd(65_536, 'x'));
+// Random, so that they stay large in Redis.
+const texts = numbered('large', COUNT).map((text) => text.padEnd(65_536, randomBytes(49_152).toString('base64')));
 for (let n = 0; n < texts.length; n += 20) await saveAll(store, ...texts.slice(n, n + 20));
 
 test('many concurrent listings keep the connection, and delay no save', async () => {
