@@ -7,14 +7,17 @@ import type { UpFiles } from './up-files.ts';
 /** The file of API keys that is in use. The status page then has a port of its own. */
 type Keys = { readonly keyFile: string; readonly statusUrl: string };
 
+/** The shop of `npm run demo` needs sources and subscriptions of its own, and the installed package has no scripts. */
+export const takesDemo = (hasKeys: boolean, { notWritten }: UpFiles): boolean =>
+  IS_CHECKOUT && !hasKeys && notWritten.length === 2;
+
 /** Example requests. */
 export function whatToTry(url: string, keys: Keys | null, files: UpFiles): string {
   const curl = keys === null ? 'curl' : 'curl -H "authorization: Bearer $ITEMS_API_KEY"';
   const needsKey =
     keys === null ? '' : `Requests need one of the API keys in ${keys.keyFile}. Put it into ITEMS_API_KEY.\n\n`;
   const post = `${curl} -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
-  // The installed package has no scripts.
-  const demo = IS_CHECKOUT
+  const demo = takesDemo(keys !== null, files)
     ? `\n\n  # Fill the console with a shop's day, failures included.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
   return `The console is at ${url}

@@ -3,7 +3,6 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IS_CHECKOUT } from '../src/access/command-name.ts';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
@@ -14,7 +13,7 @@ import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
 import { startClusterStack, startStack } from './stack.ts';
-import { whatToKill, whatToTry } from './story.ts';
+import { takesDemo, whatToKill, whatToTry } from './story.ts';
 import { upFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
 
@@ -89,9 +88,8 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     };
     await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
     saveArchiverSettings(dir, stack.archivers[0]?.settings ?? {});
-    const takesDemo = IS_CHECKOUT && !hasKeys && files.notWritten.length === 2;
     using cleanup = new DisposableStack();
-    if (takesDemo) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
+    if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);
     const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null, files);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);

@@ -19,6 +19,7 @@ test('without files of your own, there are examples', () => {
   const { story, findings } = start({ 'source.json': '{}' });
   expect(story).toContain(`curl -i ${URL}/v1/sources/demo`);
   expect(story).toContain(`curl ${URL}/v1/subscriptions/demo/pull`);
+  expect(story).toContain('npm run demo');
   expect(story).toContain('create sources.json and subscriptions.json');
   expect(findings).toEqual([expect.stringContaining('source.json: warning: this file is not read')]);
 });
@@ -31,7 +32,7 @@ test('with your own, it has their addresses and no example', () => {
   });
   expect(story).toMatch(new RegExp(`payments +${URL}/v1/sources/payments`));
   expect(story).toMatch(new RegExp(`billing +${URL}/v1/subscriptions/billing/pull\\n +crm +is pushed`));
-  expect(story).not.toMatch(/\/demo|create /);
+  expect(story).not.toMatch(/demo|create /);
   // A push without its secret stops nothing else.
   expect(findings).toEqual([expect.stringContaining('there is no file')]);
 });
