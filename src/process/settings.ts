@@ -76,7 +76,7 @@ export const settingsSchema = z.object({
   METRICS_PORT: integer(0, 65_535)
     .optional()
     .describe(
-      'Separate port for /metrics, /status, /livez and /readyz. Unset: PORT, but /status only without API keys.',
+      'Separate port for /metrics, /status, /livez and /readyz. Unset: they are on PORT, and /status is off once there are API keys.',
     ),
   METRICS_TARGETS: list(metricsTarget)
     .optional()
@@ -95,7 +95,7 @@ export const settingsSchema = z.object({
   REDIS_CLUSTER: list(address)
     .optional()
     .describe(
-      'Nodes of a Redis Cluster, likewise. Together with REDIS_SENTINELS only to move items, see docs/cluster.md.',
+      'Nodes of a Redis Cluster as host:port,… Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/cluster.md.',
     ),
   REDIS_MASTER_NAME: nonEmpty.max(100).default('items').describe('Name of the master in the Sentinels.'),
   REDIS_KEY_PREFIX: z
@@ -125,15 +125,17 @@ export const settingsSchema = z.object({
     .enum(['memory', 'disk'])
     .default('memory')
     .describe(
-      '`disk` also survives a power cut of all machines. Give it to the keepers, too. It needs Redis 7.2 or Valkey 8.',
+      'With `disk`, a save waits for the disks, and so survives a power cut of all machines. Set it for the keepers and the archiver, too. It needs Redis 7.2 or Valkey 8.',
     ),
   LOCK_WAIT_MS: integerOr(2_000, 0, 60_000).describe(
-    'How long to wait for an item that another instance saves, before the 409.',
+    'How long a request waits while another instance saves the same item. Then it gets 409 `save-in-progress`.',
   ),
-  SAVE_DEADLINE_MS: integerOr(12_000, 100, 300_000).describe('Time limit of saves and reads, before the 503.'),
-  MAX_PENDING_SAVES: integerOr(10_000, 1, 1_000_000).describe('Limit of waiting saves. Others get 503.'),
+  SAVE_DEADLINE_MS: integerOr(12_000, 100, 300_000).describe('A save or read that takes longer gets 503.'),
+  MAX_PENDING_SAVES: integerOr(10_000, 1, 1_000_000).describe(
+    'Most saves that can wait in one instance. Further ones get 503.',
+  ),
   MAX_CONTENT_BYTES: integerOr(1_048_576, 1_024, 4_194_304).describe(
-    'Largest content in UTF-8. A request has up to 8 MiB.',
+    'Largest content, in bytes of UTF-8. It can be raised to 4 MiB. A whole request has up to 8 MiB.',
   ),
   MAX_CONTENT_LEVELS: integerOr(96, 1, 1_000_000).describe(
     'Most levels of objects and arrays in a content for `/v1/items`. With more, the JSON parsers of some consumers fail on whole pages.',
@@ -150,7 +152,7 @@ export const settingsSchema = z.object({
   ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
   ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
-    'Limit of feed consumers of an instance. One client can have all, and gives up a quarter when others connect.',
+    'Most open feeds at one instance. One client can have them all, but loses up to a quarter when other clients connect.',
   ),
   FORMER_METRICS: z
     .enum(['on'])
@@ -160,13 +162,19 @@ export const settingsSchema = z.object({
   RATE_LIMIT_PER_SECOND: integer(1, 1_000_000)
     .optional()
     .describe('Limit of requests and items per second, from one client (or address) to one instance.'),
-  RATE_LIMIT_BURST: integer(1, 10_000_000).optional().describe('The same at once. Unset: twice as many.'),
+  RATE_LIMIT_BURST: integer(1, 10_000_000)
+    .optional()
+    .describe(
+      'How many requests and items a client can send at once after a pause. Unset: twice RATE_LIMIT_PER_SECOND.',
+    ),
   MAX_REQUESTS_PER_CLIENT: integer(1, 100_000)
     .optional()
     .describe('Limit of concurrent requests from one client to one instance.'),
-  PARTITIONS: integerOr(12, 1, MAX_PARTITIONS).describe('Number of logs for an empty Redis. Data keeps its own.'),
+  PARTITIONS: integerOr(12, 1, MAX_PARTITIONS).describe(
+    'Number of logs over which items are spread. It applies only to an empty Redis; existing data keeps its number.',
+  ),
   INDEX_BUCKETS: integerOr(4_096, 1, 65_536).describe(
-    'Number of index hashes per partition for an empty Redis. Data keeps its own.',
+    'Number of index hashes in each partition, see docs/scaling.md. It also applies only to an empty Redis.',
   ),
   TRUST_PROXY: list(nonEmpty.max(64))
     .optional()
@@ -190,7 +198,13 @@ export const settingsSchema = z.object({
   API_KEYS_FILE: nonEmpty.optional().describe('File of API keys, see `npm run key`. Unset: requests need no key.'),
   SOURCES_FILE: nonEmpty.optional().describe('File of webhook sources, see docs/webhooks.md.'),
   SUBSCRIPTIONS_FILE: nonEmpty.optional().describe('File of subscriptions, see docs/subscriptions.md.'),
-  PUSH_KEY: z.string().min(32, 'must have at least 32 characters').optional().describe('Key of the push workers.'),
+  PUSH_KEY: z
+    .string()
+    .min(32, 'must have at least 32 characters')
+    .optional()
+    .describe(
+      'Key with which the push workers log in to the instances. Both need the same, of at least 32 characters.',
+    ),
   AUTH: z
     .enum(['off'])
     .optional()
@@ -198,7 +212,9 @@ export const settingsSchema = z.object({
   PUBLISH: z
     .union([z.ipv4(), z.ipv6()], 'must be an IP address')
     .optional()
-    .describe('Address that a proxy or container publishes. Other than loopback, it needs API keys. Unset: HOST.'),
+    .describe(
+      'Address at which a proxy or container publishes the service. Any but a loopback address needs API keys. Unset: HOST.',
+    ),
   OTEL_EXPORTER_OTLP_ENDPOINT: z
     .url({ protocol: /^https?$/, error: 'must be an http:// or https:// URL' })
     .optional()
