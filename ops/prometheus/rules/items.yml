@@ -164,7 +164,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A webhook source takes different events for the same one, and loses them.
-          description: Compare two deliveries in the log of the sender. Set `dedupKey` to what tells them apart (docs/webhooks.md).
+          description: Compare two of these webhooks in the log of the sender. Set `dedupKey` to what tells them apart (docs/webhooks.md).
           runbook_url: docs/runbook.md#sourcelosesevents
       - alert: SourceRejected
         expr: |
@@ -173,8 +173,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: A webhook source rejects all deliveries. Its sender may turn the webhook off.
-          description: Compare the secret and `verify` with the settings of the sender. Then let it repeat the deliveries.
+          summary: A source rejects all webhooks. Its sender may stop sending them.
+          description: Compare the secret and `verify` with the settings of the sender. Then let it repeat the webhooks.
           runbook_url: docs/runbook.md#sourcerejected
       # Without expectEvery, the same hour of the week before shows what is usual.
       - alert: SourceQuiet
@@ -188,7 +188,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: A webhook source gets no deliveries, but used to.
+          summary: A source gets no webhooks, although it usually does.
           description: Ask the sender for errors. Check address, DNS and certificate from outside.
           runbook_url: docs/runbook.md#sourcequiet
       - alert: AuditLinesLost
