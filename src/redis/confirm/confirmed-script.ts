@@ -78,7 +78,8 @@ export class ConfirmedScript {
     if (typeof attempt === 'string') return unknown(attempt, false);
     const startedMs = performance.now();
     holdWrites(redis);
-    const script = redis[wantsBytes ? 'callBuffer' : 'call']('evalsha', [this.#sha1, keys.length, ...keys, ...args]);
+    const words = [this.#sha1, keys.length, ...keys, ...args] as const;
+    const script = wantsBytes ? redis.callBuffer('evalsha', ...words) : redis.evalsha(...words);
     const send = (commands: typeof attempt.commands): Promise<unknown[]> =>
       Promise.all(commands.map(([name, ...rest]) => redis.call(name, ...rest)));
     const proof = send(attempt.commands);
