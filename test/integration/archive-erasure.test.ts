@@ -1,6 +1,7 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
+import { isReadByInstances } from '../../src/redis/archive/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
 import { formatItemId } from '../../src/items/item.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
@@ -109,7 +110,11 @@ test('what release 0.3.0 has erased without a note leaves the files, too', async
 });
 
 test('a sweep deletes journal files only when their items are sealed', async () => {
-  const { place, store, journal, sealAll, sweep } = await opened();
+  const { place, store, journal, sealAll, states, sweep } = await opened();
+  // The instance notes once that it can read the archive, and that change would be journaled, too.
+  await expect
+    .poll(async () => (await states()).some(({ meta, archive }) => isReadByInstances(meta, archive)))
+    .toBe(true);
   for (const first of [0, 10, 20]) {
     await saved(store, ...webhooks(first, 10));
     await journal();

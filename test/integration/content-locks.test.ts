@@ -171,8 +171,8 @@ test('a held lock is asked for once, because a retry would hold up the whole com
   await lockItem(redis, keyspace, identityOfContent('held'));
   using calls = vi.spyOn(redis, 'evalsha');
   expect(await commit('held')).toEqual(['busy']);
-  // Redlock asks, and releases what it may have got. The third is the save script, which may have to be loaded first.
-  expect(calls.mock.calls.length).toBeLessThanOrEqual(4);
+  // Redlock asks, and releases what it may have got.
+  expect(calls.mock.calls.length).toBeLessThanOrEqual(2);
 });
 
 test.each([
