@@ -13,7 +13,7 @@ const PAGE = documentWith(
 <style>${DESIGN}</style>
 <link rel="stylesheet" href="/docs/compact.css">`,
   `${bar('API')}
-<main id="page"></main>
+<div id="page"></div>
 <script src="/docs/swagger-ui-bundle.js"></script>
 <script src="/docs/start.js"></script>`,
 );
