@@ -120,5 +120,5 @@ function whatToLookAt(url: string): string {
   The warehouse cancelled the shipment of order 4712, and that was taken for a repeat. Its timeline shows what differed.
   The payment of order 4599 is missing. Under Sources, stripe says why it was rejected.
 
-New orders keep coming while the stack runs.`;
+New orders keep coming for about an hour, and the plots gain a bar each minute.`;
 }

@@ -3,13 +3,16 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { Item, ItemsClient } from '../../client/index.ts';
-import { isSwiss } from './orders.ts';
+import { isSwiss, LAST_ORDER } from './orders.ts';
 
 /** Until it is mended, the accounting rejects Swiss orders. */
 export type Accounting = { isMended: boolean };
 
 const WITHOUT_POSTCODE = new Set([4672, 4738]);
 const KNOWN_TWICE = new Set([4690, 4726, 4752]);
+/** After the day, the receivers are now and then too busy for a request, and take its retry. */
+const BUSY_EVERY = 14;
+const BUSY = [500, { error: 'timeout while waiting for a database connection' }] as const;
 
 function orderOf({ content }: Item): number {
   const event = content as { order_number?: number; data?: { object?: { metadata?: { order_number?: string } } } };
@@ -27,9 +30,17 @@ function answerTo(path: string, order: number, { isMended }: Accounting): [statu
 
 /** Listens on a free port of this machine. It stores nothing, so it checks no signature. */
 export async function startReceiver(accounting: Accounting): Promise<Server> {
+  const turnedAway = new Set<string>();
+  function isBusyFor(path: string, order: number): boolean {
+    if (order <= LAST_ORDER || order % BUSY_EVERY !== 0 || turnedAway.has(`${path} ${order}`)) return false;
+    turnedAway.add(`${path} ${order}`);
+    return true;
+  }
   const server = createServer((request, response) => {
     const answer = async (): Promise<void> => {
-      const [status, body] = answerTo(request.url ?? '', orderOf((await json(request)) as Item), accounting);
+      const path = request.url ?? '';
+      const order = orderOf((await json(request)) as Item);
+      const [status, body] = isBusyFor(path, order) ? BUSY : answerTo(path, order, accounting);
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
     };
     answer().catch(() => response.writeHead(400).end());

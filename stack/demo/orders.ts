@@ -9,6 +9,10 @@ export type Webhook = {
   readonly headers?: Readonly<Record<string, string>>;
 };
 
+/** The orders of the day. Later ones have higher numbers. */
+export const FIRST_ORDER = 4_600;
+export const LAST_ORDER = 4_755;
+
 /** The shop has begun to sell to Switzerland, and its accounting does not know yet. These are 33 orders, with 4711. */
 export const isSwiss = (order: number): boolean => order >= 4615 && order <= 4743 && order % 4 === 3;
 

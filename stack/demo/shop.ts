@@ -6,10 +6,8 @@ import { ItemsClient } from '../../client/index.ts';
 import { waitFor } from '../wait.ts';
 import { type Accounting, runWorkers, startReceiver } from './consumers.ts';
 import { addShop, type Secrets, type ShopFiles, SUBSCRIPTIONS } from './files.ts';
-import { payment, send, shipment, shopOrder, type Webhook } from './orders.ts';
+import { FIRST_ORDER, LAST_ORDER, payment, send, shipment, shopOrder, type Webhook } from './orders.ts';
 
-const FIRST_ORDER = 4_600;
-const LAST_ORDER = 4_755;
 /** Each instance reads changed files by itself, within a second. */
 const FILES_APPLY_MS = 1_500;
 
