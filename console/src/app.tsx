@@ -3,6 +3,8 @@ import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
 import { Bar } from './bar.tsx';
 import { EventView } from './event/event-view.tsx';
 import { EventsView } from './events/events-view.tsx';
+import { DetailsView } from './overview/details-view.tsx';
+import { isTopic } from './overview/meanings.tsx';
 import { OverviewView, StatusView } from './overview/overview-view.tsx';
 import { eventsPath, type Place, usePlace } from './router.ts';
 import {
@@ -108,7 +110,7 @@ function View({ place }: { readonly place: Place }) {
     case 'sources':
       return name === null ? <SourcesView /> : <SourceView name={name} place={place} />;
     case 'overview':
-      return <OverviewView />;
+      return isTopic(name) ? <DetailsView topic={name} place={place} /> : <OverviewView />;
     default:
       return (
         <Nothing title="There is no such page">

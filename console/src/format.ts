@@ -41,6 +41,13 @@ export function clock(ms: number, nowMs: number): string {
   return `${(isThisYear ? DAY : DATE).format(ms)}, ${TIME.format(ms)}`;
 }
 
+/** The label of a plot's axis, whose labels are `stepMs` apart. Midnight names its day. */
+export function tickText(ms: number, stepMs: number): string {
+  const time = TIME.format(ms);
+  if (stepMs < 60_000) return time;
+  return time === '00:00:00' ? DAY.format(ms) : time.slice(0, 5);
+}
+
 export const dateAndTime = (ms: number): string => `${DATE.format(ms)}, ${TIME.format(ms)}`;
 
 /** The value of a `datetime-local` field. */

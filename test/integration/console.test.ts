@@ -13,6 +13,7 @@ import {
   openPage,
   rowsOf,
   searchFor,
+  unlinkedFiguresOf,
 } from '../support/browser.ts';
 import { openShop } from '../support/open-shop.ts';
 
@@ -90,6 +91,37 @@ test('all events with one error are retried together', async () => {
   await expectText(cardOf(page, 'Attempts'), /Delivered [1-9][^]*Failed [1-9]/);
   await buttonOf(page, 'Day').click();
   await expectText(cardOf(page, 'Attempts'), 'per 15 min');
+});
+
+test('every figure of the overview leads to its events, or to its details and meaning', async () => {
+  const { page, seen } = await openPage();
+  for (const path of ['/status', '/console/overview']) {
+    await page.goto(`${url}${path}`);
+    for (const text of ['take traffic', 'Memory of Redis', 'Repeats']) await page.getByText(text).first().waitFor();
+    expect(await unlinkedFiguresOf(page)).toEqual([]);
+  }
+  const meanings = [
+    [/^Duplicates \d/, 'Instances', /^Duplicates\s+Events that were saved before/],
+    [/^Failed saves \d/, 'Instances', /^Failed saves\s+Not acknowledged/],
+    [/take traffic$/, 'Instances', /^State/],
+    [/^Memory of Redis/, 'Redis', /^Memory/],
+  ] as const;
+  for (const [name, title, meaning] of meanings) {
+    await page.getByRole('link', { name }).click();
+    await expectText(page.getByRole('heading', { level: 1 }), title);
+    await expectText(page.locator('.meanings [aria-current]'), meaning);
+    await page.goBack();
+  }
+  await page.getByRole('link', { name: /^Saved \d/ }).click();
+  await buttonOf(page, /^Since /).waitFor();
+  await page.goto(`${url}/console/overview/redis`);
+  await expectText(cardOf(page, 'Memory'), new RegExp(`Events in Redis\\s+${(await client.stats()).stored}\\s`));
+  expect(seen.errors).toEqual([]);
+});
+
+test('a plot leaves out the empty time before its data, says so, and loses no count', async () => {
+  const { page } = await openPage(`${url}/console/sources/stripe?range=week`);
+  await expectText(cardOf(page, 'Webhooks'), /none in the last week before [^]*Saved 20\s+Repeats \d+\s+Rejected 1/);
 });
 
 test('a replay shows its count first', async () => {
@@ -232,7 +264,7 @@ describe('the search', () => {
     for (const text of ['9058213770', 'invoice":9058213770']) {
       await searchFor(page, text);
       await page.getByRole('heading', { name: text }).waitFor();
-      await expectText(page.locator('.progress'), '1 event found The search is complete');
+      await expectText(page.locator('.progress'), '1 event found. The search is complete');
     }
   });
 
@@ -401,6 +433,10 @@ test('an invalid file is among the problems, until it is mended', async () => {
   const good = readFileSync(files.sources);
   writeFileSync(files.sources, '{"sources":');
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE is invalid, so its previous version stays in use');
+  await page.getByRole('link', { name: 'SOURCES_FILE is invalid' }).click();
+  await expectText(page.getByRole('alert'), /SOURCES_FILE is invalid[^]*Reported by/);
+  await page.goBack();
+  await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE');
   writeFileSync(files.sources, good);
   await expect.poll(() => cardOf(page, 'Problems').innerText()).not.toContain('SOURCES_FILE');
 });

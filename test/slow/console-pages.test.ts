@@ -29,6 +29,8 @@ const VIEWS: readonly (readonly [path: string, text: string, button?: string])[]
   ['/console/sources', 'Signature too old'],
   ['/console/sources/stripe', 'Signature too old'],
   ['/console/overview', 'take traffic'],
+  ['/console/overview/instances?figure=invalid', 'What the figures mean'],
+  ['/console/overview/redis?figure=memory', 'What the figures mean'],
   ['/status', 'take traffic'],
   ['/item', 'Parked in billing'],
   [`/item/${id}`, 'Open it in the console'],

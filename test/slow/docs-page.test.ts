@@ -1,7 +1,7 @@
 // The service in a real browser: /docs through nginx and past it, and scripts of other origins.
 import type { Page } from 'playwright-core';
 import { beforeEach, expect, test } from 'vitest';
-import { hasBrowser, openPage } from '../support/browser.ts';
+import { flawsOf, hasBrowser, openPage, unlinkedFiguresOf } from '../support/browser.ts';
 import { openStack } from '../support/open-stack.ts';
 
 const stack = await openStack({ instances: 1, env: { CORS_ORIGINS: '*' } });
@@ -43,6 +43,29 @@ test('through nginx, each section of the console gets its data', async () => {
     await page.getByText(text, { exact: true }).waitFor();
   }
   expect(seen.errors).toEqual([]);
+});
+
+test('the figures of the Redis set are links too, and the overview has no flaws with them', async () => {
+  const { page } = await openPage(`${stack.url}/console/overview`);
+  const voters = page.getByRole('link', { name: '3 of 3 answer' });
+  await voters.waitFor();
+  expect(await unlinkedFiguresOf(page)).toEqual([]);
+  expect(await flawsOf(page)).toEqual([]);
+  await voters.click();
+  expect(await page.locator('.meanings [aria-current]').innerText()).toContain('elect the next master');
+});
+
+/** The markup of Swagger UI breaks these rules, and a style sheet cannot mend that. */
+const SWAGGER_FLAWS = ['heading-order', 'nested-interactive', 'region', 'select-name'];
+
+test.each([
+  ['light', 1_280],
+  ['dark', 360],
+] as const)('/docs with an open operation has no flaws of ours: %s, %i pixels wide', async (colorScheme, width) => {
+  const { page } = await openPage(`${stack.url}/docs`, { colorScheme, viewport: { width, height: 800 } });
+  await page.locator('#operations-items-saveItem .opblock-summary-control').click();
+  await page.locator('.responses-table').waitFor();
+  expect(await flawsOf(page, SWAGGER_FLAWS)).toEqual([]);
 });
 
 test('a script of an allowed origin can save, and read the response', async () => {

@@ -58,17 +58,28 @@ export async function searchFor(page: Page, text: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
+/** Texts with a digit that are in no link. Addresses to copy and footnotes are not figures. */
+export function unlinkedFiguresOf(page: Page): Promise<string[]> {
+  return page.evaluate<string[]>(String.raw`[...document.querySelectorAll('main *')]
+    .filter((element) => element.closest('a[href], .copyable, .card-foot') === null)
+    .flatMap((element) => [...element.childNodes].filter((node) => node.nodeType === Node.TEXT_NODE))
+    .map((node) => node.data)
+    .filter((text) => /\d/.test(text))`);
+}
+
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 type Violation = { readonly id: string; readonly nodes: readonly { html: string; failureSummary: string }[] };
 
 /** What axe-core finds, and whether the page is wider than the window. */
-export async function flawsOf(page: Page): Promise<string[]> {
+export async function flawsOf(page: Page, ignoredRules: readonly string[] = []): Promise<string[]> {
   // As text, because these types do not exist in Node.
   if (await page.evaluate('window.axe === undefined')) await page.evaluate(AXE);
   const violations = await page.evaluate<Violation[]>(
     "axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => violations)",
   );
   const isTooWide = await page.evaluate<boolean>('document.documentElement.scrollWidth > innerWidth');
-  const flaws = violations.map(({ id, nodes: [node] }) => `${id}: ${node?.html} ${node?.failureSummary}`);
+  const flaws = violations
+    .filter(({ id }) => !ignoredRules.includes(id))
+    .map(({ id, nodes: [node] }) => `${id}: ${node?.html} ${node?.failureSummary}`);
   return isTooWide ? [...flaws, 'it is wider than the window'] : flaws;
 }

@@ -24,7 +24,7 @@ export function SearchResults({ text, filter, match }: Props) {
         <div class="card-head progress">
           <span role="status">
             <b>
-              {counted(events.length, 'event')} found{isOnlyInside && ', but only inside longer numbers or codes.'}
+              {counted(events.length, 'event')} found{isOnlyInside && ', but only inside longer numbers or codes'}.
             </b>{' '}
             <span class="muted">{progressText(search)}</span>
           </span>

@@ -15,6 +15,7 @@ import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { type Problem, problemsOf } from './problems.ts';
 import { InstancesCard, RatesCard, RedisCard, SourceCountsCard, StorageFigures } from './service-cards.tsx';
+import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
 
 const STALE_MS = 3_000;
 const RECONNECT_MS = 2_000;
@@ -22,9 +23,7 @@ const RECONNECT_MS = 2_000;
 /** What the API key may see. The three parts load apart: the status also comes while Redis is away. */
 export function OverviewView() {
   const { client, access } = useSession();
-  const loadStatus = async (signal: AbortSignal) =>
-    access.may.watch ? ((await client.status({ signal })) as unknown as Snapshot) : null;
-  const status = useData('status', loadStatus, LIVE_MS);
+  const status = useStatus();
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
   const sources = useData('sources', (signal) => client.sources({ signal }), LIVE_MS);
   const error = subscriptions.error ?? sources.error ?? status.error;
@@ -44,11 +43,7 @@ export function OverviewView() {
           />
         )}
       </Loaded>
-      {!access.may.watch && (
-        <p class="muted">
-          Rates, Redis and instances are shown to keys that manage all subscriptions and have no space.
-        </p>
-      )}
+      {!access.may.watch && <p class="muted">{ONLY_FOR_OPERATORS}</p>}
     </>
   );
 }
@@ -173,15 +168,11 @@ const row = ({ tone, text }: Problem, end?: ComponentChildren) => (
 function Problems({ problems }: { readonly problems: readonly Problem[] }) {
   const hasLinks = useContext(HasLinks);
   return (
-    <Card title="Problems" note={number(problems.length)}>
+    <Card title="Problems">
       <ul class="problems">
         {problems.map((problem, index) => (
           <li key={index}>
-            {hasLinks && problem.href ? (
-              <a href={problem.href}>{row(problem, <Icon name="next" />)}</a>
-            ) : (
-              <div>{row(problem)}</div>
-            )}
+            {hasLinks ? <a href={problem.href}>{row(problem, <Icon name="next" />)}</a> : <div>{row(problem)}</div>}
           </li>
         ))}
       </ul>

@@ -6,8 +6,9 @@ import { pathTo } from '../router.ts';
 import { reasonText } from '../sources/rejections.tsx';
 import { isQuiet } from '../sources/source-table.tsx';
 import type { Backlog } from '../subscriptions/backlog.tsx';
+import { meaningPath } from './meanings.tsx';
 
-export type Problem = { readonly tone: 'bad' | 'warn'; readonly text: string; readonly href?: string };
+export type Problem = { readonly tone: 'bad' | 'warn'; readonly text: string; readonly href: string };
 
 /** Instances that are silent for longer are not in the sums. */
 export const SILENT_MS = 3_500;
@@ -26,14 +27,18 @@ export function problemsOf(
 }
 
 function ofService({ instances, sets }: Snapshot): Problem[] {
-  const texts = new Set(instances.flatMap(({ problems }) => problems));
+  // By text, because many instances report the same problem.
+  const links = new Map<string, string>();
+  for (const text of instances.flatMap(({ problems }) => problems)) links.set(text, pathTo('overview', 'instances'));
   for (const { master, nodes } of sets) {
-    if (master === null) texts.add('Redis has no master. Saves wait for a new one.');
+    if (master === null) links.set('Redis has no master. Saves wait for a new one.', meaningPath('redis', 'master'));
     for (const { address, state } of nodes)
-      if (state === 'down' || state === 'absent') texts.add(`The Redis node ${address} is away.`);
+      if (state === 'down' || state === 'absent')
+        links.set(`The Redis node ${address} is away.`, meaningPath('redis', 'node'));
   }
-  for (const { name, silentMs } of instances) if (silentMs > SILENT_MS) texts.add(`The instance ${name} is silent.`);
-  return [...texts].map((text) => ({ tone: 'bad', text }));
+  for (const { name, silentMs } of instances)
+    if (silentMs > SILENT_MS) links.set(`The instance ${name} is silent.`, meaningPath('instances', 'state'));
+  return [...links].map(([text, href]) => ({ tone: 'bad', text, href }));
 }
 
 function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }: Backlog): Problem[] {

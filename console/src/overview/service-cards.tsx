@@ -1,30 +1,42 @@
 // The parts of the overview that are about the whole service: rates, storage, Redis and instances.
+import type { ComponentChildren } from 'preact';
 import type { DataNode, SetReport, Snapshot } from '../../../src/status/report.ts';
+import { minuteAgo } from '../events/filters.tsx';
 import { bytes, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Badge, Card, Facts, Figure, Link, Table, type Tone } from '../ui/parts.tsx';
 import { Plot } from '../ui/plot.tsx';
+import { meaningPath } from './meanings.tsx';
 import { SILENT_MS } from './problems.ts';
 
 /** In the order of the numbers in `past`. */
-const RATES = [
-  ['Saved', 'plot-main'],
-  ['Duplicates', 'plot-quiet'],
-  ['Retried saves', 'plot-good'],
-  ['Invalid', 'plot-warn'],
-  ['Failed saves', 'plot-bad'],
-  ['Saves in progress', 'info'],
+export const RATES = [
+  ['saved', 'Saved', 'plot-main'],
+  ['duplicate', 'Duplicates', 'plot-quiet'],
+  ['replayed', 'Retried saves', 'plot-good'],
+  ['invalid', 'Invalid', 'plot-warn'],
+  ['failed', 'Failed saves', 'plot-bad'],
+  ['waiting', 'Saves in progress', 'info'],
 ] as const;
 
+const linked = (href: string, figure: ComponentChildren) => (
+  <Link class="count" href={href}>
+    {figure}
+  </Link>
+);
+
 export function RatesCard({ past, at, failover }: Snapshot) {
-  const curves = RATES.map(([label, colour], column) => ({
+  const fromMs = at - (past.length - 1) * 1_000;
+  const curves = RATES.map(([name, label, colour], column) => ({
     label,
     colour,
     values: past.map((second) => second[column] ?? 0),
+    // Only saved events can be listed.
+    href: name === 'saved' ? eventsPath({ since: minuteAgo(past.length * 1_000) }) : meaningPath('instances', name),
   }));
   return (
     <Card title="Incoming" note="per second, at all instances">
-      <Plot kind="lines" fromMs={at - (past.length - 1) * 1_000} stepMs={1_000} curves={curves} markMs={failover?.at} />
+      <Plot kind="lines" fromMs={fromMs} stepMs={1_000} curves={curves} markMs={failover?.at} />
     </Card>
   );
 }
@@ -51,7 +63,7 @@ export function StorageFigures({ storage, fullInSeconds }: Snapshot) {
         value={bytes(usedBytes)}
         note={share === null ? 'without a limit' : `${number(share * 100)}% of ${bytes(limitBytes ?? 0)}${lasts}`}
         tone={share !== null && share > 0.8 ? 'bad' : 'plain'}
-        href={eventsPath()}
+        href={meaningPath('redis', 'memory')}
       />
     </>
   );
@@ -111,78 +123,93 @@ function failoverText({ failover, at }: Snapshot): string {
   return `${duration(at - failover.at)} ago, from ${from} to ${to}, without a master for ${number(withoutMasterMs / 1_000)} s`;
 }
 
-export function RedisCard(snapshot: Snapshot) {
+export function RedisCard({ title = 'Redis', ...snapshot }: Snapshot & { readonly title?: string }) {
   const { sets } = snapshot;
   const [first] = sets;
   if (first === undefined) {
     return (
-      <Card title="Redis">
-        <Facts facts={[['Master', 'the node behind REDIS_URL']]} />
+      <Card title={title}>
+        <Facts facts={[['Master', linked(meaningPath('redis', 'master'), 'the node behind REDIS_URL')]]} />
       </Card>
     );
   }
   const { kind, answering, all } = first.voters;
   const answers = `${answering} of ${all} answer`;
+  const voters = answering === all ? answers : <Badge tone="bad">{answers}</Badge>;
   const rows = sets.flatMap(({ name, nodes }) =>
     nodes.map(({ address, state, lagBytes, isRequired }) => {
       const [word, tone] = NODE_STATES[state];
-      const badge = <Badge tone={tone}>{word}</Badge>;
+      const node = meaningPath('redis', 'node');
       return [
         `${name} ${address}`,
-        address,
-        badge,
-        lagBytes === null ? '–' : bytes(lagBytes),
-        isRequired ? 'yes' : 'no',
-        name,
+        linked(node, address),
+        linked(node, <Badge tone={tone}>{word}</Badge>),
+        linked(meaningPath('redis', 'lag'), lagBytes === null ? '–' : bytes(lagBytes)),
+        linked(node, state === 'master' ? '–' : isRequired ? 'yes' : 'no'),
+        linked(node, name),
       ] as const;
     }),
   );
   return (
-    <Card title="Redis">
+    <Card title={title}>
       <Facts
         facts={[
-          ['Master', masterOf(sets)],
-          [kind, answering === all ? answers : <Badge tone="bad">{answers}</Badge>],
-          ['Last failover', failoverText(snapshot)],
+          ['Master', linked(meaningPath('redis', 'master'), masterOf(sets))],
+          [kind, linked(meaningPath('redis', 'voters'), voters)],
+          ['Last failover', linked(meaningPath('redis', 'failover'), failoverText(snapshot))],
         ]}
       />
       <Table
         titles={['Node', 'State', '#Lag', 'Saves wait for it', ...(sets.length === 1 ? [] : ['Shard'])]}
+        isRoomy
         rows={rows}
       />
     </Card>
   );
 }
 
+type Instance = Snapshot['instances'][number];
+
+const takesTraffic = ({ state, silentMs }: Instance): boolean => state === 'ready' && silentMs <= SILENT_MS;
+
+export const InstanceName = ({ instance, atMs }: { readonly instance: Instance; readonly atMs: number }) => (
+  <>
+    {instance.name}
+    <span class="muted small below">
+      {instance.version}, up for {duration(atMs - instance.startedAt)}
+    </span>
+  </>
+);
+
+export const InstanceState = (instance: Instance) => (
+  <Badge tone={takesTraffic(instance) ? 'good' : 'bad'}>
+    {instance.silentMs > SILENT_MS ? `silent for ${duration(instance.silentMs)}` : instance.state}
+  </Badge>
+);
+
 export function InstancesCard({ instances, reporterId, at }: Snapshot) {
-  const taking = instances.filter(({ state, silentMs }) => state === 'ready' && silentMs <= SILENT_MS);
+  const details = pathTo('overview', 'instances');
   const rows = instances.map((instance) => {
-    const { id, name, state, rates, waiting, startedAt, version, silentMs } = instance;
-    const isSilent = silentMs > SILENT_MS;
-    const others = rates.duplicate + rates.replayed + rates.invalid + rates.failed;
+    const { id, rates, waiting, silentMs } = instance;
     // The last figures of a silent instance are outdated.
-    const counts = [rates.saved, others, waiting].map((count) => (isSilent ? '–' : number(count)));
-    const title = (
-      <>
-        {name}
-        <p class="muted small">
-          {version}, up for {duration(at - startedAt)}
-        </p>
-      </>
-    );
-    const badge = (
-      <Badge tone={taking.includes(instance) ? 'good' : 'bad'}>
-        {isSilent ? `silent for ${duration(silentMs)}` : state}
-      </Badge>
-    );
-    return [id, title, badge, ...counts] as const;
+    const count = (figure: 'saved' | 'others' | 'waiting', value: number) =>
+      linked(meaningPath('instances', figure), silentMs > SILENT_MS ? '–' : number(value));
+    return [
+      id,
+      linked(details, <InstanceName instance={instance} atMs={at} />),
+      linked(meaningPath('instances', 'state'), <InstanceState {...instance} />),
+      count('saved', rates.saved),
+      count('others', rates.duplicate + rates.replayed + rates.invalid + rates.failed),
+      count('waiting', waiting),
+    ] as const;
   });
+  const taking = `${instances.filter(takesTraffic).length} of ${instances.length} take traffic`;
+  const reporter = instances.find(({ id }) => id === reporterId)?.name ?? reporterId;
   return (
-    <Card title="Instances" note={`${taking.length} of ${instances.length} take traffic`}>
-      <Table titles={['Instance', 'State', '#Saved/s', '#Others/s', '#In progress']} rows={rows} />
+    <Card title="Instances" note={linked(meaningPath('instances', 'state'), taking)}>
+      <Table titles={['Instance', 'State', '#Saved/s', '#Others/s', '#In progress']} rows={rows} isRoomy />
       <p class="card-foot muted small">
-        Reported by {instances.find(({ id }) => id === reporterId)?.name ?? reporterId}. Without a Redis master, each
-        instance knows only itself.
+        Reported by {reporter}. Without a Redis master, each instance knows only itself.
       </p>
     </Card>
   );

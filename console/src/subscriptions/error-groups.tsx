@@ -71,7 +71,7 @@ function Group({ name, group, mayRetry }: GroupProps & { readonly mayRetry: bool
           )}
           {lastAt !== null && (
             <span class="muted">
-              last <Ago at={lastAt} />
+              the last one <Ago at={lastAt} />
             </span>
           )}
         </div>

@@ -145,16 +145,18 @@ type TableProps = {
   readonly titles: readonly string[];
   /** The first member of a row identifies it. The others are its cells. */
   readonly rows: readonly (readonly [key: string, ...cells: ComponentChildren[]])[];
+  /** For long titles or badges: a phone shows fewer cells side by side. */
+  readonly isRoomy?: boolean;
 };
 
 /** On a phone, each row becomes a block with the titles beside its values. */
-export function Table({ titles, rows }: TableProps) {
+export function Table({ titles, rows, isRoomy = false }: TableProps) {
   const columns = titles.map((title) => ({
     title: title.replace('#', ''),
     kind: title.startsWith('#') ? 'number' : '',
   }));
   return (
-    <table class="stacks">
+    <table class={isRoomy ? 'stacks roomy' : 'stacks'}>
       <thead>
         <tr>
           {columns.map(({ title, kind }) => (
@@ -182,8 +184,10 @@ export function Table({ titles, rows }: TableProps) {
 /** False on the port of operators, where there is nothing to link to. */
 export const HasLinks = createContext(true);
 
-export function Link({ href, class: kind, children }: Children & { readonly href: string; readonly class?: string }) {
-  if (!useContext(HasLinks)) return <span class={kind}>{children}</span>;
+type LinkProps = Children & { readonly href: string | undefined; readonly class?: string };
+
+export function Link({ href, class: kind, children }: LinkProps) {
+  if (!useContext(HasLinks) || href === undefined) return <span class={kind}>{children}</span>;
   return (
     <a class={kind} href={href}>
       {children}

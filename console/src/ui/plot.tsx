@@ -1,13 +1,16 @@
 // A plot over time, as lines or as stacked bars.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { clock, number, sum } from '../format.ts';
+import { clock, number, sum, tickText } from '../format.ts';
+import { Link } from './parts.tsx';
 
 export type Curve = {
   readonly label: string;
   /** The name of a colour of the design, such as `good`. */
   readonly colour: string;
   readonly values: readonly number[];
+  /** Where its figure in the legend leads. */
+  readonly href?: string;
 };
 type Props = {
   readonly fromMs: number;
@@ -62,8 +65,10 @@ export function Plot(props: Props) {
       <figcaption>
         {curves.map((curve) => (
           <span key={curve.label} data-curve={curve.label}>
-            <i style={{ background: `var(--${curve.colour})` }} />
-            {curve.label} <b>{number(shownOf(curve))}</b>
+            <Link class="count" href={curve.href}>
+              <i style={{ background: `var(--${curve.colour})` }} />
+              {curve.label} <b>{number(shownOf(curve))}</b>
+            </Link>
           </span>
         ))}
         {pointed !== null && <span class="pointed">{clock(fromMs + pointed * stepMs, Date.now())}</span>}
@@ -89,9 +94,8 @@ function optionsFor(props: () => Props, width: number, onPoint: (step: number | 
   const series = curves.toReversed().map(({ colour }): uPlot.Series => {
     const paint = (): string => colourOf(colour);
     if (kind === 'lines') return { stroke: paint, width: 1.75, points: { show: false } };
-    return { fill: paint, width: 0, points: { show: false }, paths: uPlot.paths.bars!({ size: [0.72, 24] }) };
+    return { fill: paint, width: 0, points: { show: false }, paths: uPlot.paths.bars!({ size: [0.72, 64] }) };
   });
-  const margin = (): number => (kind === 'bars' ? props().stepMs / 2_000 : 0);
   return {
     width,
     height: HEIGHT,
@@ -99,7 +103,7 @@ function optionsFor(props: () => Props, width: number, onPoint: (step: number | 
     legend: { show: false },
     cursor: { y: false, points: { show: false }, drag: { x: false } },
     scales: {
-      x: { range: (_, min, max) => [min - margin(), max + margin()] },
+      x: { range: () => secondsShown(props()) },
       y: { range: (_, _min, max) => [0, Math.max(4, max * 1.1)] },
     },
     axes: [
@@ -108,7 +112,7 @@ function optionsFor(props: () => Props, width: number, onPoint: (step: number | 
         size: 26,
         space: 80,
         grid: { show: false },
-        values: (_, ticks, _axis, _space, step) => ticks.map((tick) => tickText(tick, step)),
+        values: (_, ticks, _axis, _space, step) => ticks.map((tick) => tickText(tick * 1_000, step * 1_000)),
       },
       { ...axis, size: 44, space: 34, grid: { stroke: () => colourOf('line'), width: 1 } },
     ],
@@ -120,8 +124,12 @@ function optionsFor(props: () => Props, width: number, onPoint: (step: number | 
   };
 }
 
-const tickText = (seconds: number, stepSeconds: number): string =>
-  clock(seconds * 1_000, seconds * 1_000).slice(0, stepSeconds < 60 ? 8 : 5);
+/** Not from the limits that uPlot passes: on a redraw they have the margin already, and it would grow. */
+function secondsShown({ fromMs, stepMs, curves, kind }: Props): uPlot.Range.MinMax {
+  const marginMs = kind === 'bars' ? stepMs / 2 : 0;
+  const steps = Math.max(1, (curves[0]?.values.length ?? 0) - 1);
+  return [(fromMs - marginMs) / 1_000, (fromMs + steps * stepMs + marginMs) / 1_000];
+}
 
 function drawMark(plot: uPlot, markMs: number | undefined): void {
   if (markMs === undefined) return;

@@ -1,9 +1,10 @@
 // The plot of a subscription or source, with a choice of its range.
 import type { Traffic, TrafficRange } from '../../../client/index.ts';
-import { duration } from '../format.ts';
+import { clock, duration } from '../format.ts';
 import { go } from '../router.ts';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { Choice } from './actions.tsx';
+import { fitRange } from './fit-range.ts';
 import { Loaded } from './loaded.tsx';
 import { Card } from './parts.tsx';
 import { Plot } from './plot.tsx';
@@ -16,6 +17,8 @@ const RANGES = [
 
 const choose = (range: TrafficRange): void => go(`${location.pathname}?range=${range}`, 'replace');
 
+const minuteText = (ms: number): string => clock(ms, Date.now()).replace(/:00$/, '');
+
 type Props<Count extends string> = {
   readonly title: string;
   readonly query: URLSearchParams;
@@ -26,18 +29,24 @@ type Props<Count extends string> = {
 export function TrafficCard<Count extends string>({ title, query, load, curves }: Props<Count>) {
   const range = RANGES.find(([name]) => name === query.get('range'))?.[0] ?? 'hour';
   const data = useData(range, (signal) => load(range, signal), SLOW_MS);
+  const all = data.value?.points ?? [];
+  const points = fitRange(all, (point) => curves.every(([count]) => point[count] === 0));
+  const fromMs = Date.parse(points[0]?.at ?? '');
+  const stepMs = (data.value?.stepSeconds ?? 0) * 1_000;
+  const step = stepMs === 60_000 ? 'minute' : duration(stepMs);
+  const start = points.length < all.length ? `; none in the last ${range} before ${minuteText(fromMs)}` : '';
   return (
     <Card
       title={title}
-      note={data.value && `per ${data.value.stepSeconds === 60 ? 'minute' : duration(data.value.stepSeconds * 1_000)}`}
+      note={data.value && `per ${step}${start}`}
       actions={<Choice label="Range" options={RANGES} value={range} onChange={choose} />}
     >
       <Loaded data={data}>
-        {({ stepSeconds, points }) => (
+        {() => (
           <Plot
             kind="bars"
-            fromMs={Date.parse(points[0]?.at ?? '')}
-            stepMs={stepSeconds * 1_000}
+            fromMs={fromMs}
+            stepMs={stepMs}
             curves={curves.map(([count, label, colour]) => ({
               label,
               colour,

@@ -1,0 +1,89 @@
+// The details behind the overview's figures of Redis and of the instances.
+import type { Snapshot, StorageReport } from '../../../src/status/report.ts';
+import { bytes, duration, number } from '../format.ts';
+import { pathTo, type Place } from '../router.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Facts, Heading, Notice, Table } from '../ui/parts.tsx';
+import { MeaningsCard, type Topic } from './meanings.tsx';
+import { SILENT_MS } from './problems.ts';
+import { InstanceName, InstanceState, RATES, RedisCard } from './service-cards.tsx';
+import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
+
+const TITLES: Readonly<Record<Topic, string>> = { instances: 'Instances', redis: 'Redis' };
+
+export function DetailsView({ topic, place }: { readonly topic: Topic; readonly place: Place }) {
+  const Details = topic === 'redis' ? RedisDetails : InstanceDetails;
+  return (
+    <>
+      <Heading title={TITLES[topic]} parent={['Overview', pathTo('overview')]} />
+      <Loaded data={useStatus()}>
+        {(snapshot) => (
+          <>
+            {snapshot === null ? <p class="muted">{ONLY_FOR_OPERATORS}</p> : <Details {...snapshot} />}
+            <MeaningsCard topic={topic} figure={place.query.get('figure')} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function InstanceDetails({ instances, at }: Snapshot) {
+  const rows = instances.map((instance) => {
+    const figures = { ...instance.rates, waiting: instance.waiting };
+    return [
+      instance.id,
+      <InstanceName key="name" instance={instance} atMs={at} />,
+      <InstanceState key="state" {...instance} />,
+      ...RATES.map(([name]) => (instance.silentMs > SILENT_MS ? '–' : number(figures[name]))),
+    ] as const;
+  });
+  const problems = [...new Set(instances.flatMap((instance) => instance.problems))];
+  const reportersOf = (text: string): string[] =>
+    instances.filter((instance) => instance.problems.includes(text)).map(({ name }) => name);
+  return (
+    <>
+      {problems.map((text) => (
+        <Notice key={text} tone="bad">
+          {text}
+          <p class="small">Reported by {reportersOf(text).join(', ')}</p>
+        </Notice>
+      ))}
+      <Card title="Incoming" note="per second, at each instance">
+        <Table titles={['Instance', 'State', ...RATES.map(([, label]) => `#${label}`)]} rows={rows} isRoomy />
+      </Card>
+    </>
+  );
+}
+
+function RedisDetails(snapshot: Snapshot) {
+  const { storage, fullInSeconds } = snapshot;
+  return (
+    <>
+      {storage !== null && <MemoryCard storage={storage} fullInSeconds={fullInSeconds} />}
+      <RedisCard {...snapshot} title="Nodes" />
+    </>
+  );
+}
+
+type MemoryProps = { readonly storage: StorageReport; readonly fullInSeconds: number | null };
+
+function MemoryCard({ storage, fullInSeconds }: MemoryProps) {
+  const { items, archived = 0, expired, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
+  return (
+    <Card title="Memory">
+      <Facts
+        facts={[
+          ['Used', bytes(usedBytes)],
+          ['By data', bytes(dataBytes)],
+          ['Limit', limitBytes === null ? 'none' : bytes(limitBytes)],
+          ['Full in', fullInSeconds !== null && duration(fullInSeconds * 1_000)],
+          ['Events in Redis', number(items - archived)],
+          ['In the archive only', number(archived)],
+          ['Expired', number(expired)],
+          ['Contents are kept', retentionMs === null ? 'for ever' : `for ${duration(retentionMs)}`],
+        ]}
+      />
+    </Card>
+  );
+}
