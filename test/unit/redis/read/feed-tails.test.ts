@@ -24,9 +24,10 @@ class StubRedis {
     return { hget() {}, exec: async () => [[null, '1']] };
   }
 
-  eval() {
+  callBuffer() {
     this.reads++;
-    return this.#answer([1, ['5-0', ['c', 'text', 'm', 's anonymous ']]]);
+    const fields = ['c', 'text', 'm', 's anonymous '].map((text) => Buffer.from(text));
+    return this.#answer([1, [Buffer.from('5-0'), fields]]);
   }
 
   evalsha() {
