@@ -1,8 +1,8 @@
 // The format of the files: what is written comes back, and no change of a file goes unnoticed.
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ArchiveError } from '../../../src/archive/errors.ts';
-import { openSegment } from '../../../src/archive/file-reader.ts';
+import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
 import { writeVerified } from '../../../src/archive/file-store.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { gapsIn, isIn, NO_ID } from '../../../src/archive/ids.ts';
@@ -11,9 +11,14 @@ import { type ArchivedItem, itemIn } from '../../../src/archive/line.ts';
 import { newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
 import { parsePlace } from '../../../src/archive/place.ts';
 import { SegmentCache } from '../../../src/archive/segment-cache.ts';
+import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
+import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
 import { archivedItemOf, entryOf } from '../../../src/redis/archive/archived-entry.ts';
 import { entryFieldsOf, type StreamEntry } from '../../../src/redis/data/stream-entry.ts';
+import { Query } from '../../../src/search/query.ts';
+import { TERMS_VERSION } from '../../../src/search/terms.ts';
 import { event } from '../../../stack/events.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 
 const SEEDED = { seed: 49 };
@@ -124,6 +129,40 @@ test('a file under the name of another one is damaged', async () => {
   const { files, segment } = await stored(events);
   const other = { ...segment, last: '1900000000000-0' };
   await expect(openSegment(files, other, 'parts')).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test('a file with a newer format is refused, and not misread', async () => {
+  const { files, segment } = await stored(events.slice(0, 1));
+  const { table } = await openSegment(files, segment, 'parts');
+  const text = Buffer.from(JSON.stringify({ ...table, format: FORMAT + 1 }));
+  const frame = compress(text);
+  const footer = Buffer.alloc(FOOTER_BYTES);
+  [frame.length, text.length, checksum(frame)].forEach((number, i) => footer.writeUInt32LE(number, 4 * i));
+  const bytes = Buffer.concat([frame, skippableHeader(FOOTER_BYTES), footer]);
+  await files.write(segment.name, bytes);
+  await expect(openSegment(files, { ...segment, size: bytes.length }, 'parts')).rejects.toMatchObject({
+    code: 'refused',
+  });
+});
+
+test('a filter with the terms of another version rules out nothing', async () => {
+  const { files, segment } = await stored(events.slice(0, 1));
+  const { table } = await openSegment(files, segment, 'parts');
+  const blocksFor = (version: number) =>
+    new FileReader(segment.name, { ...table, filter: { ...table.filter!, version } }, (at, length) =>
+      files.read(segment.name, at, length),
+    ).blocksWith(new Query('987654321', 'whole').terms, table.blocks);
+  expect([await blocksFor(TERMS_VERSION), await blocksFor(TERMS_VERSION + 1)]).toEqual([[], table.blocks]);
+});
+
+test('a read from a volume that hangs fails in time', async () => {
+  const { files, segment } = await stored(events.slice(0, 1));
+  useFakeTime();
+  files.read = () => new Promise(() => {});
+  const failed = vi.fn<(error: unknown) => void>();
+  new SegmentCache(files).keys(segment).catch(failed);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(failed.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);
 });
 
 test('an upload that the store confirms and cuts is noticed, and removed', async () => {

@@ -1,5 +1,6 @@
 // A flood costs bounded work and memory, also while the store does not respond.
 import { beforeEach, expect, test, vi } from 'vitest';
+import { recordAttempts } from '../../../src/evidence/attempts.ts';
 import { Recorder } from '../../../src/evidence/recorder.ts';
 import type { AttemptNote, EvidenceStore, ItemNote, Rejection } from '../../../src/evidence/store.ts';
 import { itemAt } from '../../../src/items/item.ts';
@@ -39,4 +40,35 @@ test('of a flood of rejected webhooks, one is described and all are counted', as
   await recorder.flush();
   expect(describe).toHaveBeenCalledOnce();
   expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ rejection: { count: 1_000 } }] }]]);
+});
+
+test('notes that are written make room for more', async () => {
+  const markLost = vi.fn<EvidenceStore['markLost']>();
+  const recorder = new Recorder({ ...NO_EVIDENCE, markLost }, Date.now);
+  for (let round = 0; round < 3; round++) {
+    for (let n = 0; n < 6_000; n++) recorder.note(POSITION, { kind: 'attempt', result: 'failed' } as AttemptNote);
+    await recorder.flush();
+  }
+  expect(markLost).toHaveBeenCalledTimes(0);
+});
+
+test('of large repeats, one is compared in a second', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const saved = itemAt(POSITION, contentOf(`"${'x'.repeat(1_048_576)}"`), 'shop');
+  for (let n = 0; n < 3; n++) recorder.repeated(saved, contentOf(`[${n}]`));
+  await recorder.flush();
+  expect(addNotes.mock.calls.flat(2)).toHaveLength(1);
+});
+
+test('attempts add up for their subscription in its space, and a correction does not count again', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null, details: undefined };
+  const billing = { name: 'billing', space: 'acme' };
+  recordAttempts(recorder, billing, [{ ...attempt, result: 'parked' }]);
+  recordAttempts(recorder, billing, [{ ...attempt, result: 'failed', isCorrection: true }]);
+  recordAttempts(recorder, billing, [{ ...attempt, result: 'delivered' }]);
+  await recorder.flush();
+  expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
 });

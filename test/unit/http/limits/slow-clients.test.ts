@@ -1,6 +1,6 @@
 // Clients that send or read slowly meet limits of time and memory.
 import { once } from 'node:events';
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { describe, expect, test, vi } from 'vitest';
 import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
@@ -57,6 +57,23 @@ describe('408 for a body that is late', () => {
     socket.write('{"content":"b"}\n');
     await soon(() => expect(service.items.saves).toHaveLength(2));
     expect(received()).not.toContain(' 408 ');
+  });
+
+  test('but not for a slow read, whose body has arrived and is never used', async () => {
+    const { promise: reading, resolve } = Promise.withResolvers<void>();
+    service.items.onRead = () => reading;
+    holdTimers();
+    const requested = once(service.app.server, 'request');
+    const { socket, received } = await open(`${head.replace('POST', 'GET').replace(/(?<=Length: )\d+/, '2')}{`);
+    const [request] = (await requested) as [IncomingMessage];
+    await settle();
+    socket.write('}');
+    while (!request.complete) await settle();
+    vi.advanceTimersByTime(15_000);
+    resolve();
+    vi.useRealTimers();
+    await soon(() => expect(received()).toContain('HTTP/1.1 '));
+    expect(received()).toContain(' 200 ');
   });
 
   test('but not for an item whose save takes longer', async () => {

@@ -1,5 +1,6 @@
 // Subscriptions over HTTP: workers take and settle items, operators look after what failed.
 import { describe, expect, test, vi } from 'vitest';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
 const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =
@@ -18,6 +19,19 @@ describe('a worker', () => {
     expect(last.json()).toEqual({ deliveries: [], leaseSeconds: 30, results: [{ receipt, outcome: 'settled' }] });
     const finished = { state: 'active', done: 1, unread: 0, oldestUnfinishedAt: null };
     expect(await read('subscriptions/shop')).toMatchObject(finished);
+  });
+
+  test('gives the items of a pull back at once if its acknowledgements fail', async () => {
+    deliveries.save('1');
+    const { receipt } = await take('shop');
+    const { id } = deliveries.save('2');
+    const failing = vi.spyOn(deliveries, 'settle').mockImplementationOnce(async () => {
+      await expect.poll(() => deliveries.takes).toBe(2);
+      throw new ServiceFailure('not-replicated', 'the store is down');
+    });
+    expect((await post('shop/pull', { done: [receipt] })).statusCode).toBe(503);
+    failing.mockRestore();
+    expect(await pull('shop')).toMatchObject([{ item: { id } }]);
   });
 
   test('gets only items that meet the filter, however many others there are', async () => {

@@ -1,0 +1,168 @@
+// Lists, searches and evidence: their filters, and what a key learns of others.
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { EventPage, SearchPage } from '../../../../client/events.ts';
+import type { KeyCheck } from '../../../../src/access/keyring.ts';
+import { Recorder } from '../../../../src/evidence/recorder.ts';
+import type { EvidenceStore } from '../../../../src/evidence/store.ts';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { formatItemId, type Item, itemAt } from '../../../../src/items/item.ts';
+import type { ItemStore } from '../../../../src/items/ports.ts';
+import { spaceOf } from '../../../../src/items/space.ts';
+import { EventFinder } from '../../../../src/search/event-finder.ts';
+import type { Scan, Unreadable } from '../../../../src/search/event-log.ts';
+import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
+import { memoryEventLog } from '../../../support/memory-event-log.ts';
+import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { sourcesIn } from '../../../support/sources.ts';
+import { MemoryItems, PARTITIONS, sharedTestApp } from '../../../support/test-app.ts';
+
+const SAVED_MS = Date.parse('2026-01-01T10:20:30Z');
+/** `Bearer acme` is a key in that space. */
+const KEYS: KeyCheck = {
+  areRequired: () => true,
+  isStillValid: () => true,
+  callerOf: (header) => ({
+    client: header === 'Bearer acme' ? 'acme/desk' : 'desk',
+    keyId: 'a'.repeat(12),
+    scopes: new Set(header === 'Bearer writer' ? ['items:write', 'items:deliver'] : ['items:read']),
+  }),
+};
+const from = 'beginning';
+const consumers = readSubscriptions(
+  JSON.stringify({ subscriptions: { billing: { from }, reports: { from }, theirs: { from, space: 'acme' } } }),
+);
+const deliveries = new MemoryDeliveries();
+const find: ItemStore['find'] = async (position, space) =>
+  deliveries.items.find(
+    ({ id, source }) => id === formatItemId(position) && (space ?? spaceOf(source)) === spaceOf(source),
+  ) ?? null;
+const log = memoryEventLog(PARTITIONS, async () => deliveries.items);
+let unreadable: Unreadable | undefined;
+const scan: Scan = async function* (range, options) {
+  for await (const slice of log.scan(range, options)) yield { ...slice, ...(unreadable && { unreadable }) };
+};
+const read = vi.fn<EvidenceStore['read']>((...asked) => NO_EVIDENCE.read(...asked));
+const notesOf = vi.fn<EvidenceStore['notesOf']>((position) => NO_EVIDENCE.notesOf(position));
+const service = await sharedTestApp({
+  keys: KEYS,
+  store: { ...new MemoryItems().store, find },
+  events: new EventFinder({ ...log, scan }, { find }, { times: { emptyMs: Infinity, startedMs: Infinity } }),
+  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }), {}),
+  evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, notesOf } },
+});
+beforeEach(() => {
+  deliveries.reset();
+  read.mockClear();
+  unreadable = undefined;
+});
+
+/** Each item is saved a second after the one before. */
+function save(source: string, text = 'order'): Item {
+  const position = { ms: SAVED_MS + 1_000 * deliveries.items.length, seq: 0, partition: 3 };
+  const item = itemAt(position, { content: { kind: 'string', text }, details: {} }, source);
+  deliveries.add(item);
+  return item;
+}
+
+async function parkAll(name: string, reasonOf = (_n: number) => 'no'): Promise<void> {
+  const subscription = { name, from } as const;
+  const taken = await deliveries.take(subscription, { max: 200, leaseMs: 1_000, waitMs: 0 });
+  await deliveries.settle(
+    subscription,
+    taken.map(({ attempt }, n) => ({ attempt, verdict: 'park', reason: reasonOf(n) })),
+  );
+}
+
+const get = (path: string, key = 'reader') => service.get(`/v1/${path}`, { authorization: `Bearer ${key}` });
+const search = (body: object, key = 'reader') =>
+  service.post(JSON.stringify(body), { authorization: `Bearer ${key}` }, '/v1/events/search');
+const listed = async (query: string) => (await get(`events?${query}`)).json<EventPage>().events.map(({ id }) => id);
+
+test('a key that may not read gets no event', async () => {
+  const { id } = save('shop');
+  for (const path of ['events', `events/${id}`, `items/${id}/timeline`]) {
+    expect([(await get(path)).statusCode, (await get(path, 'writer')).statusCode], path).toEqual([200, 403]);
+  }
+});
+
+test('the other filters also hold for parked events', async () => {
+  const [first, second] = [save('shop'), save('code', 'invoice')];
+  await parkAll('billing');
+  await deliveries.create({ name: 'reports', from });
+  expect(await listed('state=parked&subscription=billing')).toEqual([second.id, first.id]);
+  expect(await listed('state=parked&subscription=reports')).toEqual([]);
+  expect(await listed('state=parked&source=shop')).toEqual([first.id]);
+  expect(await listed(`state=parked&since=${second.createdAt}`)).toEqual([second.id]);
+  expect((await search({ text: 'invoice', state: 'parked' })).json()).toMatchObject({ events: [{ id: second.id }] });
+});
+
+test('the live view gets an event that is saved in the same millisecond as the last one', async () => {
+  deliveries.save('1');
+  const { newerCursor } = (await get('events')).json<EventPage>();
+  const { id } = deliveries.save('2');
+  expect(await listed(`after=${newerCursor}`)).toEqual([id]);
+});
+
+test('a page of large contents ends before its limit', async () => {
+  const text = 'x'.repeat(1_048_576);
+  for (let n = 0; n < 18; n++) save('shop', text);
+  expect((await get('events')).json()).toMatchObject({ events: { length: 16 }, nextCursor: expect.any(String) });
+});
+
+test('no search runs while slow clients hold the memory for responses', async () => {
+  const full = vi.spyOn(service.app.responseShare, 'rejectWhenFull').mockImplementation(() => {
+    throw new ServiceFailure('overloaded', 'slow clients hold too much memory');
+  });
+  onTestFinished(() => full.mockRestore());
+  expect([(await get('events')).statusCode, (await search({ text: 'order' })).statusCode]).toEqual([503, 503]);
+});
+
+test('the page of an item does not claim that nothing is found while a file is unreadable', async () => {
+  save('shop');
+  unreadable = { sinceMs: 0, untilMs: SAVED_MS, detail: 'a file is damaged' };
+  const headers = { authorization: 'Bearer reader', 'content-type': 'application/x-www-form-urlencoded' };
+  expect((await service.post('text=invoice', headers, '/item')).body).toContain('There may be more');
+});
+
+test('a timeline is shown while its notes cannot be read', async () => {
+  notesOf.mockRejectedValueOnce(new Error('Redis does not respond'));
+  const timeline: unknown = (await get(`items/${save('shop').id}/timeline`)).json();
+  expect(timeline).toMatchObject({ entries: [{ kind: 'received' }], gap: expect.stringContaining('cannot be read') });
+});
+
+test('more groups of errors than are shown are not complete', async () => {
+  for (let n = 0; n < 101; n++) save('shop');
+  await parkAll('billing', (n) => `status ${400 + n}`);
+  expect((await get('subscriptions/billing/errors')).json()).toMatchObject({
+    groups: { length: 100 },
+    isComplete: false,
+  });
+});
+
+describe('a space', () => {
+  test('learns neither when nor how much others have saved', async () => {
+    for (const source of ['acme/shop', 'shop', 'acme/shop', 'shop', 'shop', 'shop', 'shop']) save(source);
+    const asked = { text: 'order', limit: 1, since: '2026-01-01T10:00:00Z', until: '2026-01-01T11:00:00Z' };
+    const found = (await search(asked, 'acme')).json<SearchPage>();
+    expect(found).toMatchObject({ reachedAt: '2026-01-01T11:00:00.000Z', progress: 0.6, archiveBytes: null });
+    const { nextCursor } = (await get('events?limit=1', 'acme')).json<EventPage>();
+    // Others could use a cursor that is not encrypted.
+    expect((await get(`events?cursor=${nextCursor}`)).statusCode).toBe(422);
+    expect((await search({ ...asked, cursor: found.nextCursor })).statusCode).toBe(422);
+  });
+
+  test('gets no history of the items of others, and no traffic of their subscriptions', async () => {
+    const { id } = save('shop');
+    for (const path of [`items/${id}/timeline`, `items/${id}/deliveries`, 'subscriptions/billing/traffic']) {
+      expect([(await get(path)).statusCode, (await get(path, 'acme')).statusCode], path).toEqual([200, 404]);
+    }
+  });
+
+  test('gets its own traffic, and not that of another space with the same name', async () => {
+    await get('subscriptions/theirs/traffic', 'acme');
+    await get('sources/shop/traffic', 'acme');
+    expect(read.mock.calls.map(([{ name }]) => name)).toEqual(['acme/theirs', 'acme/shop']);
+  });
+});
