@@ -1,11 +1,15 @@
 // A partition moves to another master of a Redis Cluster, while its keys are used or another command moves it, too.
 import { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { identityOfEvent } from '../../src/items/content.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
+import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
+import { handOver, idOf, setSlot } from '../../src/reshard/hand-over.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
+import { connectToOne, keysLike, nodesSeenBy, sendAll } from '../../src/reshard/node-connection.ts';
 import { MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
+import { MAX_LOCKED_MS, openMove } from '../../src/reshard/transfer.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { identityOfContent, newItem } from '../support/new-item.ts';
@@ -109,4 +113,53 @@ test.each([
   const idsAt = (redis: Redis) => redis.hmget(index, identity.digest, identityOfContent(text).digest);
   expect(await idsAt(target)).toEqual(await idsAt(source));
   target.disconnect();
+});
+
+/** The target takes a slot only while a key exists that the mover has set there. */
+async function untilLimitExpires(address: string): Promise<void> {
+  using target = await connectToOne(address, moves.access);
+  const hasExpired = async () => (await Array.fromAsync(keysLike(target, '*hand-over'))).flat().length === 0;
+  await waitFor(hasExpired, { what: 'the limit did not expire' });
+}
+
+describe('the slot stays with the source, which may have saved more items,', () => {
+  // No other test moves this partition.
+  const partition = 3;
+
+  /** Why a hand-over fails. `holder` has the lock instead of the mover, and `beforeExec` delays the last command. */
+  async function failureOf({
+    holder = '',
+    lockedForMs = 0,
+    beforeExec = async (_target: string): Promise<void> => {},
+  }) {
+    const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
+    const receiver = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
+    const through = await moves.throughProxy(await moves.shardOf(receiver), receiver, async (sent) => {
+      if (sent.includes('EXEC')) await beforeExec(receiver.address);
+      return sent;
+    });
+    using move = await openMove(moves, partition, from, through);
+    const { source, target, lock, mover } = move;
+    const [sourceId, targetId] = [await idOf(source), await idOf(target)];
+    await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
+    await source.set(lock, holder || mover);
+    const failure = await handOver(move, targetId, performance.now() - lockedForMs).catch(String);
+    // Its reply comes after that to a delayed EXEC.
+    await target.ping();
+    const nodes = await nodesSeenBy(receiver.address, moves.access);
+    expect(nodes.find((node) => hasSlot(node, slotOf(partition)))?.id).toBe(sourceId);
+    return failure;
+  }
+
+  test('if the last part of the copy took too long', async () => {
+    expect(await failureOf({ lockedForMs: MAX_LOCKED_MS + 1 })).toContain('the copy took too long');
+  });
+
+  test('if another mover has the lock by now', async () => {
+    expect(await failureOf({ holder: 'another mover' })).toContain('the lock of the partition has expired');
+  });
+
+  test('if the command that takes it arrives late', async () => {
+    expect(await failureOf({ beforeExec: untilLimitExpires })).toMatch(/took too long|fell silent/);
+  });
 });

@@ -1,5 +1,5 @@
 // The layout of the data comes from the data: at the first start, with data of the first release, and after a replacement.
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { requestToken } from '../../src/items/request-token.ts';
@@ -179,4 +179,19 @@ test('no layout is written while some partitions do not respond, because they co
   const check = new StoredData({ ...options, shards: { ...all, shardOf } }).check();
   await expect(check.finally(() => client.disconnect())).rejects.toThrow('some partitions do not respond');
   expect(await ask('KEYS', '*')).toEqual([]);
+});
+
+test('an instance does not go on with its layout if another one writes a different one after FLUSHALL', async () => {
+  const client = new Redis(redis.url, { protocol: 2 });
+  onTestFinished(() => client.disconnect());
+  const keyspace = new StoredKeyspace('');
+  const options = { keyspace, whenEmpty: OTHER, kind: 'cluster', loss: null, notice() {} } as const;
+  const data = new StoredData({ ...options, shards: onlyShard(client, keyspace) });
+  expect(await data.check()).toBeNull();
+  await ask('FLUSHALL');
+  const checking = data.check();
+  // On the same connection, so that it arrives between the reads and the writes of the check.
+  await client.hset('meta:{0}', { version: '5', partitions: '12', buckets: '4096' });
+  await expect(checking).rejects.toThrow('another layout was written');
+  expect(await data.check()).toEqual(expect.any(String));
 });

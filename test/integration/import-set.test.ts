@@ -1,0 +1,126 @@
+// The import of a Sentinel set into a Redis Cluster stops or waits wherever it could lose an item or save one twice.
+import { Redis } from 'ioredis';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { requestToken } from '../../src/items/request-token.ts';
+import { UNOBSERVED } from '../../src/redis/connection/connect.ts';
+import {
+  countsKey,
+  IN_CLUSTER,
+  itemsKey,
+  keysOfSubscription,
+  partitionLockKey,
+  placeOf,
+  recordKey,
+  recordKeyInSet,
+  setLockKey,
+  subscriptionsKey,
+} from '../../src/redis/data/keys.ts';
+import { watchMasters } from '../../src/redis/masters/master-watch.ts';
+import { VIEW_OF_INSTANCES } from '../../src/redis/masters/times.ts';
+import { importSet } from '../../src/reshard/import-set.ts';
+import { keysLike } from '../../src/reshard/node-connection.ts';
+import { clientOptions } from '../../stack/ask-redis.ts';
+import { waitFor } from '../../stack/wait.ts';
+import { atEnd } from '../support/ending.ts';
+import { identityOfContent } from '../support/new-item.ts';
+import { accessTo, saveAged } from '../support/open-store.ts';
+import { ownRedisSet } from '../support/own-redis-set.ts';
+import { twoShards } from '../support/two-shards.ts';
+
+const [moves, servers] = await Promise.all([twoShards({ downAfterMs: 60_000 }), ownRedisSet({ downAfterMs: 60_000 })]);
+/** As data of the first release, whose records of idempotency keys are all in one slot. */
+const keyspace = { ...moves.keyspace, records: 'k' } as const;
+const watch = watchMasters(accessTo(servers.sentinels, 'operator'), UNOBSERVED, {
+  ...VIEW_OF_INSTANCES,
+  partitions: 1,
+});
+atEnd(() => watch.close());
+const set = await waitFor(() => watch.shards.find((shard) => shard.fresh() !== null), { what: 'no master was found' });
+const masterOfSet = await servers.masterNode();
+const mastersOfCluster = await moves.cluster.masters();
+for (const master of mastersOfCluster) await moves.shardOf(master);
+
+const clients = [masterOfSet, ...mastersOfCluster].map((node) => new Redis({ ...clientOptions(node), protocol: 2 }));
+atEnd(() => clients.forEach((client) => client.disconnect()));
+const [inSet, inCluster, inOtherShard] = clients as [Redis, Redis, Redis];
+const keysAt = async (redis: Redis): Promise<string[]> =>
+  (await Array.fromAsync(keysLike(redis, `${keyspace.prefix}*`))).flat();
+beforeEach(async () => {
+  for (const client of clients) for (const key of await keysAt(client)) await client.del(key);
+});
+
+// These tests use partition 0, which the first shard has.
+const [LOCK, LOG] = [partitionLockKey(keyspace, 0), itemsKey(keyspace, 0)];
+const [FIRST = '', SECOND = ''] = Array.from({ length: 100 }, (_, n) => `${n}`).filter(
+  (text) => placeOf(keyspace, identityOfContent(text)).partition === 0,
+);
+const idsAt = async (redis: Redis): Promise<string[]> => (await redis.xrange(LOG, '-', '+')).map(([id]) => id);
+
+/** Gives up at a reason with this text, where the command would try again for two minutes. */
+const importUntil = (reason: string): Promise<void> =>
+  importSet(set, {
+    ...moves,
+    keyspace,
+    say(line) {
+      if (line.includes(reason)) throw new Error(line);
+    },
+  });
+
+test('an item that is saved after the lock has expired arrives too, as do idempotency keys, and the set is closed', async () => {
+  await saveAged(inSet, keyspace, FIRST, 1_000);
+  const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
+  await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);
+  let hasExpired = false;
+  const through = await moves.throughProxy(set, masterOfSet, async (sent) => {
+    if (!hasExpired && sent.includes(LOCK) && sent.includes(IN_CLUSTER)) {
+      hasExpired = true;
+      await inSet.del(LOCK);
+      await saveAged(inSet, keyspace, SECOND, 0);
+    }
+    return sent;
+  });
+  await importSet(through, { ...moves, keyspace });
+  expect(await idsAt(inSet)).toHaveLength(2);
+  expect(await idsAt(inCluster)).toEqual(await idsAt(inSet));
+  expect.soft([...(await keysAt(inCluster)), ...(await keysAt(inOtherShard))]).toContain(recordKey(keyspace, token));
+  expect([await inSet.get(LOCK), await inSet.exists(setLockKey(keyspace))]).toEqual([IN_CLUSTER, 1]);
+});
+
+test('items that the cluster has from elsewhere are not overwritten, and the set stays open', async () => {
+  await saveAged(inCluster, keyspace, FIRST, 1_000);
+  await expect(importUntil('not moved')).rejects.toThrow('the cluster already has data in partition 0');
+  expect([await inCluster.xlen(LOG), await keysAt(inSet)]).toEqual([1, []]);
+});
+
+test('nothing moves while items wait in order queues', async () => {
+  await inSet.sadd(subscriptionsKey(keyspace, 0), 'billing');
+  await inSet.hset(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 'customer 7', '1');
+  await expect(importUntil('cannot keep the order')).rejects.toThrow('remove orderKey from the subscription "billing"');
+  expect(await inSet.get(LOCK)).toBeNull();
+});
+
+test('a partition that has moved to another cluster does not count as imported', async () => {
+  await inSet.set(LOCK, IN_CLUSTER);
+  await inSet.hset(countsKey(keyspace, 0), 'saved', 5);
+  await expect(importUntil('another cluster')).rejects.toThrow('partition 0 was not moved');
+});
+
+const clientListings = async (): Promise<number> =>
+  Number(/cmdstat_client\|list:calls=(\d+)/.exec(await inSet.info('commandstats'))?.[1] ?? 0);
+
+test.each([
+  ['knows only the set', 'items-commit'],
+  ['knows another cluster', 'items-migrating-commit'],
+])('the import waits for an instance that %s', async (_, connectionName) => {
+  const instance = new Redis({ ...clientOptions(masterOfSet), connectionName });
+  onTestFinished(() => instance.disconnect());
+  await instance.ping();
+  const before = await clientListings();
+  const importing = importSet(set, { ...moves, keyspace });
+  // Each check lists the clients twice.
+  await expect.poll(clientListings).toBeGreaterThan(before + 6);
+  const isClosed = (await inSet.exists(setLockKey(keyspace))) === 1;
+  instance.disconnect();
+  await importing;
+  expect(isClosed).toBe(false);
+});
