@@ -1,6 +1,6 @@
 # Service level objectives, and how fast the error budget is used up.
 #
-# Availability: 99.9 % of the requests to /v1/items* over 30 days have no 5xx. 503 and 507 count, too, because clients
+# Availability: 99.9 % of the requests to /v1/items* and of webhooks over 30 days have no 5xx. 503 and 507 count, too, because clients
 # must retry. nginx's own errors have no metric; NoInstance and NginxDown cover them.
 # Latency: 99 % of single saves over 30 days take at most 100 ms, a bound of the histogram. nginx forwards complete
 # requests only, so slow clients do not count.
@@ -13,16 +13,16 @@ groups:
     rules:
       - record: items:request_errors:ratio_rate5m
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[5m]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[5m])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[5m]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[5m])) > 0)
       - record: items:request_errors:ratio_rate30m
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[30m]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[30m])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[30m]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[30m])) > 0)
       - record: items:request_errors:ratio_rate1h
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[1h]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[1h])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[1h]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[1h])) > 0)
       - record: items:slow_saves:ratio_rate5m
         expr: |
           1 - sum(rate(http_request_duration_seconds_bucket{job="items", method="POST", route="/v1/items", status_code=~"200|201|409", le="0.1"}[5m]))
@@ -36,7 +36,7 @@ groups:
           1 - sum(rate(http_request_duration_seconds_bucket{job="items", method="POST", route="/v1/items", status_code=~"200|201|409", le="0.1"}[1h]))
           / (sum(rate(http_request_duration_seconds_count{job="items", method="POST", route="/v1/items", status_code=~"200|201|409"}[1h])) > 0)
       - record: items:request_errors:increase1h
-        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[1h]))
+        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[1h]))
       - record: items:slow_saves:increase1h
         expr: |
           sum(increase(http_request_duration_seconds_count{job="items", method="POST", route="/v1/items", status_code=~"200|201|409"}[1h]))
@@ -49,20 +49,20 @@ groups:
     rules:
       - record: items:request_errors:ratio_rate2h
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[2h]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[2h])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[2h]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[2h])) > 0)
       - record: items:request_errors:ratio_rate6h
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[6h]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[6h])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[6h]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[6h])) > 0)
       - record: items:request_errors:ratio_rate1d
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[1d]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[1d])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[1d]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[1d])) > 0)
       - record: items:request_errors:ratio_rate3d
         expr: |
-          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[3d]))
-          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*"}[3d])) > 0)
+          sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[3d]))
+          / (sum(rate(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source"}[3d])) > 0)
       - record: items:slow_saves:ratio_rate2h
         expr: |
           1 - sum(rate(http_request_duration_seconds_bucket{job="items", method="POST", route="/v1/items", status_code=~"200|201|409", le="0.1"}[2h]))
@@ -80,11 +80,11 @@ groups:
           1 - sum(rate(http_request_duration_seconds_bucket{job="items", method="POST", route="/v1/items", status_code=~"200|201|409", le="0.1"}[3d]))
           / (sum(rate(http_request_duration_seconds_count{job="items", method="POST", route="/v1/items", status_code=~"200|201|409"}[3d])) > 0)
       - record: items:request_errors:increase6h
-        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[6h]))
+        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[6h]))
       - record: items:request_errors:increase1d
-        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[1d]))
+        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[1d]))
       - record: items:request_errors:increase3d
-        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*", status_code=~"5.."}[3d]))
+        expr: sum(increase(http_request_duration_seconds_count{job="items", route=~"/v1/items.*|/v1/sources/:source", status_code=~"5.."}[3d]))
       - record: items:slow_saves:increase6h
         expr: |
           sum(increase(http_request_duration_seconds_count{job="items", method="POST", route="/v1/items", status_code=~"200|201|409"}[6h]))
