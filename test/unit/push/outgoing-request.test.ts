@@ -1,6 +1,6 @@
-// Which parts of a receiver's address are withheld from its answers.
+// The id under which an item is pushed, and which parts of a receiver's address are withheld from its answers.
 import { expect, test } from 'vitest';
-import { credentialsIn } from '../../../src/push/outgoing-request.ts';
+import { credentialsIn, requestFor } from '../../../src/push/outgoing-request.ts';
 
 test('a token in the path or the query is a credential, also as it is written, and a word of the path is none', () => {
   const url = new URL('https://hooks.example/services/T0123456789abcdefghijklm?code=a%2Fsecret%3D&v=2');
@@ -9,4 +9,17 @@ test('a token in the path or the query is a credential, also as it is written, a
     'a%2Fsecret%3D',
     'a/secret=',
   ]);
+});
+
+test('a request that is not signed anew has our id and time, because a receiver rejects the old time of its sender', () => {
+  const headers = { 'webhook-id': 'msg_1', 'webhook-timestamp': '1000', 'webhook-signature': 'v1,old' };
+  const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };
+  const destination = {
+    url: new URL('https://hooks.example/'),
+    keys: [Buffer.from('key')],
+    headers: {},
+    signerOf: () => null,
+  };
+  const request = requestFor({ id: '7-0-0', source: 'shop', json: Buffer.alloc(0), original }, destination, 9_000_000);
+  expect(request.headers).toMatchObject({ 'webhook-id': '7-0-0', 'webhook-timestamp': '9000' });
 });

@@ -46,10 +46,12 @@ test.each([
 });
 
 test('no entry of a former connection is used, because its id can belong to another item after a failover', async () => {
-  const { reconnect, read, has } = cacheOf();
+  const { cache, reconnect, read, has } = cacheOf();
   await read(1);
   const reading = read(2);
   reconnect();
+  // Another pull notices the new connection before that read ends.
+  cache.epoch();
   await reading;
   expect([await has(1), await has(2)]).toEqual([false, false]);
 });
