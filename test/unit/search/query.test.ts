@@ -91,6 +91,11 @@ describe('what a support desk types', () => {
     expect(places.map((snippet) => snippet?.place)).toEqual(['key', 'request', 'request', 'request']);
   });
 
+  test('the headers of an item without an original request are searched too', async () => {
+    const item = { ...itemOf('order'), details: { headers: { 'x-topic': 'paid' } } };
+    expect(await find('x-topic: paid', item)).toMatchObject({ place: 'request' });
+  });
+
   test('a pasted event is found however it is formatted, and no other', async () => {
     const bodies = Array.from({ length: 12 }, (_, n) => event(n).body);
     for (const body of bodies) {

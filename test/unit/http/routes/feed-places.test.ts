@@ -35,3 +35,11 @@ test('a disconnected feed frees its place only once', () => {
   for (const leave of leaves) leave();
   expect([places.taken, connect('b', 9)]).toEqual([0, 8]);
 });
+
+test('a feed that was ended for another client frees no second place when it closes', () => {
+  const places = new FeedPlaces(4);
+  const leaves = Array.from({ length: 4 }, () => places.take('first', () => {}));
+  expect(places.take('second', () => {})).not.toBeNull();
+  leaves.at(-1)?.();
+  expect(places.taken).toBe(4);
+});
