@@ -156,8 +156,10 @@ test.skipIf(!HAS_GARAGE)(
     const { settings, url: archiverUrl } = stack.archivers[0]!;
     await garage.server.kill();
     ids.push(...(await sendAll(stack.url, numbers.slice(2_000, 2_200))));
-    const oldest = ids.slice(0, 20).map(async (id) => (await fetch(`${stack.url}/v1/items/${id}`)).status);
-    expect(await Promise.all(oldest)).toContain(503);
+    // Some are still in Redis, or in the cache of the instance.
+    const some = ids.filter((_, n) => n % 50 === 0);
+    const statuses = await Promise.all(some.map(async (id) => (await fetch(`${stack.url}/v1/items/${id}`)).status));
+    expect(new Set(statuses)).toEqual(new Set([200, 503]));
     await expect.poll(async () => (await fetch(`${archiverUrl}/readyz`)).text()).toContain('the archive cannot');
     await garage.server.start();
     ids.push(...(await sendAll(stack.url, numbers.slice(2_200))));
