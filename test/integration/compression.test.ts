@@ -17,6 +17,8 @@ import {
 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
+/** Forty items with this text, each with its own key. */
+const keyed = (text: string) => Array.from({ length: 40 }, (_, n) => command(text, { dedupKey: `${n}` }));
 
 /** The content as a release without compression would read it. */
 async function storedText({ keyspace }: TestStore, { partition, ms, seq }: ItemPosition): Promise<string | undefined> {
@@ -29,7 +31,7 @@ test('new data has compressed contents, which are read, compared and erased as t
   const first = webhook(1);
   const [position] = await saved(store, first);
   expect(await storedText(store, position!)).not.toBe(event(1).body);
-  expect((await store.items.find(position!))?.content.text).toBe(event(1).body);
+  expect(await store.items.find(position!)).toMatchObject({ content: { text: event(1).body } });
 
   const changed = { ...first, item: { ...first.item, content: webhook(2).item.content } };
   expect(await decided(store, [changed])).toMatchObject([{ kind: 'duplicate', item: first.item }]);
@@ -46,7 +48,7 @@ test('data of 0.3.0 stays readable for it until the first trim', async () => {
   await store.checkDataVersion();
   const [after] = await saved(store, webhook(30));
   expect(await storedText(store, after!)).not.toBe(event(30).body);
-  expect((await store.items.find(after!))?.content.text).toBe(event(30).body);
+  expect(await store.items.find(after!)).toMatchObject({ content: { text: event(30).body } });
 });
 
 test('a page is limited by the size of the contents as they were sent', async () => {
@@ -59,7 +61,6 @@ test('a page is limited by the size of the contents as they were sent', async ()
 
 test('the originals in the reply to one commit are limited in the same way', async () => {
   await using store = await openTestStore(DECIDES_AT_ONCE);
-  const keyed = (text: string) => Array.from({ length: 40 }, (_, n) => command(text, { dedupKey: `${n}` }));
   await saved(store, ...keyed('x'.repeat(1_000_000)));
   const kinds = (await decided(store, keyed('other'))).map(({ kind }) => kind);
   expect(new Set(kinds)).toEqual(new Set(['duplicate', 'busy']));
