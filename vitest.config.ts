@@ -1,4 +1,4 @@
-// A project for each folder of test/; CONTRIBUTING.md says which test belongs where. `npm test` runs all but the slow ones.
+// Projects follow the folders of test/; CONTRIBUTING.md says which test belongs where. `npm test` runs all but the slow ones.
 import { configDefaults, defineConfig } from 'vitest/config';
 
 /**
@@ -16,6 +16,9 @@ const ALONE = [
   'save-cost',
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
+
+/** Chromium aborts its requests when the network of the machine changes, as it does whenever Docker starts a container. */
+const IN_BROWSER = ['test/integration/{console,console-keys}.test.ts'];
 
 export default defineConfig({
   test: {
@@ -45,6 +48,7 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
+          exclude: IN_BROWSER,
           globalSetup: ['test/support/shared-redis.ts'],
           ...WAITS,
           maxWorkers: 4,
@@ -59,6 +63,15 @@ export default defineConfig({
           ...WAITS,
           maxWorkers: 4,
           sequence: { groupOrder: 1 },
+        },
+      },
+      {
+        test: {
+          name: 'browser',
+          include: IN_BROWSER,
+          ...WAITS,
+          maxWorkers: 2,
+          sequence: { groupOrder: 2 },
         },
       },
       {
