@@ -38,8 +38,8 @@ export async function readStack(stack: ChaosStack, archive: ArchiveReader | null
   const note = (error: Error): null => (unreadable.push(error.message), null);
   const listing = await readListing(stack.url).catch(note);
   const otherListings = new Map<string, NonNullable<typeof listing>>();
-  // Descending pages and the feed have their own code to read the archive, so check them too if items are there. Skip
-  // them if the listing has failed, because the feed would hang on the same fault.
+  // Descending pages and the feed read the archive with their own code, so they are checked, too. Not after a failed
+  // listing, because the feed would hang on the same fault.
   if (trimmed.length > 0 && listing !== null) {
     const ways = {
       'the descending pages': () => readPages(stack.url, 'desc'),
