@@ -5,6 +5,7 @@ import { Identity, identityOfEvent } from '../items/content.ts';
 import {
   archiveKeys,
   countsKey,
+  expiredSourcesKey,
   feedMarkKey,
   indexKey,
   isKeyOf,
@@ -236,6 +237,7 @@ const smallKeys = (keyspace: Keyspace, partition: number): string[] => [
   metaKey(keyspace, partition),
   feedMarkKey(keyspace, partition),
   repeatsKey(keyspace, partition),
+  expiredSourcesKey(keyspace, partition),
   ...Object.values(archiveKeys(keyspace, partition)),
 ];
 

@@ -1,14 +1,16 @@
 // Events without a deduplication key are compared within their source, and those that earlier versions saved stay known.
 import { randomUUID } from 'node:crypto';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/items/content.ts';
 import type { ItemPosition } from '../../src/items/item.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
-import { placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { newItem } from '../support/new-item.ts';
-import { command, confirmed, openTestStore } from '../support/open-store.ts';
+import { command, confirmed, expire, openTestStore, redisAtMaster } from '../support/open-store.ts';
 
 const store = await openTestStore();
+const redis = await redisAtMaster();
 
 /** As a client saves it, and as earlier versions save an event. */
 const posted = (text: string, source: string): SaveCommand => command(text, { source });
@@ -17,8 +19,10 @@ const event = (text: string, source: string): SaveCommand => ({
   identity: identityOfEvent(newItem(text), source),
 });
 
-async function save(...commands: SaveCommand[]): Promise<{ readonly position: ItemPosition }[]> {
-  return (await confirmed(store, commands)).map((verdict) => {
+const save = (...commands: SaveCommand[]) => saveIn(store, commands);
+
+async function saveIn(own: typeof store, commands: SaveCommand[]): Promise<{ readonly position: ItemPosition }[]> {
+  return (await confirmed(own, commands)).map((verdict) => {
     if (!('position' in verdict)) throw new Error(verdict.kind);
     return verdict;
   });
@@ -57,6 +61,78 @@ test('an event can be erased under either digest, and saved again', async () => 
     { kind: 'saved' },
     { kind: 'duplicate', source: 'shop' },
   ]);
+});
+
+const openOnePartition = () =>
+  openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 4 } });
+/** A retention below zero expires all. */
+const expireAll = ({ keyspace }: typeof store) => expire(redis, keyspace, -600_000);
+
+/** As an earlier release does, or the archiver: neither notes the sources. */
+async function removeAll({ keyspace }: typeof store, mark: 'expired' | 'trimmed'): Promise<void> {
+  const [last] = await redis.xrevrange(itemsKey(keyspace, 0), '+', '-', 'COUNT', 1);
+  await redis.hset(countsKey(keyspace, 0), mark, last![0]);
+  await redis.xtrim(itemsKey(keyspace, 0), 'MAXLEN', 0);
+}
+
+test('after its content has expired, an event is a duplicate only for its source, or if that is not known', async () => {
+  const sources = ['shop', 'bank', 'mail'];
+  const round = fc.record({
+    senders: fc.array(fc.constantFrom(...sources), { minLength: 1, maxLength: 6 }),
+    removal: fc.constantFrom('ours', 'ours', 'expired', 'trimmed'),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(round, { minLength: 1, maxLength: 5 }), async (rounds) => {
+      await using own = await openOnePartition();
+      const repeats: SaveCommand[] = [];
+      const expected: object[] = [];
+      for (const { senders, removal } of rounds) {
+        const texts = senders.map(() => randomUUID());
+        const saved = await saveIn(
+          own,
+          senders.map((sender, i) => event(texts[i]!, sender)),
+        );
+        await (removal === 'ours' ? expireAll(own) : removeAll(own, removal));
+        for (const [i, { position }] of saved.entries()) {
+          for (const source of sources) {
+            repeats.push(event(texts[i]!, source));
+            expected.push(
+              source === senders[i] || removal !== 'ours' ? { kind: 'duplicate', position } : { kind: 'saved' },
+            );
+          }
+        }
+      }
+      expect(await saveIn(own, repeats)).toMatchObject(expected);
+      expect(await saveIn(own, repeats)).toMatchObject(repeats.map(() => ({ kind: 'duplicate' })));
+    }),
+    { numRuns: 12, seed: 49 },
+  );
+});
+
+test('an expired item of a client keeps no event from its source, also among more than one step removes', async () => {
+  await using own = await openOnePartition();
+  const texts = Array.from({ length: 450 }, () => randomUUID());
+  await saveIn(
+    own,
+    texts.map((text, i) => (i % 3 === 0 ? posted(text, 'acme') : event(text, 'shop'))),
+  );
+  await expireAll(own);
+  const verdicts = await saveIn(
+    own,
+    texts.map((text) => event(text, 'shop')),
+  );
+  expect(verdicts).toMatchObject(texts.map((_, i) => ({ kind: i % 3 === 0 ? 'saved' : 'duplicate' })));
+});
+
+test('one source of items without a key is noted once, whatever items with a key lie between', async () => {
+  await using own = await openOnePartition();
+  for (let round = 0; round < 3; round++) {
+    const item = { ...newItem('order'), details: { dedupKey: randomUUID() } };
+    const keyed = { ...posted('order', 'bank'), item, identity: identityOf(item, 'bank') };
+    await saveIn(own, [event(randomUUID(), 'shop'), keyed, event(randomUUID(), 'shop')]);
+    await expireAll(own);
+  }
+  expect(await redis.xlen(expiredSourcesKey(own.keyspace, 0))).toBe(1);
 });
 
 test('both digests of an event have the same place', () => {

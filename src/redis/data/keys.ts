@@ -68,7 +68,7 @@ export const indexKey = (keyspace: Keyspace, partition: number, bucket: number):
 const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}index:{${partition}}:`;
 
 /**
- * Hash: saved, duplicates, replayed, deleted, commits; `expired`, see `expire-contents.lua`; `moving`, see `erase-item.lua`;
+ * Hash: saved, duplicates, replayed, deleted, commits; `expired` and `sourced`, see `expire-contents.lua`; `moving`, see `erase-item.lua`;
  * in partition 0 `clock`, see `save-items.lua`.
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
@@ -154,6 +154,10 @@ export const subscriptionsKey = (keyspace: Keyspace, partition: number): string 
 /** Stream: which items were sent again, see `add-answers.lua`. Its rights are those of subscriptions. */
 export const repeatsKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}repeats`;
+
+/** Stream: the sources of expired items, see `expire-contents.lua`. Its rights are those of subscriptions. */
+export const expiredSourcesKey = (keyspace: Keyspace, partition: number): string =>
+  `${subscriptionsKey(keyspace, partition)}expired.sources`;
 
 /** The beginning of the keys of evidence, see `evidence/notes.lua`. Their rights are those of subscriptions. */
 export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string =>

@@ -5,7 +5,7 @@ import { idBefore, NO_ID } from '../../archive/ids.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
-import { countsKey, itemsKey, partitionLockKey } from '../data/keys.ts';
+import { countsKey, expiredSourcesKey, itemsKey, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import type { TrimmedKeys } from '../data/trimmed-keys.ts';
 
@@ -71,7 +71,13 @@ export class ContentExpiry {
       try {
         const { commands } = this.#shards.shardOf(partition);
         const trimmed = await this.#dueInArchive(commands, partition);
-        const reply = await commands.eval(SCRIPT, keys.length, ...keys, this.#retentionMs, steadyNowMs(), ...trimmed);
+        const args = [
+          this.#retentionMs,
+          steadyNowMs(),
+          ...trimmed,
+          expiredSourcesKey(this.#shards.keyspace, partition),
+        ];
+        const reply = await commands.eval(SCRIPT, keys.length, ...keys, ...args);
         isMoreLeft ||= reply === 1;
       } catch (error) {
         // Other partitions may be on another master.

@@ -11,7 +11,7 @@
 --
 -- ARGV:
 --   1 keyTtlSeconds  how long an idempotency key is remembered
---   2 partitions     for each partition in the batch a line with four keys, see below
+--   2 partitions     for each partition in the batch a line with five keys, see below
 --   3 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
 --   4 batch          the short values of all items, packed, because one argument for each took longer than the rest of the script
 -- then two for each item. They are not packed, because Lua reads every byte of a string again when it unpacks it:
@@ -24,6 +24,7 @@
 --   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
 --   3 index     start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
 --   4 moveLock  string  exists while the partition is being moved, see keys.ts
+--   5 sources   stream  of expired items, see expire-contents.lua
 -- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
@@ -61,6 +62,8 @@ local CLAIM = '>Bc0 Bc0 Bc0'
 local META = '^(%w) (%S*) (.*)$'
 -- Replaces an entry that has left the log: its own kind, no source and no token.
 local EXPIRED = { 'c', '', 'm', 'x  ' }
+-- See expire-contents.lua.
+local UNKNOWN_SOURCE = ' '
 -- Bytes of stored contents in one reply, because Redis closes a connection at 256 MB. The next call decides the rest.
 local MAX_RETURNED = 33554432
 
@@ -72,12 +75,12 @@ local at, returned = 1, 0
 -- For each move lock the error if its partition is not here, or else false.
 local moved = {}
 local keysOf = {}
-for items, counts, index, moveLock in partitions:gmatch('(%S+) (%S+) (%S+) (%S+)') do
+for items, counts, index, moveLock, sources in partitions:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+)') do
   if moved[moveLock] == nil then
     local held = redis.pcall('MGET', moveLock)
     moved[moveLock] = held.err or held[1] and 'TRYAGAIN the partition is being moved'
   end
-  keysOf[#keysOf + 1] = { items, counts, index, moveLock }
+  keysOf[#keysOf + 1] = { items, counts, index, moveLock, sources }
 end
 
 -- The last id from the clock; nil before the first new item.
@@ -141,13 +144,23 @@ local function hasLeft(id, counts)
   end
 end
 
+local function sortable(id) return string.format('%015.0f-%015.0f', id:match('(%d+)-(%d+)')) end
+
+-- The source of an item without a deduplication key; nil if Redis does not have it.
+local function sourceOf(id, items, counts, sources)
+  local entry = redis.call('XRANGE', items, id, id)[1]
+  if entry then return (select(2, entry[2][4]:match(META))) end
+  if sortable(id) > sortable(redis.call('HGET', counts, 'sourced') or '0-0') then return nil end
+  local noted = redis.pcall('XREVRANGE', sources, id, '-', 'COUNT', 1)[1]
+  if noted and noted[2][2] ~= UNKNOWN_SOURCE then return noted[2][2] end
+end
+
 -- The digest and id of an event that is not saved under its own digest. Earlier versions know only the shared one, so it is
--- used unless an item of another source has it. Without its entry, the caller checks the source.
-local function findShared(items, index, own, shared)
+-- used unless an item of another source has it. If Redis lacks that source, the caller looks in the archive.
+local function findShared(items, counts, index, sources, own, shared)
   local id = redis.call('HGET', index, shared)
-  local entry = id and redis.call('XRANGE', items, id, id)[1]
-  if not entry then return shared, id end
-  local _, source = entry[2][4]:match(META)
+  local source = id and sourceOf(id, items, counts, sources)
+  if not source then return shared, id end
   local _, claimant = struct.unpack(CLAIM, batch, at)
   if source == claimant then return shared, id end
   return own, false
@@ -161,14 +174,14 @@ local written
 local function decideNext(content, request)
   local partition, bucket, digest, shared, lock, lockValue, kind, details, claims
   partition, bucket, digest, shared, lock, lockValue, kind, details, claims, at = struct.unpack(ITEM, batch, at)
-  local items, counts, index, moveLock = unpack(keysOf[partition + 1])
+  local items, counts, index, moveLock, sources = unpack(keysOf[partition + 1])
   if moved[moveLock] then return undecided(claims, 'moved', moved[moveLock]) end
   index, written = index .. bucket, counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
 
   local id = redis.call('HGET', index, digest)
-  if shared ~= '' and not id then digest, id = findShared(items, index, digest, shared) end
+  if shared ~= '' and not id then digest, id = findShared(items, counts, index, sources, digest, shared) end
   local creator, source, original
   if id then
     local entry = redis.call('XRANGE', items, id, id)[1]

@@ -6,6 +6,7 @@ import type { ScriptCall } from '../confirm/confirmed-script.ts';
 import { compressed } from '../data/compression.ts';
 import {
   countsKey,
+  expiredSourcesKey,
   keyLine,
   partitionKeys,
   partitionLockKey,
@@ -78,6 +79,7 @@ export function saveCall(
     keyLine([
       ...partitionKeys(keyspace, partition),
       isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
+      expiredSourcesKey(keyspace, partition),
     ]);
   const clock = isCluster ? '' : countsKey(keyspace, 0);
   const ttl = String(IDEMPOTENCY_KEY_TTL_SECONDS);
