@@ -46,9 +46,9 @@ export class Leases<I> {
   /** Empty for the lease of the subscriptions file. */
   readonly #lease: { readonly leaseSeconds?: number };
   /** Items without a result, by receipt. */
-  readonly #open = new Map<string, Delivery<I>>();
+  #open = new Map<string, Delivery<I>>();
   /** Results that the service has not confirmed, and those of them that no request carries yet. */
-  readonly #unconfirmed = new Set<Reported>();
+  #unconfirmed = new Set<Reported>();
   #unsent: Reported[] = [];
   #extending: { readonly timer: ReturnType<typeof setInterval>; readonly everyMs: number } | null = null;
   #hasPulled = false;
@@ -88,6 +88,9 @@ export class Leases<I> {
     this.#hasPulled = true;
     this.#takesMeasured = leaseSeconds !== undefined;
     for (const one of carried) this.#unconfirmed.delete(one);
+    // V8 links each outgrown table to the next one. In the same Map or Set, finished items would stay until a full collection.
+    this.#open = new Map(this.#open);
+    this.#unconfirmed = new Set(this.#unconfirmed);
     const [first] = deliveries;
     if (first !== undefined) this.#extendEvery(leaseMsOf(first, leaseSeconds ?? this.#lease.leaseSeconds) / 3);
     const taken = deliveries.map((given) => new Delivery(this.#channel.name, given));

@@ -38,7 +38,8 @@ export class Worker<I> {
   readonly #end = new AbortController();
   readonly #leases: Leases<I>;
   readonly #queue: Delivery<I>[] = [];
-  readonly #running = new Set<Delivery<I>>();
+  /** Not a Set, see `take` in leases.ts. */
+  #running: Delivery<I>[] = [];
   readonly #pulls = new Set<Wanted>();
   #requests = 0;
   /** Set while the latest request is young. */
@@ -66,7 +67,7 @@ export class Worker<I> {
     };
     this.#signal?.addEventListener('abort', end, { once: true });
     if (this.#signal?.aborted === true) end();
-    while (!this.#end.signal.aborted || this.#running.size + this.#requests > 0) {
+    while (!this.#end.signal.aborted || this.#running.length + this.#requests > 0) {
       const changed = new Promise<void>((resolve) => (this.#wake = resolve));
       this.#startHandlers();
       this.#startRequest();
@@ -79,7 +80,7 @@ export class Worker<I> {
   }
 
   #startHandlers(): void {
-    while (this.#running.size < this.#concurrency && !this.#end.signal.aborted) {
+    while (this.#running.length < this.#concurrency && !this.#end.signal.aborted) {
       const delivery = this.#queue.shift();
       if (delivery === undefined) return;
       void this.#handle(delivery);
@@ -88,10 +89,10 @@ export class Worker<I> {
 
   async #handle(delivery: Delivery<I>): Promise<void> {
     const leave = (): void => {
-      this.#running.delete(delivery);
+      this.#running = this.#running.filter((other) => other !== delivery);
       this.#wake();
     };
-    this.#running.add(delivery);
+    this.#running.push(delivery);
     const stopLimit = this.#leases.limitTime(delivery, leave);
     try {
       await this.#handler(delivery);
@@ -105,7 +106,7 @@ export class Worker<I> {
 
   /** Pulls if a handler is idle. Results travel with the pull, or alone if there is none. */
   #startRequest(): void {
-    if (this.#gathering !== null || this.#running.size === this.#concurrency) return;
+    if (this.#gathering !== null || this.#running.length === this.#concurrency) return;
     const wanted = this.#wanted();
     if (wanted !== null) void this.#request(() => this.#pull(wanted));
     else if (this.#leases.hasUnsent) void this.#request(() => this.#leases.report());

@@ -44,7 +44,8 @@ const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
 export class Connection {
   readonly #agent: Agent;
   readonly #timeoutSeconds: number;
-  readonly #open = new Set<ClientRequest>();
+  /** Not a Set, which would keep finished requests and their bodies alive, see `TransientMap`. */
+  #open: ClientRequest[] = [];
   #hasAnswered = false;
   #isClosed = false;
 
@@ -103,10 +104,10 @@ export class Connection {
       });
       request.on('close', () => {
         clearTimeout(timer);
-        this.#open.delete(request);
+        this.#open = this.#open.filter((other) => other !== request);
         fail('the connection ended without a response', isConnected);
       });
-      this.#open.add(request);
+      this.#open.push(request);
       request.end(outgoing.body);
     });
   }
@@ -140,7 +141,7 @@ export class Connection {
       bytes += chunk.length;
       if (bytes > MAX_BODY_BYTES) response.destroy();
     });
-    if (this.#open.size > MAX_OPEN_REQUESTS) response.destroy();
+    if (this.#open.length > MAX_OPEN_REQUESTS) response.destroy();
   }
 }
 

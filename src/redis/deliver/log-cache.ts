@@ -86,8 +86,13 @@ export class LogCache {
 
   /** Learns from a take. Forgets expired entries, and after an erasure all entries of that log. */
   observe(logs: readonly LogState[]): void {
+    const before = this.#logs;
     this.#logs = new Map(logs.map((log) => [log.partition, log]));
-    for (const page of this.#allPages) if (!this.#isCurrent(page)) this.#remove(page);
+    for (const [partition, pages] of this.#pages) {
+      const [was, is] = [before.get(partition), this.#logs.get(partition)];
+      if (was?.deleted === is?.deleted && was?.expired === is?.expired) continue;
+      for (const page of pages) if (!this.#isCurrent(page)) this.#remove(page);
+    }
   }
 
   /** A page with entries after this position, or else one that ends there. */
