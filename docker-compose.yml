@@ -268,7 +268,8 @@ services:
   push:
     <<: [*service, *image]
     profiles: [push]
-    command: [node, src/push/main.ts]
+    command:
+      [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/push/main.ts]
     healthcheck: { interval: 10s }
     environment:
       HOST: 0.0.0.0

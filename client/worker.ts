@@ -25,6 +25,8 @@ export type WorkerOptions = LeaseOptions & {
   readonly concurrency?: number | undefined;
   readonly batch?: number | undefined;
   readonly pace?: Pace;
+  /** While most handlers are busy, a request waits this long for more of them: it costs as much as several items. */
+  readonly lingerMs?: number;
 };
 
 type Timer = ReturnType<typeof setTimeout>;
@@ -44,6 +46,9 @@ export class Worker<I> {
   #requests = 0;
   /** Set while the latest request is young. */
   #gathering: Timer | null = null;
+  readonly #lingerMs: number;
+  /** Set from when the next request could begin; `over` once it has waited long enough. */
+  #lingering: Timer | 'over' | undefined;
   #wakeTimer: Timer | undefined;
   #wake = (): void => {};
   #failure: { readonly error: unknown } | null = null;
@@ -55,6 +60,7 @@ export class Worker<I> {
     this.#concurrency = Math.floor(concurrency);
     this.#capacity = this.#concurrency * Math.floor(batch);
     this.#pace = pace;
+    this.#lingerMs = options.lingerMs ?? 0;
     this.#signal = options.signal;
     this.#leases = new Leases(channel, { ...options, signal: this.#end.signal });
   }
@@ -106,10 +112,24 @@ export class Worker<I> {
 
   /** Pulls if a handler is idle. Results travel with the pull, or alone if there is none. */
   #startRequest(): void {
-    if (this.#gathering !== null || this.#running.length === this.#concurrency) return;
+    if (this.#gathering !== null || this.#running.length === this.#concurrency || this.#lingers()) return;
     const wanted = this.#wanted();
     if (wanted !== null) void this.#request(() => this.#pull(wanted));
     else if (this.#leases.hasUnsent) void this.#request(() => this.#leases.report());
+  }
+
+  #lingers(): boolean {
+    const areMostBusy = this.#running.length > this.#concurrency / 4;
+    if (this.#lingerMs === 0 || !areMostBusy || this.#lingering === 'over') {
+      if (this.#lingering !== 'over') clearTimeout(this.#lingering);
+      this.#lingering = undefined;
+      return false;
+    }
+    this.#lingering ??= setTimeout(() => {
+      this.#lingering = 'over';
+      this.#wake();
+    }, this.#lingerMs);
+    return true;
   }
 
   #wanted(): Wanted | null {

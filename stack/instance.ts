@@ -2,7 +2,7 @@
 import type { Launcher } from './launcher.ts';
 import { Part } from './part.ts';
 import { pushKeyOf } from './push.ts';
-import { programAt, ROOT } from './root.ts';
+import { COLLECTOR_FLAGS, programAt, ROOT } from './root.ts';
 import { loginSettings } from './secrets.ts';
 
 export type InstanceOptions = {
@@ -39,13 +39,7 @@ export class Instance extends Part {
       command: {
         name,
         // The Node that runs the stack, not the one in PATH.
-        argv: [
-          process.execPath,
-          '--max-semi-space-size=16',
-          '--heap-growing-percent=100',
-          '--no-allocation-site-pretenuring',
-          main,
-        ],
+        argv: [process.execPath, ...COLLECTOR_FLAGS, main],
         env: {
           HOST: host,
           PORT: `${port}`,

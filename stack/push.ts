@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Launcher } from './launcher.ts';
 import { Part } from './part.ts';
-import { programAt, ROOT } from './root.ts';
+import { COLLECTOR_FLAGS, programAt, ROOT } from './root.ts';
 
 export type PushOptions = {
   readonly launcher: Launcher;
@@ -27,7 +27,7 @@ export function createPush({ launcher, port, secrets, url, env }: PushOptions): 
     launcher,
     command: {
       name: 'push',
-      argv: [process.execPath, programAt('src/push/main')],
+      argv: [process.execPath, ...COLLECTOR_FLAGS, programAt('src/push/main')],
       env: {
         ...Object.fromEntries(Object.entries(env).filter(([name]) => NETWORK.test(name))),
         HOST: '127.0.0.1',

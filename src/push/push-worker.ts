@@ -30,6 +30,8 @@ type Pushed = Delivery<PulledItem>;
 /** A lost request is repeated this long after its time limit. */
 const LEASE_MARGIN_SECONDS = 15;
 const RETRY_MS = 1_000;
+/** See `WorkerOptions`. */
+const LINGER_MS = 5;
 const GONE = 'The receiver wants no more items (410). To continue, change its "push" in the file.';
 /** An item that got 429 more often than this may be the cause, and waits longer than the others. */
 const USUAL_LIMITS = 2;
@@ -91,7 +93,13 @@ export class PushWorker {
     const { signal } = this.#stop;
     const channel = channels.of(this.#name, this.#receiver.as === 'original' ? { original: true } : {});
     const pace = (load: Load) => this.#health.pace(load);
-    const options = { concurrency, signal, pace, leaseSeconds: timeoutSeconds + LEASE_MARGIN_SECONDS };
+    const options = {
+      concurrency,
+      signal,
+      pace,
+      lingerMs: LINGER_MS,
+      leaseSeconds: timeoutSeconds + LEASE_MARGIN_SECONDS,
+    };
     while (!signal.aborted) {
       try {
         await new Worker(channel, (delivery: Pushed) => this.#push(delivery), options).run();

@@ -20,7 +20,7 @@ spec:
       containers:
         - name: push
           image: {{ .Values.images.service | default (printf "item-integration:%s" .Chart.AppVersion) }}
-          args: [node, src/push/main.ts]
+          args: [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/push/main.ts]
           env:
             {{- include "env" (dict
               "HOST" "0.0.0.0"

@@ -13,6 +13,8 @@ const MAX_SIZE = 4_194_304;
 const MIN_READ = 4;
 /** Cached entries are offered beyond the need, because another instance may have taken the first ones. */
 const SPARE = 8;
+/** An instance that is alone reads for so many offers at once. Beside others, it would read their items, too. */
+const READ_AHEAD = 8;
 
 export type Offer = {
   readonly logs: readonly OfferedLog[];
@@ -29,6 +31,8 @@ type Request = {
   /** How many items can be handed out. */
   readonly needed: number;
   readonly isOrdered: boolean;
+  /** No other instance seems to take items of this subscription. */
+  readonly isAlone: boolean;
 };
 
 export const nameOf = ({ partition, id }: LogPosition): string => `${id}-${partition}`;
@@ -136,12 +140,14 @@ function earliestOf(cursors: readonly Cursor[]): Cursor | undefined {
 }
 
 /** Throws the errors of `LogReader`. */
-export async function makeOffer(cache: LogCache, { positions, decide, needed, isOrdered }: Request): Promise<Offer> {
+export async function makeOffer(cache: LogCache, request: Request): Promise<Offer> {
+  const { positions, decide, needed, isOrdered, isAlone } = request;
   const startedAt = cache.now();
   const cursors = positions.map((position) => new Cursor(position));
   for (const cursor of cursors) cursor.use(cache.pageAfter(cursor.position));
   const steps = new Steps();
-  let count = Math.max(MIN_READ, Math.ceil((2 * needed) / cursors.length));
+  let count = Math.max(MIN_READ, Math.ceil(((isAlone ? READ_AHEAD : 2) * needed) / cursors.length));
+  const enough = isAlone ? needed : 2 * needed + SPARE;
   let isComplete = false;
 
   /** Whether a log without a known entry can have one that comes first. With an order key, that must be certain. */
@@ -150,7 +156,7 @@ export async function makeOffer(cache: LogCache, { positions, decide, needed, is
     return isOrdered ? !cursor.wasAtEndFor(next) : cursor.page?.isEnd === false;
   };
 
-  while (!isComplete && !steps.isFull && steps.independent < 2 * needed + SPARE) {
+  while (!isComplete && !steps.isFull && steps.independent < enough) {
     const earliest = earliestOf(cursors);
     const empty = cursors.filter(({ next }) => next === undefined);
     if (empty.some((cursor) => mayHaveMore(cursor, earliest?.page))) {

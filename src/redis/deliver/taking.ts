@@ -15,7 +15,7 @@ import {
 } from './delivery-calls.ts';
 import type { DeliveryMasters, Master } from './delivery-masters.ts';
 import type { Entry } from './log-cache.ts';
-import { makeOffer, type Offer } from './offer.ts';
+import { makeOffer, nameOf, type Offer } from './offer.ts';
 import { readFailure } from './retry-read.ts';
 import { withContents } from './taken-contents.ts';
 import type { Awaited } from './work-watch.ts';
@@ -23,6 +23,8 @@ import type { Awaited } from './work-watch.ts';
 /** Nothing announces that another instance has ended a blockage or a pause, or that a partition has arrived. */
 const RECHECK_MS = 3_000;
 const MAX_REACH = 256;
+/** After so many offers in a row whose first item was handed out here, no other instance seems to take any. */
+const OFFERS_UNTIL_ALONE = 16;
 
 export type TakingDeps = {
   readonly shards: Shards;
@@ -71,6 +73,7 @@ export class Taking {
   #isRetryTurn = true;
   /** Grows while offers yield nothing, as when their items wait for an order key. */
   #reach = 1;
+  #offersTakenFirst = 0;
   #failedReads = 0;
 
   constructor(deps: TakingDeps, master: Master) {
@@ -100,6 +103,11 @@ export class Taking {
       items: takenIn(text),
       leasedUntilMs: reply.nowMs + (pulls[i]?.leaseMs ?? 0),
     }));
+    const [first] = offer?.entries.keys() ?? [];
+    if (first !== undefined) {
+      const isTaken = taken.some(({ items }) => items.some((one) => nameOf(one) === first));
+      this.#offersTakenFirst = isTaken ? this.#offersTakenFirst + 1 : 0;
+    }
     const { deliveries, returned, failure } = await withContents(taken, {
       subscription,
       offered: (validOffer() && offer?.entries) ?? new Map(),
@@ -136,13 +144,14 @@ export class Taking {
   /** Returns the error if the logs cannot be read, because items that are due can still be handed out. */
   async #offer({ subscription, decisions }: Definition, logs: readonly LogState[], needed: number) {
     const isOrdered = subscription.orderKey !== undefined;
+    const isAlone = this.#offersTakenFirst >= OFFERS_UNTIL_ALONE;
     const positions = logs.filter(({ isBlocked }) => isOrdered || !isBlocked);
     const decideOnce = (entry: Entry): Wanted | null => {
       if (!decisions.has(entry)) decisions.set(entry, decide(subscription, entry.item));
       return decisions.get(entry) ?? null;
     };
     try {
-      return await makeOffer(this.#master.cache, { positions, decide: decideOnce, needed, isOrdered });
+      return await makeOffer(this.#master.cache, { positions, decide: decideOnce, needed, isOrdered, isAlone });
     } catch (error) {
       return error as Error;
     }
