@@ -84,6 +84,15 @@ describe('two instances', () => {
     expect(await here.state()).toMatchObject({ unread: 0, leased: 100, filtered: 200 });
   });
 
+  test('leave no gap when one joins the other, which was alone for long', async () => {
+    const { here, there, ids } = await twoInstances(numbered(120));
+    const taken: string[] = [];
+    const turns = [...Array.from({ length: 30 }, () => here), there, there, here, there, here, here];
+    for (const instance of turns) taken.push(...idsOf(await instance.take({ ...WAITS, max: 3 })));
+    while (taken.length < ids.length) taken.push(...idsOf(await here.take({ ...WAITS, max: 100 })));
+    expect(taken.toSorted()).toEqual(ids.toSorted());
+  });
+
   test('leave no gap if one has moved the position back', async () => {
     const { here, there, ids, save, deliveries } = await twoInstances(numbered(8), ORDERED);
     await there.settle(await there.take(), DONE);

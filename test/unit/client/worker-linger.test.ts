@@ -1,0 +1,52 @@
+// A worker with `lingerMs` fills several places with one pull, and never waits long for that.
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Channel } from '../../../client/leases.ts';
+import { DEFAULT_RETRY } from '../../../client/retry.ts';
+import { Worker } from '../../../client/worker.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+
+/** All eight handlers are busy, and the service has items without end. */
+async function busyWorker() {
+  useFakeTime();
+  const pulls: number[] = [];
+  let receipts = 0;
+  const send: Channel['send'] = async (action, body) => {
+    if (action === 'settle') return { results: [] };
+    const { max } = body as { max: number };
+    pulls.push(max);
+    const deliveries = Array.from({ length: max }, () => ({ receipt: `${receipts++}`, attempt: 1, item: {} }));
+    return { deliveries, leaseSeconds: 600 };
+  };
+  const handlers: (() => void)[] = [];
+  const end = new AbortController();
+  const handle = () => new Promise<void>((resolve) => handlers.push(resolve));
+  const options = { concurrency: 8, lingerMs: 5, signal: end.signal };
+  const running = new Worker({ name: 'shop', retry: DEFAULT_RETRY, send }, handle, options).run();
+  const finish = async (count: number, thenMs: number): Promise<void> => {
+    for (const resolve of handlers.splice(0, count)) resolve();
+    await vi.advanceTimersByTimeAsync(thenMs);
+  };
+  onTestFinished(async () => {
+    end.abort();
+    await finish(8, 0);
+    await running;
+  });
+  await finish(0, 0);
+  return { pulls, finish };
+}
+
+test('handlers that finish close together share a pull, each time', async () => {
+  const { pulls, finish } = await busyWorker();
+  for (let round = 0; round < 2; round++) {
+    await finish(1, 2);
+    await finish(2, 3);
+  }
+  expect(pulls).toEqual([8, 3, 3]);
+});
+
+test('no pull waits once most handlers are idle', async () => {
+  const { pulls, finish } = await busyWorker();
+  await finish(1, 0);
+  await finish(5, 0);
+  expect(pulls).toEqual([8, 6]);
+});
