@@ -25,11 +25,15 @@ export async function compare(
     const { work = shape.work, url } = candidate;
     return (candidate.load ?? load).run({ ...shape, work, url, durationMs: ms, seed: newSeed() });
   };
-  for (const candidate of candidates.filter((one) => !warm.has(one))) {
-    for (let requests = 0, step = 0; requests < WARM_UP_REQUESTS && step < MAX_WARM_UP_STEPS; step++)
-      requests += (await run(candidate, WARM_UP_STEP_MS)).requests;
-    warm.add(candidate);
+  // In turns, because V8 discards optimised code in a process that is idle for a minute or so.
+  const cold = candidates.filter((one) => !warm.has(one)).map((candidate) => ({ candidate, requests: 0 }));
+  for (let step = 0; step < MAX_WARM_UP_STEPS && cold.some(({ requests }) => requests < WARM_UP_REQUESTS); step++) {
+    for (const one of cold) {
+      const ms = one.requests < WARM_UP_REQUESTS ? WARM_UP_STEP_MS : durationMs;
+      one.requests += (await run(one.candidate, ms)).requests;
+    }
   }
+  for (const { candidate } of cold) warm.add(candidate);
   const rows = candidates.map((candidate) => ({ candidate, samples: [] as Sample[] }));
   for (let round = 0; round < rounds; round++) {
     for (const { candidate, samples } of round % 2 === 0 ? rows : rows.toReversed()) {

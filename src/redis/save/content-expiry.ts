@@ -10,7 +10,7 @@ import type { Shards } from '../data/shards.ts';
 import type { TrimmedKeys } from '../data/trimmed-keys.ts';
 
 const SCRIPT = readFileSync(new URL('expire-contents.lua', import.meta.url), 'utf8');
-/** While there is more to remove. One instance then removes up to 50,000 contents a second. */
+/** While there is more to remove. Each step removes up to 200 contents of each partition. */
 const BUSY_PAUSE_MS = 50;
 const IDLE_PAUSE_MS = 30_000;
 const TRIMMED_PER_STEP = 1_000;
