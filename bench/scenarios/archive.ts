@@ -54,9 +54,21 @@ export const archive: Scenario = {
       ];
       figures.push(...own.map((figure) => ({ ...figure, what: `${size.toLocaleString('en')} items: ${figure.what}` })));
     }
-    return [...figures, await replayFigure(small, plain)];
+    const replayed = await replayFigure(small, plain);
+    await Promise.all([small.stop(), plain.stop()]);
+    return [...figures, replayed, await smallIndexFigure(workshop)];
   },
 };
+
+/** A Redis of 64 MB never holds the millions of items for which the default index has room. */
+async function smallIndexFigure(workshop: Workshop): Promise<Figure> {
+  const options = { redisArgs: ['--maxmemory', '64mb'], archivers: 1, env: { INDEX_BUCKETS: '256' } };
+  const stack = await start(workshop, 'small-index', options);
+  const size = SIZES[0]!;
+  await send(stack, 0, size);
+  const what = `${size.toLocaleString('en')} items: bytes of memory for each old item, with INDEX_BUCKETS=256`;
+  return { what, value: (await memoryOfOldItems(stack)) / size };
+}
 
 function start(workshop: Workshop, name: string, options: Omit<StackOptions, 'dir'>): Promise<Stack> {
   const { dir } = workshop;
@@ -66,7 +78,7 @@ function start(workshop: Workshop, name: string, options: Omit<StackOptions, 'di
   writeFileSync(env.SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
   // The CPU time of a process that has ended is not counted, so rewrites of the append-only file would count only in part.
   const redisArgs = ['--auto-aof-rewrite-percentage', '0', ...(options.redisArgs ?? [])];
-  return startOurs(workshop, { ...options, env, redisArgs }, name);
+  return startOurs(workshop, { ...options, env: { ...env, ...options.env }, redisArgs }, name);
 }
 
 /** In microseconds for each item. `all` also has the instance. */
