@@ -219,6 +219,7 @@ test('the service does not accept items that it pushes to itself', async () => {
 test('a request has the mark of the service, its lease outlasts its time limit, and a shutdown gives its item back', async () => {
   deliveries.save('1');
   using takes = vi.spyOn(deliveries, 'take');
+  using settles = vi.spyOn(deliveries, 'settle');
   using to = await startReceiver(() => {});
   const worker = start({ url: to.url });
   await expect.poll(() => to.received.length).toBe(1);
@@ -226,4 +227,6 @@ test('a request has the mark of the service, its lease outlasts its time limit, 
   expect(to.received[0]?.headers['item-integration-push']).toBe('own');
   expect(takes.mock.calls.find(([subscription]) => subscription.name === name)?.[1].leaseMs).toBeGreaterThan(300_000);
   expect(await state()).toMatchObject({ done: 0, parked: 0 });
+  const settled = settles.mock.calls.flatMap(([subscription, all]) => (subscription.name === name ? all : []));
+  expect(settled.filter(({ verdict }) => verdict !== 'extend')).toMatchObject([{ verdict: 'release' }]);
 });
