@@ -111,6 +111,19 @@ test('a handler that never returns fails at its time limit, and the work goes on
   expect(await shop.state()).toMatchObject({ done: 1, waiting: 1, leased: 0, lastFailure });
 });
 
+test('the time limit of a handler ends when it returns', async () => {
+  save(2);
+  const signals: AbortSignal[] = [];
+  const handler = ({ signal }: Delivery): Promise<void> | undefined => {
+    if (signals.push(signal) === 1) return undefined;
+    // This limit is over later than that of the first.
+    signal.addEventListener('abort', () => end.abort());
+    return new Promise(() => {});
+  };
+  await shop.work(handler, { signal: end.signal, timeLimitSeconds: 0.01 });
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
+});
+
 test('a loop that is stuck gives back its batch at the time limit, and its late result does not count', async () => {
   save(3);
   for await (const _ of shop.deliveries({ batch: 3, timeLimitSeconds: 0.01, signal: end.signal })) {
