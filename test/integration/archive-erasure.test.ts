@@ -8,6 +8,7 @@ import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/key
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
+  damage,
   finalVerdicts,
   listAll,
   newArchivePlace,
@@ -67,6 +68,18 @@ test('an erased item is gone at once, and leaves segments and journal with the n
     journaledItems: 0,
   });
   expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
+});
+
+test('an item that is erased while its segment is damaged leaves the files when the segment is back', async () => {
+  const { place, store, trimAll, sweep } = await opened();
+  const [position] = await saved(store, ...webhooks(0, 10));
+  await trimAll();
+  expect(await store.erasure.erase(position!)).toBe('erased');
+  const undos = pathsIn(place.files, 'items').map(damage);
+  await sweep();
+  for (const undo of undos) undo();
+  await sweep();
+  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
 });
 
 test('a sweep goes on when it is overtaken at sealing, as under a steady load', async () => {
