@@ -92,6 +92,17 @@ test('items that the cluster has from elsewhere are not overwritten, and the set
   expect([await inCluster.xlen(LOG), await keysAt(inSet)]).toEqual([1, []]);
 });
 
+test('nothing moves if an idempotency key would be left behind', async () => {
+  await saveAged(inSet, keyspace, FIRST, 1_000);
+  const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
+  await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);
+  const through = await moves.throughProxy(set, masterOfSet, (sent) =>
+    Buffer.from(sent.toString('latin1').replace('RENAMENX', 'REJECTED'), 'latin1'),
+  );
+  await expect(importSet(through, { ...moves, keyspace })).rejects.toThrow('unknown command');
+  expect([await idsAt(inCluster), await inSet.get(LOCK)]).toEqual([[], null]);
+});
+
 test('nothing moves while items wait in order queues', async () => {
   await inSet.sadd(subscriptionsKey(keyspace, 0), 'billing');
   await inSet.hset(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 'customer 7', '1');
