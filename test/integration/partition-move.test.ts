@@ -1,6 +1,6 @@
 // A partition moves to another master of a Redis Cluster, while its keys are used or another command moves it, too.
 import { Redis } from 'ioredis';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { identityOfEvent } from '../../src/items/content.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
@@ -8,8 +8,8 @@ import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { handOver, idOf, setSlot } from '../../src/reshard/hand-over.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
 import { connectToOne, keysLike, nodesSeenBy, sendAll } from '../../src/reshard/node-connection.ts';
-import { MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
-import { MAX_LOCKED_MS, openMove } from '../../src/reshard/transfer.ts';
+import { clearPartition, MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
+import { begin, copyAndHandOver, MAX_LOCKED_MS, openMove, unlock } from '../../src/reshard/transfer.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { identityOfContent, newItem } from '../support/new-item.ts';
@@ -113,6 +113,26 @@ test.each([
   const idsAt = (redis: Redis) => redis.hmget(index, identity.digest, identityOfContent(text).digest);
   expect(await idsAt(target)).toEqual(await idsAt(source));
   target.disconnect();
+});
+
+test('a copy that began before a failover of the source is not handed over', async () => {
+  // No other test moves this partition.
+  const partition = 1;
+  const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
+  const receiver = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
+  using move = await openMove(moves, partition, from, await moves.shardOf(receiver));
+  const { source, target } = move;
+  await sendAll(target, [setSlot(partition, 'IMPORTING', await idOf(source))]);
+  const attempt = async (): Promise<string | null> => {
+    await begin(move);
+    await clearPartition(target, moves.keyspace, partition);
+    // A node that becomes master again has another id than when the copy began.
+    using _ = vi.spyOn(source, 'info').mockResolvedValueOnce('role:master\r\nmaster_replid:former');
+    const outcome = await copyAndHandOver(move, async () => performance.now()).catch(String);
+    await unlock(move);
+    return /cannot confirm|not on all replicas/.test(outcome) ? null : outcome;
+  };
+  expect(await waitFor(attempt, { what: 'the replicas did not confirm' })).toContain('the source was replaced');
 });
 
 /** The target takes a slot only while a key exists that the mover has set there. */
