@@ -89,6 +89,12 @@ test.each([false, true])('a held lock delays no other content of the commit (clu
   expect(await redis.mget(texts.map(lockOf))).toEqual(texts.map((text) => (text === 'item 5' ? theirs.value : null)));
 });
 
+test('a held lock does not delay the only other content of the commit', async () => {
+  const { commit, keyspace } = ownStore();
+  await lockItem(redis, keyspace, identityOfContent('held'));
+  expect(await commit('held', 'free')).toEqual(['busy', 'saved']);
+});
+
 test('a held lock does not delay a known duplicate', async () => {
   await decided(store, [command('known')]);
   await lockItem(redis, store.keyspace, identityOfContent('known'));
