@@ -57,6 +57,26 @@ describe('a save', () => {
     expect([keys.length, new Set(keys).size]).toEqual([2, 1]);
   });
 
+  test('of a batch keeps its results if the repetition is rejected', async () => {
+    const answers = [
+      Response.json({
+        results: [
+          { status: 201, id: '1-0-0' },
+          { status: 503, code: 'not-replicated' },
+        ],
+      }),
+      Response.json({ code: 'unauthorized' }, { status: 401 }),
+    ];
+    const client = new ItemsClient({
+      baseUrl: 'http://items.example',
+      retry: { baseMs: 0, capMs: 0 },
+      fetch: async () => answers.shift()!,
+    });
+    const { results } = await client.saveBatch(['a', 'b']);
+    expect(results).toMatchObject([{ kind: 'saved' }, { kind: 'failed', status: 503 }]);
+    expect(answers).toEqual([]);
+  });
+
   test.each([
     ['that is rejected', { status: 422 }, { name: 'ProblemError', code: 'scripted-422', status: 422 }],
     [
