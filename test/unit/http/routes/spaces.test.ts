@@ -1,5 +1,5 @@
 // Clients in a space know nothing of the items of others.
-import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
 import { Keyring } from '../../../../src/access/keyring.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
@@ -26,7 +26,7 @@ const [acme, other, common] = [keyFor('acme'), keyFor('other'), keyFor()];
 const writer = createKey(file, { client: 'writer', scopes: ['items:write'], expiresAt: null }, new Date());
 const keyring = new Keyring(writer.file);
 const deliveries = new MemoryDeliveries();
-const consumers = readSubscriptions('{"subscriptions":{"moved":{"space":"acme"}}}');
+const consumers = readSubscriptions('{"subscriptions":{"moved":{"space":"acme"},"common":{}}}');
 const feed = new MemoryFeed(PARTITIONS);
 const service = await sharedTestApp({
   feed,
@@ -88,6 +88,13 @@ describe('an item of a space', () => {
       new Set([true]),
       new Set([false]),
     ]);
+  });
+
+  test.each(['park', 'drop'] as const)('is not found by a %s in the subscription of others', async (action) => {
+    using acted = vi.spyOn(deliveries, action);
+    const answer = await service.post(JSON.stringify({ ids: [id] }), common, `/v1/subscriptions/common/${action}`);
+    expect(answer.json()).toEqual({ results: [{ id, outcome: 'not-found' }] });
+    expect(acted).not.toHaveBeenCalled();
   });
 
   test('is there for its own clients, who do not see the name of the space', async () => {
