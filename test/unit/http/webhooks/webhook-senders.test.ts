@@ -1,4 +1,5 @@
 // Each well-known sender, with webhooks that are signed by its published rule.
+import { createHmac } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   FORM,
@@ -14,7 +15,10 @@ import {
 } from '../../../support/senders.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
 
-const sources = senderSources({ okta: `${SECRET}\nBearer another secret of Okta` });
+const sources = senderSources({
+  okta: `${SECRET}\nBearer another secret of Okta`,
+  zoom: `${SECRET}\nthe next secret of Zoom`,
+});
 const service = await sharedTestApp({ sources });
 const post = (name: string, sent: Sent) => service.app.inject(requestTo(name, sent));
 const identities = () => new Set(service.items.saves.map(({ identity }) => identity.hex));
@@ -209,4 +213,19 @@ test.each([
 test('Okta checks the address with a GET', async () => {
   const answer = await service.get('/v1/sources/okta', { 'x-okta-verification-challenge': 'abc' });
   expect([answer.statusCode, answer.json()]).toEqual([200, { verification: 'abc' }]);
+});
+
+const withNextSecret = (text: string) => createHmac('sha256', 'the next secret of Zoom').update(text).digest('hex');
+
+test('zoom: while a secret is replaced, a check is answered with the one that signed it', async () => {
+  const [time, body] = [
+    Math.floor(NOW_MS / 1_000),
+    '{"event":"endpoint.url_validation","payload":{"plainToken":"t1"}}',
+  ];
+  const headers = {
+    'x-zm-request-timestamp': `${time}`,
+    'x-zm-signature': `v0=${withNextSecret(`v0:${time}:${body}`)}`,
+  };
+  const answer = await post('zoom', { body, headers, query: '' });
+  expect(answer.json()).toEqual({ plainToken: 't1', encryptedToken: withNextSecret('t1') });
 });
