@@ -40,6 +40,18 @@ describe('entries from elsewhere', () => {
     }
   });
 
+  test('that are too large for one pull come with the next', async () => {
+    const { ids, open } = await archived(numbered(20, { text: 'x'.repeat(600_000) }));
+    const first = await open();
+    const failed = [];
+    while (failed.length < ids.length) failed.push(...(await first.take()));
+    await first.settle(failed, AT_ONCE);
+    const { take } = await open();
+    const some = await take();
+    expect(some.length).toBeLessThan(ids.length);
+    expect(idsOf([...some, ...(await take())]).toSorted()).toEqual(ids.toSorted());
+  });
+
   test('are never skipped while they cannot be read, and hold up no others', async () => {
     const { ids, broken, failure, open } = await archived(numbered(3));
     await (await open()).take({ ...ENDED, max: 1 });
