@@ -121,6 +121,23 @@ test('a Redis that has lost its last items and saved others gets them back, and 
   expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 25 });
 });
 
+test('a Redis with other items in the range of a segment is refused, and keeps them', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal, sealAll } = await openArchiver(place);
+  await saved(store, ...webhooks(0, 10));
+  await journal();
+  const fork = await backUp(place);
+  const forked = await openStoreAt(fork, { archive: undefined });
+  await saved(forked, ...webhooks(100, 10));
+  await saved(store, ...webhooks(10, 20));
+  await sealAll();
+  await journal();
+
+  await expect((await openArchiver(fork)).states()).rejects.toThrow('have different histories');
+  expect(await listAll(forked)).toHaveLength(20);
+});
+
 test('a Redis that lacks no item keeps its entries and its data version when it catches up', async () => {
   const place = newArchivePlace();
   const store = await useFormat5(redis, await openStoreAt(place));
