@@ -1,5 +1,6 @@
 // The Redlock lock of each content, with a real Redis. Others hold locks with the plain library.
 import { randomUUID } from 'node:crypto';
+import Redlock from 'redlock';
 import { expect, inject, test, vi } from 'vitest';
 import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
@@ -120,7 +121,7 @@ test('each content has its own key, which expires, and each acquisition its own 
   ]);
   expect(held[0]?.[0]).not.toBe(held[1]?.[0]);
   // A killed instance blocks the content for so long. -1 is a key without an end.
-  expect(lifetimes.filter((ms) => ms === -1 || ms > 1_500)).toEqual([]);
+  expect(lifetimes.filter((ms) => ms === -1 || ms > 12_000)).toEqual([]);
 });
 
 test.each([
@@ -168,7 +169,7 @@ test('while a partition of a cluster moves, a commit saves the items of the othe
 test('a lock that Redis does not give is not taken for one that somebody holds', async () => {
   const cut = redis.duplicate({ lazyConnect: true });
   cut.disconnect();
-  const locks = await new ContentLocks(1_000, { lockAttempted() {} }).acquire(cut, [['a']]);
+  const locks = await new ContentLocks({ lockAttempted() {} }).acquire(cut, [['a']], 1_000);
   expect(locks.get('a')).toMatchObject({ outcome: 'unavailable' });
 });
 
@@ -188,4 +189,14 @@ test.each([
   const { commit, seen } = ownStore({ isCluster });
   await commit(...Array.from({ length: 40 }, (_, i) => `item ${i}`));
   expect(seen.filter((event) => event === 'lock acquired')).toHaveLength(calls);
+});
+
+test('after a slow commit, locks last long enough for the next one, and after a quick one as usual', async () => {
+  let [nowMs, confirmMs] = [0, 0];
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  using acquire = vi.spyOn(Redlock.prototype, 'acquire');
+  const judge = () => ((nowMs += confirmMs), null);
+  const { commit } = ownStore({ commits: { redis, ackRule: () => ({ commands: [], judge }) } });
+  for (confirmMs of [3_300, 60_000, 5, 5]) await commit(randomUUID());
+  expect(acquire.mock.calls.map(([, ttlMs]) => ttlMs)).toEqual([1_500, 6_600, 12_000, 1_500]);
 });

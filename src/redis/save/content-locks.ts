@@ -22,20 +22,18 @@ export type LockResult =
 export type Locks = ReadonlyMap<string, LockResult>;
 
 export class ContentLocks {
-  readonly #ttlMs: number;
   readonly #observer: Pick<LockObserver, 'lockAttempted'>;
   readonly #redlocks = new WeakMap<Redis, Redlock>();
 
-  constructor(ttlMs: number, observer: Pick<LockObserver, 'lockAttempted'>) {
-    this.#ttlMs = ttlMs;
+  constructor(observer: Pick<LockObserver, 'lockAttempted'>) {
     this.#observer = observer;
   }
 
   /** Takes each of these locks that is free, and waits for none. The keys of a group are asked for in one call. Never rejects. */
-  async acquire(redis: Redis, groups: readonly string[][]): Promise<Locks> {
+  async acquire(redis: Redis, groups: readonly string[][], ttlMs: number): Promise<Locks> {
     const locks = new Map<string, LockResult>();
     const acquireGroup = async (keys: string[]): Promise<void> => {
-      const result = await this.#acquireAllOrNone(redis, keys);
+      const result = await this.#acquireAllOrNone(redis, keys, ttlMs);
       // One held lock must not delay the other contents of its group.
       if (result.outcome === 'busy' && keys.length > 1) await Promise.all(keys.map((key) => acquireGroup([key])));
       else for (const key of keys) locks.set(key, result);
@@ -52,12 +50,12 @@ export class ContentLocks {
     }
   }
 
-  async #acquireAllOrNone(redis: Redis, keys: string[]): Promise<LockResult> {
+  async #acquireAllOrNone(redis: Redis, keys: string[], ttlMs: number): Promise<LockResult> {
     const startedMs = performance.now();
     let result: LockResult;
     try {
       holdWrites(redis);
-      result = { outcome: 'acquired', lock: await this.#redlockOf(redis).acquire(keys, this.#ttlMs) };
+      result = { outcome: 'acquired', lock: await this.#redlockOf(redis).acquire(keys, ttlMs) };
     } catch (error) {
       const cause = await causeOf(error as Error);
       result = cause instanceof ResourceLockedError ? { outcome: 'busy' } : { outcome: 'unavailable', error: cause };

@@ -31,6 +31,11 @@ export type StoreHooks = {
 
 /** How long a killed instance blocks an item. A lock has to last only until the script runs, one round trip later. */
 const LOCK_TTL_MS = 1_500;
+/**
+ * While a replica is late, the script waits behind the WAITs of other calls on its connection. Locks then last twice as long
+ * as the last commit took, up to this. Otherwise each would expire before its script, and nothing would be saved.
+ */
+const MAX_LOCK_TTL_MS = 12_000;
 
 type SaveStoreDeps = StoreHooks & {
   readonly shards: Shards;
@@ -42,11 +47,13 @@ export class RedisSaveStore implements SaveStore {
   readonly #deps: SaveStoreDeps;
   readonly #locks: ContentLocks;
   readonly #script: ScriptWhenFull;
+  /** How long the last confirmed script on each connection took. */
+  readonly #commitMs = new WeakMap<object, number>();
 
   constructor(deps: SaveStoreDeps) {
     const { observer, saveScript = SAVE_SCRIPT } = deps;
     this.#deps = deps;
-    this.#locks = new ContentLocks(LOCK_TTL_MS, observer);
+    this.#locks = new ContentLocks(observer);
     this.#script = new ScriptWhenFull(saveScript, observer);
   }
 
@@ -96,7 +103,8 @@ export class RedisSaveStore implements SaveStore {
     // In a cluster, the keys of one call must be in one slot.
     const groups = Map.groupBy(commands, ({ identity }) => (isCluster ? this.#partitionOf(identity) : 'all'));
     const keys = [...groups.values()].map((group) => group.map(({ identity }) => contentLockKey(keyspace, identity)));
-    return this.#locks.acquire(redis, keys);
+    const ttlMs = Math.min(MAX_LOCK_TTL_MS, Math.ceil(2 * (this.#commitMs.get(redis) ?? 0)));
+    return this.#locks.acquire(redis, keys, Math.max(LOCK_TTL_MS, ttlMs));
   }
 
   /** Also sends the items whose lock we did not get: if they are duplicates, they need none. */
@@ -107,8 +115,10 @@ export class RedisSaveStore implements SaveStore {
       const result = locks.get(lockKey);
       return { command, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
     });
+    const startedMs = performance.now();
     const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));
     if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
+    this.#commitMs.set(at.redis, performance.now() - startedMs);
     await probe?.('after-acknowledgement');
 
     const replies = result.reply as SaveReply[];
