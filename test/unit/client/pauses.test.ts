@@ -1,5 +1,6 @@
 // When the client sends a request again, and what it sends. Its fetch is replaced, and the test moves the clock.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { Delivery } from '../../../client/delivery.ts';
 import { problemFrom } from '../../../client/errors.ts';
 import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -128,6 +129,24 @@ test('a character of the feed can be divided between chunks, and leaving ends th
   expect((await feed.next()).value.item.content).toBe('😀');
   await feed.return(undefined as never);
   expect(requests[0]?.signal?.aborted).toBe(true);
+});
+
+test('the time limit of a handler is in seconds', async () => {
+  const pulled = text('{"deliveries":[{"receipt":"r","attempt":1,"item":{}}],"leaseSeconds":600}');
+  const { client } = clientWith([pulled, text('{"results":[]}')]);
+  const end = new AbortController();
+  const signals: AbortSignal[] = [];
+  const handler = ({ signal }: Delivery): Promise<void> => {
+    signals.push(signal);
+    end.abort();
+    return new Promise(() => {});
+  };
+  const work = client.subscription('shop').work(handler, { signal: end.signal, timeLimitSeconds: 30 });
+  await vi.advanceTimersByTimeAsync(29_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+  await work;
 });
 
 test('a missing item is a value, and any other problem an error', async () => {

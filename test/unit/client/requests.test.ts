@@ -128,6 +128,70 @@ test('pauses grow up to their limit, are random, and never shorter than Retry-Af
   }
 });
 
+/** Gives these answers in turn. `asked` has the address and the body of each request. */
+function answering(...answers: object[]) {
+  const asked: { url: string; body: unknown }[] = [];
+  const client = new ItemsClient({
+    baseUrl: 'http://items.example',
+    retry: false,
+    fetch: async (url, init) => {
+      const body: unknown = JSON.parse((init?.body as string | undefined) ?? 'null');
+      asked.push({ url: (url as string).replace('http://items.example', ''), body });
+      return Response.json(answers.shift());
+    },
+  });
+  return { client, asked };
+}
+
+describe('a call that takes several requests', () => {
+  test('adds up the matches of a subscription', async () => {
+    const { client, asked } = answering(
+      { matching: 3, countedUntil: '2027-02-01T00:00:00Z' },
+      { matching: 4, countedUntil: null },
+    );
+    expect(await client.subscription('shop').countMatches('2027-01-01T00:00:00+01:00')).toBe(7);
+    expect(asked.map(({ url }) => new URLSearchParams(url.split('?')[1]).get('since'))).toEqual([
+      '2027-01-01T00:00:00+01:00',
+      '2027-02-01T00:00:00Z',
+    ]);
+  });
+
+  test('yields all pages of parked items', async () => {
+    const pages = [
+      { parked: [{ id: '1-0-0' }], next: '1-0-0' },
+      { parked: [{ id: '2-0-0' }], next: null },
+    ];
+    const { client, asked } = answering(...pages);
+    expect(await collect(client.subscription('shop').parked())).toEqual(pages);
+    expect(asked[1]?.url).toBe('/v1/subscriptions/shop/parked?after=1-0-0');
+  });
+
+  test.each(['resend', 'park', 'drop'] as const)('can %s more ids than the service takes at once', async (action) => {
+    const ids = Array.from({ length: 101 }, (_, n) => `${n}-0-0`);
+    const parts = [ids.slice(0, 100), ids.slice(100)];
+    const { client, asked } = answering(...parts.map((part) => ({ results: part.map((id) => ({ id })) })));
+    expect(await client.subscription('shop')[action](ids)).toEqual(ids.map((id) => ({ id })));
+    expect(asked).toEqual(parts.map((part) => ({ url: `/v1/subscriptions/shop/${action}`, body: { ids: part } })));
+  });
+
+  test('lists items from a cursor, with the same order and limit for each page', async () => {
+    const { client, asked } = answering({ items: [], nextCursor: 'c2' }, { items: [], nextCursor: null });
+    expect(await collect(client.list({ order: 'desc', limit: 5, cursor: 'c1' }))).toHaveLength(2);
+    expect(asked.map(({ url }) => url)).toEqual([
+      '/v1/items?limit=5&order=desc&cursor=c1',
+      '/v1/items?limit=5&order=desc&cursor=c2',
+    ]);
+  });
+
+  test('searches events from a cursor, with the same filter for each page', async () => {
+    const { client, asked } = answering({ events: [], nextCursor: 'c2' }, { events: [], nextCursor: null });
+    expect(await collect(client.searchEvents('4711', { source: 'shop', cursor: 'c1' }))).toHaveLength(2);
+    expect(asked.map(({ body }) => body)).toEqual(
+      ['c1', 'c2'].map((cursor) => ({ text: '4711', source: 'shop', cursor })),
+    );
+  });
+});
+
 const event = (n: number): string => `id: c${n}\nevent: item\ndata: {"id":"${n}"}\n\n`;
 
 const begin = (response: ServerResponse, text: string): void => {

@@ -69,6 +69,18 @@ test('a consumer that reads nothing stops the source within the window', async (
   await results.return();
 });
 
+test('the window also has a limit in bytes', async () => {
+  const { client } = await scriptedClient();
+  let read = 0;
+  function* source(): Generator<Content> {
+    for (;;) yield `${read++}`.padEnd(1_000, '.');
+  }
+  const results = client.saveStream(source(), { maxBytes: 10_000 });
+  await results.next();
+  expect(read).toBeLessThanOrEqual(11);
+  await results.return();
+});
+
 test('a rejected line fails alone; a line that causes 500 fails after three attempts', async () => {
   const faults = [1, 0, 0].map((failAt) => ({ failAt, lineStatus: 500 }));
   const { results } = await stream(['a', 'b', 'c'], faults);
