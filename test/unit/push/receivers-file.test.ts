@@ -1,10 +1,17 @@
 // What `push` and the files that it names can contain, and which addresses a receiver can have.
+import { writeFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { readTextFile } from '../../../src/access/json-file.ts';
 import { checkedLookup, mayConnect, reachOf } from '../../../src/push/address-check.ts';
 import type { Receiver } from '../../../src/push/read-receivers.ts';
-import { receiverOf, receiversIn, secretOf } from '../../support/push.ts';
+import { readSigners } from '../../../src/push/signers.ts';
+import { readerOf, receiverOf, receiversIn, secretOf } from '../../support/push.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const dir = temporaryFolder('receivers');
 
 describe('an address', () => {
   const allow: Receiver['allow'] = [
@@ -136,4 +143,16 @@ test('a receiver of originals is signed for with the secrets of its own space on
   const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret', theirs: 'their secret' };
   expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
   expect(receiverOf({ url }, files).signers).toEqual([]);
+});
+
+test('a mistake in the sources file leaves the secrets as they were; without earlier ones, nothing can be signed', () => {
+  const sources = { shop: { verify: { scheme: 'github', secretFile: 'ours' } } };
+  const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret' };
+  const before = readSigners('/etc/sources.json', readerOf(files), null);
+  expect(before?.get('shop')).toMatchObject({ secrets: ['our secret'] });
+  const path = join(dir, 'sources.json');
+  expect(readSigners(path, readTextFile, null)).toEqual(new Map());
+  writeFileSync(path, '{"sources":');
+  expect(readSigners(path, readTextFile, before)).toBe(before);
+  expect(readSigners(path, readTextFile, null)).toBeNull();
 });

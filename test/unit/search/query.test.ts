@@ -107,6 +107,16 @@ describe('what a support desk types', () => {
     }
   });
 
+  test('a long text is found wherever its parts divide a number, and only its own ends must be whole', async () => {
+    for (let length = 190; length <= 200; length++) {
+      const typed = `12 ${'-'.repeat(length - 3)}47114711 34`;
+      const query = new Query(typed, 'whole');
+      expect(await find(typed, typed)).not.toBeNull();
+      expect(passesFilter(query, itemOf(typed))).toBe(true);
+      expect([await find(typed, `9${typed}`), await find(typed, `${typed}9`)]).toEqual([null, null]);
+    }
+  });
+
   test('a pasted content of 1 MiB is found', async () => {
     const rows = Array.from({ length: 40_000 }, (_, n) => ({ n, sku: `s${n}` }));
     for (const text of [JSON.stringify(rows), JSON.stringify(['x1'.repeat(500_000)]), 'ab 12 '.repeat(170_000)]) {

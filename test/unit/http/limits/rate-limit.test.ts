@@ -2,6 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { networkOf, RateLimit } from '../../../../src/http/limits/rate-limit.ts';
 import { problemOf } from '../../../support/problem-of.ts';
+import { sources } from '../../../support/source-app.ts';
 import { createTestApp, keysFor, PROXY_ADDRESS, type TestApp } from '../../../support/test-app.ts';
 
 const SOON = { interval: 2, timeout: 120_000 };
@@ -81,6 +82,14 @@ test('the items of a batch count, and later requests wait for them', async () =>
   expect((await service.get('/v1/items')).headers['retry-after']).toBe('6');
   nowMs += 6_000;
   expect((await service.get('/v1/items')).statusCode).toBe(200);
+});
+
+test('the events of a webhook count, the first one as its request', async () => {
+  const rateLimit = new RateLimit({ perSecond: 1, burst: 10, maxConcurrent: null, nowMs: () => nowMs });
+  service = await createTestApp({ rateLimit, sources });
+  const events = JSON.stringify([1, 2, 3, 4].map((n) => ({ event_id: `e${n}` })));
+  expect((await service.post(events, {}, '/v1/sources/batches')).statusCode).toBe(201);
+  expect((await service.get('/v1/items')).headers['ratelimit']).toBe('"default";r=5;t=1');
 });
 
 test('a stream is slowed down, not rejected, and at a shutdown its started lines get results at once', async () => {

@@ -1,5 +1,8 @@
 // Subscriptions over HTTP: workers take and settle items, operators look after what failed.
+import { EventEmitter, once } from 'node:events';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
+import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
@@ -83,6 +86,19 @@ describe('a worker', () => {
     expect(await pull('shop')).toMatchObject([{ attempt: 1, redelivered: true }]);
   });
 
+  test.each([
+    [{ leaseSeconds: 300 }, 300_000],
+    [{}, 30_000],
+  ])('that extends a lease with %j keeps the item for %i ms', async (asked, leaseMs) => {
+    deliveries.save('1');
+    const { receipt } = await take('shop', { leaseSeconds: 5 });
+    expect(await settle('shop', { extend: [{ receipt, ...asked }] })).toEqual(['settled']);
+    deliveries.nowMs += leaseMs - 1;
+    expect(await pull('shop')).toEqual([]);
+    deliveries.nowMs += 1;
+    expect(await pull('shop')).toMatchObject([{ attempt: 2 }]);
+  });
+
   test('that waits gets a 401 when its key is revoked', async () => {
     const { headers, revoke } = keyWith(['items:deliver']);
     const waiting = post('shop/pull', { waitSeconds: 20 }, headers);
@@ -90,6 +106,21 @@ describe('a worker', () => {
     revoke();
     expect((await waiting).statusCode).toBe(401);
   });
+});
+
+test('a client cannot fill all places for pulls, and gets each back when its connection closes', async () => {
+  const pulls = new WaitingPulls({ keys: null, readiness: service.readiness });
+  const connections = new EventEmitter().setMaxListeners(0);
+  const wait = (ip: string) =>
+    pulls.run({ caller: null, ip } as FastifyRequest, { raw: connections } as FastifyReply, async (signal) => {
+      await once(signal, 'abort');
+    });
+  for (let round = 0; round < 2; round++) {
+    const waiting = [...Array.from({ length: 1_501 }, () => wait('192.0.2.1')), wait('192.0.2.2')];
+    connections.emit('close');
+    const ends = await Promise.allSettled(waiting);
+    expect(ends.flatMap(({ status }, n) => (status === 'rejected' ? [n] : []))).toEqual([1_500]);
+  }
 });
 
 test.each([
