@@ -9,7 +9,7 @@ import type { Form } from '../../../client/cli/import-form.ts';
 import { importLines } from '../../../client/cli/import-lines.ts';
 import { countsText, progressLine } from '../../../client/cli/import-progress.ts';
 import { NothingSaved, runImport } from '../../../client/cli/import-run.ts';
-import { type ImportState, newState, readState, writeState } from '../../../client/cli/import-state.ts';
+import { type ImportState, newState, obstacle, readState, writeState } from '../../../client/cli/import-state.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
 import { MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
 import { ReadAhead } from '../../../client/read-ahead.ts';
@@ -166,6 +166,16 @@ test('a state is read as it was written, and other files are rejected', async ()
     await writeFile(path, text);
     await expect(readState(path)).rejects.toThrow('is not the state of an import');
   }
+});
+
+test('an import continues only with the same file, service and form', () => {
+  const file = { sizeBytes: 10, modifiedMs: 1, headSha256: 'a' };
+  const state = { ...start(), file };
+  expect(obstacle(state, { ...state })).toBeNull();
+  expect(obstacle(state, { ...state, url: 'http://other' })).toBe('it used the service at http://items');
+  expect(obstacle(state, { ...state, form: 'text' })).toBe('it read the file as items');
+  for (const change of [{ sizeBytes: 11 }, { modifiedMs: 2 }, { headSha256: 'b' }])
+    expect(obstacle(state, { ...state, file: { ...file, ...change } })).toBe('the file has changed since');
 });
 
 test('the progress shows position, speed and remaining time', () => {

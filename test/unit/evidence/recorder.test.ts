@@ -2,6 +2,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { recordAttempts } from '../../../src/evidence/attempts.ts';
 import { Recorder } from '../../../src/evidence/recorder.ts';
+import { countSourceTraffic } from '../../../src/evidence/source-traffic.ts';
 import type { AttemptNote, EvidenceStore, ItemNote, Rejection } from '../../../src/evidence/store.ts';
 import { itemAt } from '../../../src/items/item.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -71,4 +72,21 @@ test('attempts add up for their subscription in its space, and a correction does
   recordAttempts(recorder, billing, [{ ...attempt, result: 'delivered' }]);
   await recorder.flush();
   expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
+});
+
+test('each webhook of a source counts once, also at the end, and a rejected one is no event', async () => {
+  const count = vi.fn<Recorder['count']>();
+  let total = { name: 'acme/shop', saved: 2, duplicate: 0, rejected: 0 };
+  const stop = countSourceTraffic(async () => [total], { count });
+  await vi.advanceTimersByTimeAsync(3_000);
+  total = { ...total, rejected: 3 };
+  await vi.advanceTimersByTimeAsync(3_000);
+  total = { ...total, duplicate: 1 };
+  await stop();
+  const series = { kind: 'source', name: 'acme/shop' };
+  expect(count.mock.calls).toEqual([
+    [series, [2, 0, 0], true],
+    [series, [0, 0, 3], false],
+    [series, [0, 1, 0], true],
+  ]);
 });

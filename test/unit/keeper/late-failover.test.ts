@@ -44,6 +44,23 @@ test('does nothing without a majority of the Sentinels', () => {
 });
 
 test.each([
+  [2, undefined],
+  [3, ['b']],
+])('with %i of four Sentinels, the helped replicas are %j', (count, replicas) => {
+  const late = new LateFailover();
+  const look = (second: number) => ({
+    ...poll(
+      second,
+      Array.from({ length: count }, () => second),
+    ),
+    voters: 4,
+  });
+  late.update(poll(0, null));
+  late.update(look(30));
+  expect(late.update(look(45))?.replicas).toEqual(replicas);
+});
+
+test.each([
   ['do not report the master as down', { nodes: new Map() }],
   ['name another master', { master: 'c', nodes: new Map([['c', { isDown: true, priority: null, infoAgeMs: 0 }]]) }],
   ['are in a failover', { isFailingOver: true }],

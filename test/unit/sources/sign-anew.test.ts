@@ -148,6 +148,12 @@ test('of two secrets it has the one that the sender used, while that is in the f
   ]);
 });
 
+test('of two secrets, an imported event has the newest', () => {
+  const source = sourceNamed('two');
+  const { item } = importedItem(source, { content: { kind: 'json', text: '{}' }, details: { dedupKey: 'k1' } });
+  expect(signedLater(item, source).headers['x-who']).toBe('the new secret');
+});
+
 test('a body that was signed before it was compressed is signed like that again', async () => {
   const sent = sentBy('stripe');
   const packed = gzipSync(sent.body);

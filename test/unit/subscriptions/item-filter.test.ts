@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { Item } from '../../../src/items/item.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
+import { filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 
 const subscriptionWith = (one: object) =>
@@ -188,4 +189,31 @@ test('the examples of the manual are valid, and get no warning', () => {
   const examples = [...page.matchAll(/^\| `(\{ ".*\})` \|/gm)].map(([, where = '']) => JSON.parse(where) as object);
   expect(examples.length).toBeGreaterThan(8);
   expect(examples.flatMap((where) => warningsOf(subscriptionWith({ where }), []))).toEqual([]);
+});
+
+describe('a finished item', () => {
+  const paid = subscriptionWith({ where: { '/type': 'paid' } });
+  const draft = json('{"type":"draft"}');
+
+  test.each([
+    ['done', null],
+    ['dropped', null],
+    ['filtered', 'not-wanted'],
+    [null, 'not-wanted'],
+  ] as const)('that is %s and does not meet the present filter has this refusal to resend: %s', (outcome, refusal) => {
+    expect(refusalToResend(paid, draft, outcome)).toBe(refusal);
+  });
+
+  test('is not sent again to another space', () => {
+    expect(refusalToResend(paid, json('{"type":"paid"}', { source: 'acme/shop' }), 'done')).toBe('not-found');
+  });
+
+  test('has its outcome by the stored filter, which is unknown if that needs an expired content', () => {
+    const expired = { id: draft.id, source: 'shop', createdAt: '', contentExpired: true } as const;
+    const outcomes = (one: object) =>
+      [draft, expired].map((item) => outcomeUnder(filterText(subscriptionWith(one)), item));
+    expect(outcomes({})).toEqual(['done', 'done']);
+    expect(outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
+    expect(outcomes({ sources: ['payments'] })[0]).toBe('filtered');
+  });
 });

@@ -98,6 +98,14 @@ test('the other filters also hold for parked events', async () => {
   expect((await search({ text: 'invoice', state: 'parked' })).json()).toMatchObject({ events: [{ id: second.id }] });
 });
 
+test('the next page of a list with an end goes on where the last one stopped', async () => {
+  const [first, second, third] = [save('shop'), save('shop'), save('shop')];
+  const query = `limit=1&until=${third.createdAt}`;
+  const { events, nextCursor } = (await get(`events?${query}`)).json<EventPage>();
+  expect(events).toMatchObject([{ id: second.id }]);
+  expect(await listed(`${query}&cursor=${nextCursor}`)).toEqual([first.id]);
+});
+
 test('the live view gets an event that is saved in the same millisecond as the last one', async () => {
   deliveries.save('1');
   const { newerCursor } = (await get('events')).json<EventPage>();
@@ -151,6 +159,17 @@ describe('a space', () => {
     // Others could use a cursor that is not encrypted.
     expect((await get(`events?cursor=${nextCursor}`)).statusCode).toBe(422);
     expect((await search({ ...asked, cursor: found.nextCursor })).statusCode).toBe(422);
+  });
+
+  test('learns the whole hours around what cannot be read, and others the exact times', async () => {
+    save('acme/shop');
+    unreadable = { sinceMs: SAVED_MS - 1_000, untilMs: SAVED_MS, detail: 'a file is damaged' };
+    expect((await get('events', 'acme')).json<EventPage>().unreadable).toMatchObject([
+      { since: '2026-01-01T10:00:00.000Z', until: '2026-01-01T11:00:00.000Z' },
+    ]);
+    expect((await get('events')).json<EventPage>().unreadable).toMatchObject([
+      { since: '2026-01-01T10:20:29.000Z', until: '2026-01-01T10:20:30.000Z' },
+    ]);
   });
 
   test('gets no history of the items of others, and no traffic of their subscriptions', async () => {

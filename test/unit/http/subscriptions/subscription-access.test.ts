@@ -27,6 +27,17 @@ describe('with API keys', () => {
     expect((await service.get('/v1/items', headers)).statusCode).toBe(403);
   });
 
+  test('only the push workers report the state of a receiver', async () => {
+    await deliveries.create({ name: 'pushed', from: 'now' });
+    const { headers } = keyWith(['items:deliver']);
+    const url = '/v1/subscriptions/pushed/receiver';
+    const report = async (as: typeof headers, problem: string) =>
+      (await service.app.inject({ method: 'PUT', url, headers: as, payload: { problem } })).statusCode;
+    expect(await report({ authorization: `Bearer ${PUSH_KEY}` }, 'The receiver is down.')).toBe(204);
+    expect(await report(headers, '')).toBe(404);
+    expect(await read('subscriptions/pushed', headers)).toMatchObject({ problem: 'The receiver is down.' });
+  });
+
   test('one that is not in the file stays in its space', async () => {
     const { id } = deliveries.save('1', 'acme/shop');
     const former = { name: 'former', space: 'acme', from: 'beginning' } as const;
