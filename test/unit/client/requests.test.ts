@@ -143,6 +143,34 @@ function answering(...answers: object[]) {
   return { client, asked };
 }
 
+test('an original has its bytes, and never those of a problem', async () => {
+  const bodies = [
+    Response.json({ code: 'overloaded' }, { status: 503 }),
+    new Response(Uint8Array.of(0xff, 0)),
+    Response.json({ code: 'content-expired' }, { status: 410 }),
+  ];
+  const client = new ItemsClient({
+    baseUrl: 'http://items.example',
+    retry: { baseMs: 0, capMs: 0 },
+    fetch: async (url) => ((url as string).endsWith('/request') ? Response.json({ method: 'PUT' }) : bodies.shift()!),
+  });
+  expect(await client.original('1-0-0')).toEqual({ method: 'PUT', body: Uint8Array.of(0xff, 0) });
+  expect(await client.original('1-0-0')).toBeNull();
+});
+
+test('a stream names its webhook source and the number of its first line', async () => {
+  const urls: unknown[] = [];
+  const client = new ItemsClient({
+    baseUrl: 'http://items.example',
+    fetch: async (url) => {
+      urls.push(url);
+      return new Response('{"status":201,"id":"1-0-0"}\n');
+    },
+  });
+  await collect(client.saveStream(['a'], { source: 'shop', first: 7 }));
+  expect(urls).toEqual(['http://items.example/v1/items/batch?first=7&source=shop']);
+});
+
 describe('a call that takes several requests', () => {
   test('adds up the matches of a subscription', async () => {
     const { client, asked } = answering(

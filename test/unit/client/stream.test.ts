@@ -1,4 +1,5 @@
 // The client's stream of lines with a faulty service.
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BatchResult, Content } from '../../../client/contract.ts';
@@ -79,6 +80,21 @@ test('the window also has a limit in bytes', async () => {
   await results.next();
   expect(read).toBeLessThanOrEqual(11);
   await results.return();
+});
+
+test('a consumer that leaves closes the source', async () => {
+  const { client } = await scriptedClient();
+  let isClosed = false;
+  function* source(): Generator<Content> {
+    try {
+      for (let n = 0; ; n++) yield n;
+    } finally {
+      isClosed = true;
+    }
+  }
+  for await (const _ of client.saveStream(source(), { maxLines: 10 })) break;
+  await setImmediate();
+  expect(isClosed).toBe(true);
 });
 
 test('a rejected line fails alone; a line that causes 500 fails after three attempts', async () => {

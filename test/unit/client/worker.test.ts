@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
+import { Leases } from '../../../client/leases.ts';
 import type { Subscription } from '../../../client/subscription.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -158,6 +159,21 @@ test('idle handlers share a pull, and no more run than the concurrency', async (
   };
   await shop.work(handler, { signal: end.signal, concurrency: 8 });
   expect([sent[0]?.max, most, (await shop.state()).done]).toEqual([8, 8, 50]);
+});
+
+test('a worker with room for more items than one pull can bring asks for 100', async () => {
+  await handleOne(() => {}, { concurrency: 4, batch: 50 });
+  expect(sent[0]?.max).toBe(100);
+});
+
+test('more results than the service takes at once are all reported', async () => {
+  save(1_100);
+  const leases = new Leases(shop.channel(), {});
+  const taken = [];
+  while (taken.length < 1_100) taken.push(...(await leases.take({ max: 100 })));
+  for (const delivery of taken) leases.finish(delivery);
+  await leases.close();
+  expect(await shop.state()).toMatchObject({ done: 1_100, leased: 0 });
 });
 
 test('a finished item is confirmed while another one hangs, also after the end', async () => {
