@@ -3,7 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { FileError, jsonIn, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
+import { z } from 'zod';
+import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
 import { secretLinesIn } from '../../../src/access/secret-file.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -50,6 +51,11 @@ test.each([
   expect(parse).toThrow(new RegExp(`^line ${line}: it is not valid JSON: .*$`));
   expect(parse).toThrow(cure);
   expect(parse).not.toThrow('hunter2');
+});
+
+test('a file with a mistake is rejected, although what can be read of it is valid', () => {
+  const schema = z.object({ a: z.number(), b: z.number() });
+  expect(() => parseFile(schema, '{\n  "a": 1\n  "b": 2\n}')).toThrow('a comma is missing after line 2');
 });
 
 test.each(['', '\n// nothing\n', '['.repeat(100_000)])('a text without a value is a mistake of the file', (text) => {

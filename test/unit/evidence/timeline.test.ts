@@ -1,6 +1,6 @@
 // A timeline says when something may be missing, and shows counted attempts also without their notes.
 import { expect, test } from 'vitest';
-import { MAX_AGE_MS } from '../../../src/evidence/store.ts';
+import { type ActionNote, type AttemptNote, MAX_AGE_MS, type Note } from '../../../src/evidence/store.ts';
 import { timelineOf } from '../../../src/evidence/timeline.ts';
 import type { ItemDelivery } from '../../../src/subscriptions/deliveries.ts';
 
@@ -31,4 +31,36 @@ test('counted attempts are shown without their notes', () => {
     ],
     gap: null,
   });
+});
+
+const failed = (atMs: number): AttemptNote => ({
+  kind: 'attempt',
+  subscription: 'billing',
+  atMs,
+  tag: 'same',
+  attempt: 1,
+  result: 'failed',
+  error: 'status 500',
+  durationMs: null,
+  status: 500,
+  answer: null,
+});
+const delivered = (atMs: number): AttemptNote => ({ ...failed(atMs), result: 'delivered', error: null });
+const resent = (atMs: number): ActionNote => ({
+  kind: 'action',
+  subscription: 'billing',
+  atMs,
+  action: 'resend',
+  by: null,
+});
+const timelineWith = (...notes: Note[]) => timelineOf({ ...KNOWN, deliveries: [DONE], kept: { ...kept, notes } });
+
+test('a repeated report is shown once, but each action, and each attempt after one', () => {
+  const { entries } = timelineWith(failed(2_000), failed(2_500), resent(3_000), failed(4_000), resent(5_000));
+  expect(entries.map(({ atMs }) => atMs)).toEqual([1_000, 2_000, 3_000, 4_000, 5_000]);
+});
+
+test('a success before the last resend does not close the gap', () => {
+  expect(timelineWith(delivered(2_000), resent(3_000)).gap).toContain('a successful attempt');
+  expect(timelineWith(delivered(2_000), resent(3_000), delivered(4_000)).gap).toBeNull();
 });

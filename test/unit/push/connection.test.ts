@@ -2,12 +2,14 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, createServer as createTcpServer, type LookupFunction, type Socket } from 'node:net';
+import { pipeline, Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Connection } from '../../../src/push/connection.ts';
 import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { agentFor, type Network } from '../../../src/push/receiver-agent.ts';
+import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { certifyIn } from '../../support/certificates.ts';
 import { listenOn, receiverOf, startReceiver } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -54,6 +56,16 @@ describe('a response', () => {
     expect(await senderTo({ url: to.url })()).toBe(200);
   });
 
+  test('with a huge body is not read to its end', async () => {
+    const sent = Promise.withResolvers<string>();
+    const megabyte = Buffer.alloc(1_048_576);
+    const body = Array.from({ length: 100 }, () => megabyte);
+    using to = await startReceiver((response) =>
+      pipeline(Readable.from(body), response, (error) => sent.resolve(error ? 'cut' : 'whole')),
+    );
+    expect([await senderTo({ url: to.url })(), await sent.promise]).toEqual([200, 'cut']);
+  });
+
   test('that never comes fails after the time limit', async () => {
     using to = await startReceiver(() => {});
     expect(await senderTo({ url: to.url, timeoutSeconds: 1 })()).toMatch(/: no (answer|connection) within 1 s$/);
@@ -95,6 +107,18 @@ describe('a connection', () => {
     using to = await startReceiver();
     expect(await senderTo({ url: to.url })({ 'x-topic': 'a\nb' })).toMatch(/^reached: the request has a header/);
   });
+});
+
+test('a pull at the service ends with its signal', async () => {
+  const end = new AbortController();
+  using to = await startReceiver((response) => {
+    end.abort();
+    response.end('{"deliveries":[]}');
+  });
+  const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  const pull = channels.of('shop', {}).send('pull', {}, { signal: end.signal, timeoutMs: 300_000 });
+  await expect(pull).rejects.toThrow('the request was ended');
 });
 
 describe('the address guard', () => {

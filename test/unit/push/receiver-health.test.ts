@@ -1,7 +1,9 @@
 // When a receiver is down or paused, and what it is sent then.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FAILURES_WHEN_DOWN, ReceiverHealth } from '../../../src/push/receiver-health.ts';
+import { ReceiverReports } from '../../../src/push/receiver-reports.ts';
 import { resultOf } from '../../../src/push/result.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 
 const IDLE = { free: 10, busy: 0, heldRetries: 0, askedRetries: 0 };
 const answered = (status: number, retryAfter?: string) => resultOf({ status, retryAfter, body: Buffer.alloc(0) }, []);
@@ -81,4 +83,26 @@ describe('after 429, nothing is sent', () => {
     const statuses = [429, 429, 429, 429, 429, 429, 429, 429, 200, 429];
     expect(statuses.map(pauseAfter)).toEqual([1, 2, 4, 8, 16, 32, 60, 60, 0, 1]);
   });
+});
+
+test('the service hears of each change at once, and again regularly, until the receiver is forgotten', async () => {
+  useFakeTime();
+  const sent = vi.spyOn(globalThis, 'fetch').mockImplementation(async () => new Response(null, { status: 204 }));
+  const reports = new ReceiverReports('http://items.test/', 'key');
+  onTestFinished(() => {
+    reports.close();
+    sent.mockRestore();
+  });
+  const bodies = () => sent.mock.calls.map(([, init]) => init?.body);
+  for (const problem of ['', 'down', 'down']) reports.set('shop', problem);
+  expect(bodies()).toEqual(['{"problem":""}', '{"problem":"down"}']);
+  expect(sent.mock.lastCall).toMatchObject([
+    'http://items.test/v1/subscriptions/shop/receiver',
+    { headers: { authorization: 'Bearer key' } },
+  ]);
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(bodies().slice(2)).toEqual(['{"problem":"down"}']);
+  reports.forget('shop');
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(bodies()).toHaveLength(3);
 });

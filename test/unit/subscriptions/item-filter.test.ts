@@ -3,10 +3,13 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Item } from '../../../src/items/item.ts';
+import type { ItemStore } from '../../../src/items/ports.ts';
+import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
 import { filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
 
 const subscriptionWith = (one: object) =>
   readSubscriptions(JSON.stringify({ subscriptions: { one } })).get('one') ?? expect.fail('missing');
@@ -174,6 +177,18 @@ describe('a warning', () => {
   ])('is given for %j once there are items', (entry, expected) => {
     expect(warnings(entry)).toEqual([]);
     expect(warnings(entry, ORDER, ORDER)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  test('is about the newest items of its own space', async () => {
+    const items = [json('{"a":1}'), json('{}', { source: 'acme/crm' })];
+    const list: ItemStore['list'] = async (_from, _limit, { space } = {}) => ({
+      items: items.filter(({ source }) => spaceOf(source) === space),
+      next: null,
+    });
+    const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
+    const where = { '/a': 1 };
+    expect(await all.of(subscriptionWith({ where }))).toEqual([]);
+    expect(await all.of(subscriptionWith({ where, space: 'acme' }))).toEqual([expect.stringContaining('where "/a"')]);
   });
 
   test('is not given for what can match, nor for items that the subscription does not get', () => {

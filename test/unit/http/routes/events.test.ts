@@ -98,6 +98,13 @@ test('the other filters also hold for parked events', async () => {
   expect((await search({ text: 'invoice', state: 'parked' })).json()).toMatchObject({ events: [{ id: second.id }] });
 });
 
+test('many parked events are all listed, once each, also those of several subscriptions', async () => {
+  const ids = Array.from({ length: 20 }, () => save('shop').id);
+  await parkAll('billing');
+  await parkAll('reports');
+  expect(await listed('state=parked')).toEqual(ids.toReversed());
+});
+
 test('the next page of a list with an end goes on where the last one stopped', async () => {
   const [first, second, third] = [save('shop'), save('shop'), save('shop')];
   const query = `limit=1&until=${third.createdAt}`;
