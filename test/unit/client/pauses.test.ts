@@ -59,6 +59,17 @@ test.each(CALLS)('%s is repeated after growing pauses, until its deadline', asyn
   expect(times()).toEqual([0, 100, 300, 700]);
 });
 
+test.each([
+  [[408, 425, 429, 500, 502, 503, 504, 507], 2],
+  [[400, 401, 403, 404, 409, 410, 413, 415, 422, 501], 1],
+])('a request that gets one of %j is sent %i times', async (statuses, count) => {
+  for (const status of statuses) {
+    const { client, requests } = clientWith([problem(status), text('{}')]);
+    await outcomeOf(client.stats());
+    expect(requests, `${status}`).toHaveLength(count);
+  }
+});
+
 test.each(CALLS)('%s is sent once without retries', async (_name, answer, call) => {
   const { client, times } = clientWith([answer], { retry: false });
   await outcomeOf(call(client));
@@ -147,6 +158,20 @@ test('the time limit of a handler is in seconds', async () => {
   await vi.advanceTimersByTimeAsync(2_000);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   await work;
+});
+
+test.each([
+  [6, 2_000],
+  [600, 10_000],
+])('a lease of %i s is extended every %i ms', async (leaseSeconds, everyMs) => {
+  const pulled = text(JSON.stringify({ deliveries: [{ receipt: 'r', attempt: 1, item: {} }], leaseSeconds }));
+  const { client, times } = clientWith([pulled, text('{"results":[]}')]);
+  const loop = client.subscription('shop').deliveries();
+  await loop.next();
+  await vi.advanceTimersByTimeAsync(2 * everyMs);
+  expect(times()).toEqual([0, everyMs, 2 * everyMs]);
+  await loop.return();
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 test('a missing item is a value, and any other problem an error', async () => {

@@ -143,6 +143,20 @@ function answering(...answers: object[]) {
   return { client, asked };
 }
 
+test('an id with the characters of an address cannot name another item', async () => {
+  const { client, asked } = answering(...Array.from({ length: 5 }, () => ({})));
+  const id = '1-0-0#?/';
+  const shop = client.subscription('shop');
+  await Promise.allSettled([
+    client.get(id),
+    client.delete(id),
+    client.event(id),
+    client.timeline(id),
+    shop.dropParked(id),
+  ]);
+  expect(asked.map(({ url }) => url.includes('/1-0-0%23%3F%2F'))).toEqual([true, true, true, true, true]);
+});
+
 test('an original has its bytes, and never those of a problem', async () => {
   const bodies = [
     Response.json({ code: 'overloaded' }, { status: 503 }),

@@ -134,6 +134,29 @@ test('a loop that is stuck gives back its batch at the time limit, and its late 
   expect(await shop.state()).toMatchObject({ done: 0, lastFailure: { error: /within 0.01 s/ } });
 });
 
+test.each([
+  ['parked', (delivery: Delivery) => delivery.park('no money'), { parked: 1, lastFailure: { error: 'no money' } }],
+  ['given back', (delivery: Delivery) => delivery.release(), { leased: 0, lastFailure: null }],
+])('an item that was %s stays so if the loop is left', async (_state, decide, expected) => {
+  save(1);
+  for await (const delivery of shop) {
+    decide(delivery);
+    break;
+  }
+  expect(await shop.state()).toMatchObject(expected);
+});
+
+test('an item whose attempt did not count is known as redelivered', async () => {
+  save(1);
+  const seen: object[] = [];
+  for await (const delivery of shop) {
+    const { attempt, redelivered } = delivery;
+    if (seen.push({ attempt, redelivered }) === 2) break;
+    delivery.release({ afterSeconds: 0 });
+  }
+  expect(seen).toEqual([false, true].map((redelivered) => ({ attempt: 1, redelivered })));
+});
+
 test('the lease of a finished item is extended until it is confirmed', async () => {
   save(2);
   const receipts: string[] = [];
