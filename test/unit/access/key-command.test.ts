@@ -50,6 +50,13 @@ test('a new key works, is listed without its secret, and disappears when revoked
   expect(() => run('revoke', id)).toThrow(FileError);
 });
 
+test('a key works for exactly its days', () => {
+  const { key } = create('--expires-days', '2');
+  const keyring = new Keyring(readKeyFile(path));
+  const worksAfter = (ms: number): boolean => keyring.callerOf(`Bearer ${key}`, NOW.getTime() + ms) !== null;
+  expect([worksAfter(2 * 86_400_000 - 1), worksAfter(2 * 86_400_000)]).toEqual([true, false]);
+});
+
 test('a key can be limited to subscriptions', () => {
   const { key } = create('--scopes', 'items:deliver', '--subscriptions', 'billing, warehouse');
   const keyring = new Keyring(readKeyFile(path));

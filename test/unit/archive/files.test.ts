@@ -204,6 +204,18 @@ test('a chain takes the newest versions, avoids dead ends, and shows its gaps', 
   ]);
 });
 
+test('the gaps of a range have exactly the ids that no other range has, however these overlap', () => {
+  const range = fc.tuple(fc.nat(20), fc.nat(20)).map(([after, last]) => ({ after: `${after}-0`, last: `${last}-0` }));
+  const ids = Array.from({ length: 22 }, (_, n) => `${n}-0`);
+  fc.assert(
+    fc.property(range, fc.array(range, { maxLength: 5 }), (whole, others) => {
+      const inGaps = gapsIn(whole, others).flatMap((gap) => ids.filter((id) => isIn(id, gap)));
+      expect(inGaps).toEqual(ids.filter((id) => isIn(id, whole) && !others.some((other) => isIn(id, other))));
+    }),
+    { ...SEEDED, numRuns: 300 },
+  );
+});
+
 test.each([
   ['/var/archive', { kind: 'folder', path: '/var/archive' }],
   ['file:///var/my%20archive', { kind: 'folder', path: '/var/my archive' }],

@@ -91,6 +91,14 @@ test('a file that cannot be read for the moment is not reported as damaged', asy
   await expect(problemsOf(files)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
+test('a file that an archiver removes during the check is not reported as damaged', async () => {
+  const { files } = await archiveOf('ours');
+  const [old] = await Array.fromAsync(files.list(JOURNAL));
+  await addJournal(files, 2);
+  const { problems } = await verifyArchive(files, () => files.bytes.delete(old?.name ?? ''));
+  expect(problems).toEqual([]);
+});
+
 test('an archive without its journal is not whole', async () => {
   const { files } = await archiveOf('ours');
   for (const { name } of await Array.fromAsync(files.list(JOURNAL))) await files.remove(name);

@@ -90,3 +90,15 @@ test('each webhook of a source counts once, also at the end, and a rejected one 
     [series, [0, 1, 0], true],
   ]);
 });
+
+test('counts and rejections are written by themselves, and only once', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  for (let round = 0; round < 2; round++) {
+    recorder.rejected('shop', 'signature-wrong', () => ({ detail: 'wrong' }) as Rejection);
+    recorder.count({ kind: 'source', name: 'shop' }, [0, 0, 1]);
+    await vi.advanceTimersByTimeAsync(5_000);
+  }
+  const once = [{ counts: [{ counts: [0, 0, 1] }], rejections: [{ rejection: { count: 1 } }] }];
+  expect(addTallies.mock.calls).toMatchObject([once, once]);
+});

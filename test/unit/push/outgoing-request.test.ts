@@ -23,3 +23,12 @@ test('a request that is not signed anew has our id and time, because a receiver 
   const request = requestFor({ id: '7-0-0', source: 'shop', json: Buffer.alloc(0), original }, destination, 9_000_000);
   expect(request.headers).toMatchObject({ 'webhook-id': '7-0-0', 'webhook-timestamp': '9000' });
 });
+
+test('the headers of a receiver replace those of the sender', () => {
+  const headers = { 'x-tenant': 'of the sender', 'x-topic': 'paid' };
+  const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };
+  const url = new URL('https://hooks.example/');
+  const destination = { url, keys: [], headers: { 'x-tenant': 'ours' }, signerOf: () => null };
+  const request = requestFor({ id: '7-0-0', source: 'shop', json: Buffer.alloc(0), original }, destination, 0);
+  expect(request.headers).toMatchObject({ 'x-tenant': 'ours', 'x-topic': 'paid' });
+});

@@ -1,7 +1,7 @@
 // A push worker between a service and a receiver: what the receiver gets, and what its answers mean for an item.
 import type { ServerResponse } from 'node:http';
 import { Webhook } from 'standardwebhooks';
-import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
 import { itemJson } from '../../../src/items/item.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -102,8 +102,13 @@ describe('a receiver', () => {
   test('that wants no more items gets none', async () => {
     for (const text of ['1', '2']) deliveries.save(text);
     using to = await startReceiver((response) => response.writeHead(410).end());
+    // The worker has the second item already, so it either sends it or gives it back.
+    const take = deliveries.take.bind(deliveries);
+    const both = vi.spyOn(deliveries, 'take').mockImplementation((one, options) => take(one, { ...options, max: 2 }));
+    onTestFinished(() => both.mockRestore());
     await using _ = start({ url: to.url, concurrency: 1 });
     await expect.poll(problem).toMatch(/wants no more items \(410\)/);
+    await expect.poll(async () => (await state())?.leased).toBe(0);
     expect(to.received).toHaveLength(1);
   });
 

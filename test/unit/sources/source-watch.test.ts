@@ -58,3 +58,19 @@ test('duplicates with another query are named, also if another instance has save
   for (let n = 0; n < 5; n++) repeat(byContent, {}, { id: `${n}-0-0`, differs: true, hasOtherQuery: true });
   expect(watch.problems).toHaveLength(1);
 });
+
+test('duplicates that are more than an hour apart do not add up', () => {
+  for (let n = 0; n < 12; n++) {
+    nowMs += 3_600_001;
+    repeat();
+  }
+  expect([warnings, watch.problems]).toEqual([[], []]);
+});
+
+test('a source that rejected deliveries is no longer named an hour later', () => {
+  for (let n = 0; n < 5; n++) watch.rejected('one');
+  nowMs += 3_599_000;
+  expect(watch.problems).toHaveLength(1);
+  nowMs += 2_000;
+  expect(watch.problems).toEqual([]);
+});

@@ -59,8 +59,8 @@ beforeEach(() => {
 });
 
 /** Each item is saved a second after the one before. */
-function save(source: string, text = 'order'): Item {
-  const position = { ms: SAVED_MS + 1_000 * deliveries.items.length, seq: 0, partition: 3 };
+function save(source: string, text = 'order', partition = 3): Item {
+  const position = { ms: SAVED_MS + 1_000 * deliveries.items.length, seq: 0, partition };
   const item = itemAt(position, { content: { kind: 'string', text }, details: {} }, source);
   deliveries.add(item);
   return item;
@@ -103,6 +103,31 @@ test('many parked events are all listed, once each, also those of several subscr
   await parkAll('billing');
   await parkAll('reports');
   expect(await listed('state=parked')).toEqual(ids.toReversed());
+});
+
+test('the pages of a list have each event once, whichever partitions they are in', async () => {
+  const ids = [1, 2, 2, 5, 1, 5, 2].map((partition) => save('shop', 'order', partition).id);
+  const found: string[] = [];
+  for (let next: string | null = ''; next !== null;) {
+    const page: EventPage = (await get(`events?limit=2${next && `&cursor=${next}`}`)).json();
+    found.push(...page.events.map(({ id }) => id));
+    next = page.nextCursor;
+  }
+  expect(found).toEqual(ids.toReversed());
+});
+
+test.each([
+  ['4711', [1]],
+  ['471', [2, 1, 0]],
+])('a search for %s looks inside longer numbers only if no page has found it whole', async (text, expected) => {
+  const ids = ['order 147110', 'order 4711', 'order 247110'].map((content) => save('shop', content).id);
+  const found: string[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: SearchPage = (await search({ text, limit: 1, cursor })).json();
+    found.push(...page.events.map(({ id }) => id));
+    cursor = page.nextCursor;
+  }
+  expect(found).toEqual(expected.map((n) => ids[n]));
 });
 
 test('the next page of a list with an end goes on where the last one stopped', async () => {

@@ -133,6 +133,14 @@ test.each([
   expect(await settle('shop', { done: [change(receipt)] })).toEqual(['invalid']);
 });
 
+test('each receipt of a report has its own outcome', async () => {
+  for (const text of ['1', '2']) deliveries.save(text);
+  const [held, finished] = (await pull('shop', { max: 2 })).map(({ receipt }) => receipt);
+  await settle('shop', { done: [finished] });
+  const extend = [held, 'unknown', finished].map((receipt) => ({ receipt }));
+  expect(await settle('shop', { extend })).toEqual(['settled', 'invalid', 'taken-over']);
+});
+
 describe('an item that fails', () => {
   test('because its workers crash each time is parked, too', async () => {
     deliveries.save('1');
