@@ -99,6 +99,13 @@ test('a file that an archiver removes during the check is not reported as damage
   expect(problems).toEqual([]);
 });
 
+test('a file of another program is no problem, and is not copied', async () => {
+  const { files, backup } = await withBackup();
+  await files.write(`${JOURNAL}/Thumbs.db`, Buffer.from('pictures'));
+  expect(await problemsOf(files)).toEqual([]);
+  expect(await copy(files, backup)).toEqual({ copied: 0 });
+});
+
 test('an archive without its journal is not whole', async () => {
   const { files } = await archiveOf('ours');
   for (const { name } of await Array.fromAsync(files.list(JOURNAL))) await files.remove(name);

@@ -174,6 +174,30 @@ test.each([
   expect(vi.getTimerCount()).toBe(0);
 });
 
+test('an item is lost only when the service says that another worker has it', async () => {
+  const pulled = text('{"deliveries":[{"receipt":"r","attempt":1,"item":{}}],"leaseSeconds":3}');
+  const extended = ['settled', 'taken-over'].map((outcome) =>
+    text(JSON.stringify({ results: [{ receipt: 'r', outcome }] })),
+  );
+  const loop = clientWith([pulled, ...extended])
+    .client.subscription('shop')
+    .deliveries();
+  const { value: delivery } = await loop.next();
+  await vi.advanceTimersByTimeAsync(1_500);
+  expect(delivery?.signal.aborted).toBe(false);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(delivery?.signal.aborted).toBe(true);
+  await loop.return();
+});
+
+test('work whose signal is aborted already ends without a request', async () => {
+  const { client, times } = clientWith([problem(503)]);
+  const call = { signal: AbortSignal.abort() };
+  const shop = client.subscription('shop');
+  const ends = [await outcomeOf(shop.work(() => {}, call)), await outcomeOf(collect(shop.deliveries(call)))];
+  expect([ends, times()]).toEqual([[undefined, []], []]);
+});
+
 test('a missing item is a value, and any other problem an error', async () => {
   const gone = clientWith([problem(404, 'item-not-found')]).client;
   expect([await gone.get('1'), await gone.delete('1')]).toEqual([null, false]);
