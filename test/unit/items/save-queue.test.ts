@@ -163,6 +163,17 @@ test('closing rejects new saves and waits for the accepted ones', async () => {
   await closing;
 });
 
+test('closing also waits for the saves of a later commit', async () => {
+  const { save, store, queue } = setUp();
+  const open = holdCommits(store);
+  const saves = [save('a')];
+  await settle();
+  saves.push(save('b'));
+  const pendingAtEnd = queue.close().then(() => queue.pending);
+  open();
+  expect([await pendingAtEnd, await Promise.all(saves)]).toEqual([0, ['saved', 'saved']]);
+});
+
 describe('a store', () => {
   test('that checks idempotency keys beforehand decides which saves are committed', async () => {
     const { save, store } = setUp({ parts: { claimKey: async ({ token }) => token !== 'used' } });

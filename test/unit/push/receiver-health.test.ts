@@ -106,3 +106,9 @@ test('the service hears of each change at once, and again regularly, until the r
   await vi.advanceTimersByTimeAsync(60_000);
   expect(bodies()).toHaveLength(3);
 });
+
+test('a shorter Retry-After does not end a longer pause', () => {
+  const { health } = healthAfter(answered(429, '60'), 1);
+  health.record(answered(429, '1'), false);
+  expect(health.pauseMs).toBe(60_000);
+});

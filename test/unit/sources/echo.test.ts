@@ -22,3 +22,8 @@ test('a POST without a proof gets its header back only from a source that checks
   expect(answerOf('github')?.headers).toEqual({ 'x-hook-secret': 'abc' });
   expect(answerOf('basic')).toBeUndefined();
 });
+
+test('a POST with a challenge in its address is an event', () => {
+  const sent = webhook({ method: 'POST', query: 'challenge=abc' });
+  expect(answerToCheck(sourceWith({ verify: 'none' }), sent, null)).toBeUndefined();
+});

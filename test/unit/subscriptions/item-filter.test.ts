@@ -153,6 +153,11 @@ describe('an order key', () => {
 const warnings = (entry: object, ...recent: Item[]) =>
   warningsOf(subscriptionWith(entry), ['shop', 'acme/crm'], recent);
 
+test('"exists": false selects only items without that place', () => {
+  const { where } = subscriptionWith({ where: { '/refund': { exists: false } } });
+  expect([meets(where, json('{}')), meets(where, json('{"refund":1}'))]).toEqual([true, false]);
+});
+
 describe('a warning', () => {
   test.each<[object, string]>([
     [{ sources: ['shop', 'shops'] }, 'no webhook source or API client named "shops"'],
