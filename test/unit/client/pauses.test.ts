@@ -1,5 +1,6 @@
 // When the client sends a request again, and what it sends. Its fetch is replaced, and the test moves the clock.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { Delivery } from '../../../client/delivery.ts';
 import { problemFrom } from '../../../client/errors.ts';
 import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -56,6 +57,17 @@ test.each(CALLS)('%s is repeated after growing pauses, until its deadline', asyn
   const { client, times } = clientWith([answer], SOON);
   await outcomeOf(call(client));
   expect(times()).toEqual([0, 100, 300, 700]);
+});
+
+test.each([
+  [[408, 425, 429, 500, 502, 503, 504, 507], 2],
+  [[400, 401, 403, 404, 409, 410, 413, 415, 422, 501], 1],
+])('a request that gets one of %j is sent %i times', async (statuses, count) => {
+  for (const status of statuses) {
+    const { client, requests } = clientWith([problem(status), text('{}')]);
+    await outcomeOf(client.stats());
+    expect(requests, `${status}`).toHaveLength(count);
+  }
 });
 
 test.each(CALLS)('%s is sent once without retries', async (_name, answer, call) => {
@@ -128,6 +140,62 @@ test('a character of the feed can be divided between chunks, and leaving ends th
   expect((await feed.next()).value.item.content).toBe('😀');
   await feed.return(undefined as never);
   expect(requests[0]?.signal?.aborted).toBe(true);
+});
+
+test('the time limit of a handler is in seconds', async () => {
+  const pulled = text('{"deliveries":[{"receipt":"r","attempt":1,"item":{}}],"leaseSeconds":600}');
+  const { client } = clientWith([pulled, text('{"results":[]}')]);
+  const end = new AbortController();
+  const signals: AbortSignal[] = [];
+  const handler = ({ signal }: Delivery): Promise<void> => {
+    signals.push(signal);
+    end.abort();
+    return new Promise(() => {});
+  };
+  const work = client.subscription('shop').work(handler, { signal: end.signal, timeLimitSeconds: 30 });
+  await vi.advanceTimersByTimeAsync(29_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+  await work;
+});
+
+test.each([
+  [6, 2_000],
+  [600, 10_000],
+])('a lease of %i s is extended every %i ms', async (leaseSeconds, everyMs) => {
+  const pulled = text(JSON.stringify({ deliveries: [{ receipt: 'r', attempt: 1, item: {} }], leaseSeconds }));
+  const { client, times } = clientWith([pulled, text('{"results":[]}')]);
+  const loop = client.subscription('shop').deliveries();
+  await loop.next();
+  await vi.advanceTimersByTimeAsync(2 * everyMs);
+  expect(times()).toEqual([0, everyMs, 2 * everyMs]);
+  await loop.return();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('an item is lost only when the service says that another worker has it', async () => {
+  const pulled = text('{"deliveries":[{"receipt":"r","attempt":1,"item":{}}],"leaseSeconds":3}');
+  const extended = ['settled', 'taken-over'].map((outcome) =>
+    text(JSON.stringify({ results: [{ receipt: 'r', outcome }] })),
+  );
+  const loop = clientWith([pulled, ...extended])
+    .client.subscription('shop')
+    .deliveries();
+  const { value: delivery } = await loop.next();
+  await vi.advanceTimersByTimeAsync(1_500);
+  expect(delivery?.signal.aborted).toBe(false);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(delivery?.signal.aborted).toBe(true);
+  await loop.return();
+});
+
+test('work whose signal is aborted already ends without a request', async () => {
+  const { client, times } = clientWith([problem(503)]);
+  const call = { signal: AbortSignal.abort() };
+  const shop = client.subscription('shop');
+  const ends = [await outcomeOf(shop.work(() => {}, call)), await outcomeOf(collect(shop.deliveries(call)))];
+  expect([ends, times()]).toEqual([[undefined, []], []]);
 });
 
 test('a missing item is a value, and any other problem an error', async () => {

@@ -1,4 +1,5 @@
 // The client's stream of lines with a faulty service.
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BatchResult, Content } from '../../../client/contract.ts';
@@ -67,6 +68,33 @@ test('a consumer that reads nothing stops the source within the window', async (
   await expect.poll(() => service.linesRead).toBeGreaterThanOrEqual(500);
   expect(read).toBeLessThanOrEqual(601);
   await results.return();
+});
+
+test('the window also has a limit in bytes', async () => {
+  const { client } = await scriptedClient();
+  let read = 0;
+  function* source(): Generator<Content> {
+    for (;;) yield `${read++}`.padEnd(1_000, '.');
+  }
+  const results = client.saveStream(source(), { maxBytes: 10_000 });
+  await results.next();
+  expect(read).toBeLessThanOrEqual(11);
+  await results.return();
+});
+
+test('a consumer that leaves closes the source', async () => {
+  const { client } = await scriptedClient();
+  let isClosed = false;
+  function* source(): Generator<Content> {
+    try {
+      for (let n = 0; ; n++) yield n;
+    } finally {
+      isClosed = true;
+    }
+  }
+  for await (const _ of client.saveStream(source(), { maxLines: 10 })) break;
+  await setImmediate();
+  expect(isClosed).toBe(true);
 });
 
 test('a rejected line fails alone; a line that causes 500 fails after three attempts', async () => {

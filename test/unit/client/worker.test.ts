@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
+import { Leases } from '../../../client/leases.ts';
 import type { Subscription } from '../../../client/subscription.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -133,6 +134,29 @@ test('a loop that is stuck gives back its batch at the time limit, and its late 
   expect(await shop.state()).toMatchObject({ done: 0, lastFailure: { error: /within 0.01 s/ } });
 });
 
+test.each([
+  ['parked', (delivery: Delivery) => delivery.park('no money'), { parked: 1, lastFailure: { error: 'no money' } }],
+  ['given back', (delivery: Delivery) => delivery.release(), { leased: 0, lastFailure: null }],
+])('an item that was %s stays so if the loop is left', async (_state, decide, expected) => {
+  save(1);
+  for await (const delivery of shop) {
+    decide(delivery);
+    break;
+  }
+  expect(await shop.state()).toMatchObject(expected);
+});
+
+test('an item whose attempt did not count is known as redelivered', async () => {
+  save(1);
+  const seen: object[] = [];
+  for await (const delivery of shop) {
+    const { attempt, redelivered } = delivery;
+    if (seen.push({ attempt, redelivered }) === 2) break;
+    delivery.release({ afterSeconds: 0 });
+  }
+  expect(seen).toEqual([false, true].map((redelivered) => ({ attempt: 1, redelivered })));
+});
+
 test('the lease of a finished item is extended until it is confirmed', async () => {
   save(2);
   const receipts: string[] = [];
@@ -158,6 +182,21 @@ test('idle handlers share a pull, and no more run than the concurrency', async (
   };
   await shop.work(handler, { signal: end.signal, concurrency: 8 });
   expect([sent[0]?.max, most, (await shop.state()).done]).toEqual([8, 8, 50]);
+});
+
+test('a worker with room for more items than one pull can bring asks for 100', async () => {
+  await handleOne(() => {}, { concurrency: 4, batch: 50 });
+  expect(sent[0]?.max).toBe(100);
+});
+
+test('more results than the service takes at once are all reported', async () => {
+  save(1_100);
+  const leases = new Leases(shop.channel(), {});
+  const taken = [];
+  while (taken.length < 1_100) taken.push(...(await leases.take({ max: 100 })));
+  for (const delivery of taken) leases.finish(delivery);
+  await leases.close();
+  expect(await shop.state()).toMatchObject({ done: 1_100, leased: 0 });
 });
 
 test('a finished item is confirmed while another one hangs, also after the end', async () => {

@@ -3,9 +3,13 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Item } from '../../../src/items/item.ts';
+import type { ItemStore } from '../../../src/items/ports.ts';
+import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
+import { filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
 
 const subscriptionWith = (one: object) =>
   readSubscriptions(JSON.stringify({ subscriptions: { one } })).get('one') ?? expect.fail('missing');
@@ -149,6 +153,11 @@ describe('an order key', () => {
 const warnings = (entry: object, ...recent: Item[]) =>
   warningsOf(subscriptionWith(entry), ['shop', 'acme/crm'], recent);
 
+test('"exists": false selects only items without that place', () => {
+  const { where } = subscriptionWith({ where: { '/refund': { exists: false } } });
+  expect([meets(where, json('{}')), meets(where, json('{"refund":1}'))]).toEqual([true, false]);
+});
+
 describe('a warning', () => {
   test.each<[object, string]>([
     [{ sources: ['shop', 'shops'] }, 'no webhook source or API client named "shops"'],
@@ -175,6 +184,18 @@ describe('a warning', () => {
     expect(warnings(entry, ORDER, ORDER)).toEqual([expect.stringContaining(expected)]);
   });
 
+  test('is about the newest items of its own space', async () => {
+    const items = [json('{"a":1}'), json('{}', { source: 'acme/crm' })];
+    const list: ItemStore['list'] = async (_from, _limit, { space } = {}) => ({
+      items: items.filter(({ source }) => spaceOf(source) === space),
+      next: null,
+    });
+    const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
+    const where = { '/a': 1 };
+    expect(await all.of(subscriptionWith({ where }))).toEqual([]);
+    expect(await all.of(subscriptionWith({ where, space: 'acme' }))).toEqual([expect.stringContaining('where "/a"')]);
+  });
+
   test('is not given for what can match, nor for items that the subscription does not get', () => {
     const where = { '/type': { prefix: 'x' }, '/total': { gte: 5, lte: 5 }, '/gone': { exists: false } };
     expect(warnings({ sources: ['shop'], where, orderKey: '/order' }, ORDER, json('{}'))).toEqual([]);
@@ -188,4 +209,31 @@ test('the examples of the manual are valid, and get no warning', () => {
   const examples = [...page.matchAll(/^\| `(\{ ".*\})` \|/gm)].map(([, where = '']) => JSON.parse(where) as object);
   expect(examples.length).toBeGreaterThan(8);
   expect(examples.flatMap((where) => warningsOf(subscriptionWith({ where }), []))).toEqual([]);
+});
+
+describe('a finished item', () => {
+  const paid = subscriptionWith({ where: { '/type': 'paid' } });
+  const draft = json('{"type":"draft"}');
+
+  test.each([
+    ['done', null],
+    ['dropped', null],
+    ['filtered', 'not-wanted'],
+    [null, 'not-wanted'],
+  ] as const)('that is %s and does not meet the present filter has this refusal to resend: %s', (outcome, refusal) => {
+    expect(refusalToResend(paid, draft, outcome)).toBe(refusal);
+  });
+
+  test('is not sent again to another space', () => {
+    expect(refusalToResend(paid, json('{"type":"paid"}', { source: 'acme/shop' }), 'done')).toBe('not-found');
+  });
+
+  test('has its outcome by the stored filter, which is unknown if that needs an expired content', () => {
+    const expired = { id: draft.id, source: 'shop', createdAt: '', contentExpired: true } as const;
+    const outcomes = (one: object) =>
+      [draft, expired].map((item) => outcomeUnder(filterText(subscriptionWith(one)), item));
+    expect(outcomes({})).toEqual(['done', 'done']);
+    expect(outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
+    expect(outcomes({ sources: ['payments'] })[0]).toBe('filtered');
+  });
 });

@@ -59,8 +59,8 @@ beforeEach(() => {
 });
 
 /** Each item is saved a second after the one before. */
-function save(source: string, text = 'order'): Item {
-  const position = { ms: SAVED_MS + 1_000 * deliveries.items.length, seq: 0, partition: 3 };
+function save(source: string, text = 'order', partition = 3): Item {
+  const position = { ms: SAVED_MS + 1_000 * deliveries.items.length, seq: 0, partition };
   const item = itemAt(position, { content: { kind: 'string', text }, details: {} }, source);
   deliveries.add(item);
   return item;
@@ -96,6 +96,46 @@ test('the other filters also hold for parked events', async () => {
   expect(await listed('state=parked&source=shop')).toEqual([first.id]);
   expect(await listed(`state=parked&since=${second.createdAt}`)).toEqual([second.id]);
   expect((await search({ text: 'invoice', state: 'parked' })).json()).toMatchObject({ events: [{ id: second.id }] });
+});
+
+test('many parked events are all listed, once each, also those of several subscriptions', async () => {
+  const ids = Array.from({ length: 20 }, () => save('shop').id);
+  await parkAll('billing');
+  await parkAll('reports');
+  expect(await listed('state=parked')).toEqual(ids.toReversed());
+});
+
+test('the pages of a list have each event once, whichever partitions they are in', async () => {
+  const ids = [1, 2, 2, 5, 1, 5, 2].map((partition) => save('shop', 'order', partition).id);
+  const found: string[] = [];
+  for (let next: string | null = ''; next !== null;) {
+    const page: EventPage = (await get(`events?limit=2${next && `&cursor=${next}`}`)).json();
+    found.push(...page.events.map(({ id }) => id));
+    next = page.nextCursor;
+  }
+  expect(found).toEqual(ids.toReversed());
+});
+
+test.each([
+  ['4711', [1]],
+  ['471', [2, 1, 0]],
+])('a search for %s looks inside longer numbers only if no page has found it whole', async (text, expected) => {
+  const ids = ['order 147110', 'order 4711', 'order 247110'].map((content) => save('shop', content).id);
+  const found: string[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: SearchPage = (await search({ text, limit: 1, cursor })).json();
+    found.push(...page.events.map(({ id }) => id));
+    cursor = page.nextCursor;
+  }
+  expect(found).toEqual(expected.map((n) => ids[n]));
+});
+
+test('the next page of a list with an end goes on where the last one stopped', async () => {
+  const [first, second, third] = [save('shop'), save('shop'), save('shop')];
+  const query = `limit=1&until=${third.createdAt}`;
+  const { events, nextCursor } = (await get(`events?${query}`)).json<EventPage>();
+  expect(events).toMatchObject([{ id: second.id }]);
+  expect(await listed(`${query}&cursor=${nextCursor}`)).toEqual([first.id]);
 });
 
 test('the live view gets an event that is saved in the same millisecond as the last one', async () => {
@@ -151,6 +191,17 @@ describe('a space', () => {
     // Others could use a cursor that is not encrypted.
     expect((await get(`events?cursor=${nextCursor}`)).statusCode).toBe(422);
     expect((await search({ ...asked, cursor: found.nextCursor })).statusCode).toBe(422);
+  });
+
+  test('learns the whole hours around what cannot be read, and others the exact times', async () => {
+    save('acme/shop');
+    unreadable = { sinceMs: SAVED_MS - 1_000, untilMs: SAVED_MS, detail: 'a file is damaged' };
+    expect((await get('events', 'acme')).json<EventPage>().unreadable).toMatchObject([
+      { since: '2026-01-01T10:00:00.000Z', until: '2026-01-01T11:00:00.000Z' },
+    ]);
+    expect((await get('events')).json<EventPage>().unreadable).toMatchObject([
+      { since: '2026-01-01T10:20:29.000Z', until: '2026-01-01T10:20:30.000Z' },
+    ]);
   });
 
   test('gets no history of the items of others, and no traffic of their subscriptions', async () => {
