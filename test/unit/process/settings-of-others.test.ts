@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/process/config.ts';
 import * as limits from '../../../src/http/limits/limits.ts';
 import { commonOptions } from '../../../src/redis/connection/connection-options.ts';
+import { COLLECTOR_FLAGS } from '../../../stack/root.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 const NGINX = read('nginx.conf');
@@ -70,8 +71,9 @@ test('Node has the same flags everywhere', () => {
   const flags = scripts.start.split(' ').filter((part) => part.startsWith('--'));
   expect(flags).toHaveLength(3);
   expect(read('Dockerfile')).toContain(`CMD ["node", ${flags.map((flag) => `"${flag}"`).join(', ')}, "src/main.ts"]`);
-  const [, ofStack = ''] = /argv: \[\s*process\.execPath,([^\]]*)main,?\s*\]/.exec(read('stack/instance.ts')) ?? [];
-  expect(ofStack.match(/--[\w=-]+/g)).toEqual(flags);
+  expect(COLLECTOR_FLAGS).toEqual(flags);
+  for (const file of ['docker-compose.yml', 'ops/kubernetes/templates/push.yaml'])
+    expect(read(file)).toContain(`[node, ${flags.join(', ')}, src/push/main.ts]`);
 });
 
 test('the Redis client never repeats or queues commands', () => {
