@@ -25,7 +25,7 @@ export async function compare(
     const { work = shape.work, url } = candidate;
     return (candidate.load ?? load).run({ ...shape, work, url, durationMs: ms, seed: newSeed() });
   };
-  // In turns, because V8 discards optimised code in a process that is idle for a minute or so.
+  // Candidates warm up in turns: those that waited a minute for the others were slower afterwards.
   const cold = candidates.filter((one) => !warm.has(one)).map((candidate) => ({ candidate, requests: 0 }));
   for (let step = 0; step < MAX_WARM_UP_STEPS && cold.some(({ requests }) => requests < WARM_UP_REQUESTS); step++) {
     for (const one of cold) {
