@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { segmentIn } from '../../src/archive/names.ts';
 import { event, SOURCES } from '../../stack/events.ts';
 import type { Part } from '../../stack/part.ts';
 import { pour } from '../../stack/pour.ts';
@@ -49,7 +50,7 @@ export const archive: Scenario = {
         compared('CPU µs of archiving, with its part in Redis', [archiving], 'a save', [save.all]),
         { what: 'most MB of the instance', value: peakMegabytes(small.instances[0]!) },
         { what: 'most MB of the archiver', value: peakMegabytes(small.archivers[0]!) },
-        await diskFigure(small, size),
+        ...(await diskFigures(small, size)),
         ...(await searchFigures(small, size)),
       ];
       figures.push(...own.map((figure) => ({ ...figure, what: `${size.toLocaleString('en')} items: ${figure.what}` })));
@@ -107,14 +108,20 @@ function peakMegabytes(part: Part): number {
 }
 
 /** After a sweep, which deletes the journal files whose items are in segments. The archiver does that every hour. */
-async function diskFigure({ archivers: [archiver] }: Stack, items: number): Promise<Figure> {
+async function diskFigures({ archivers: [archiver] }: Stack, items: number): Promise<Figure[]> {
   const { settings: env } = archiver!;
   await promisify(execFile)(process.execPath, ['src/archiver/command.ts', 'sweep'], { cwd: ROOT, env });
-  const paths = globSync(join(env['ARCHIVE_URL']!, '**/*.zst'));
-  const bytes = paths.reduce((sum, path) => sum + statSync(path).size, 0);
+  const cwd = env['ARCHIVE_URL']!;
+  const files = globSync('**/*.zst', { cwd }).map((name) => ({ name, size: statSync(join(cwd, name)).size }));
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
   const bodies = Array.from({ length: 2_000 }, (_, n) => Buffer.byteLength(event(n).body));
   const bodyBytes = bodies.reduce((sum, length) => sum + length) / bodies.length;
-  return compared('bytes on disk for each', [bytes / items], 'its body', [bodyBytes]);
+  const segments = files.flatMap((file) => segmentIn(file) ?? []);
+  const sumOf = (name: 'size' | 'items'): number => segments.reduce((sum, one) => sum + one[name], 0);
+  return [
+    compared('bytes on disk for each old item', [sumOf('size') / sumOf('items')], 'its body', [bodyBytes]),
+    compared('the same for all items, with the journal of the newest', [bytes / items], 'its body', [bodyBytes]),
+  ];
 }
 
 async function replayFigure(archived: Stack, plain: Stack): Promise<Figure> {

@@ -1,8 +1,8 @@
 // The Redlock lock of each content, with a real Redis. Others hold locks with the plain library.
 import { randomUUID } from 'node:crypto';
 import Redlock from 'redlock';
-import { expect, inject, test, vi } from 'vitest';
-import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
+import { expect, inject, onTestFinished, test, vi } from 'vitest';
+import { contentLockKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
 import { ContentLocks } from '../../src/redis/save/content-locks.ts';
 import { type Probe, RedisSaveStore } from '../../src/redis/save/save-store.ts';
@@ -39,7 +39,7 @@ function ownStore({ probe, isCluster = false, commits, data = sameData }: Change
   const shards = {
     ...onlyShard(redis, keyspace),
     isCluster,
-    ...(commits && { shardOf: () => ({ commits }) }),
+    ...(commits && { shardOf: () => ({ commits, commands: redis }) }),
   } as Shards;
   const lockOf = (text: string) => contentLockKey(keyspace, identityOfContent(text));
   const script = new RedisSaveStore({ shards, data, observer, probe });
@@ -189,6 +189,38 @@ test.each([
   const { commit, seen } = ownStore({ isCluster });
   await commit(...Array.from({ length: 40 }, (_, i) => `item ${i}`));
   expect(seen.filter((event) => event === 'lock acquired')).toHaveLength(calls);
+});
+
+test('locks are taken while the commit before waits for its replicas', async () => {
+  const waiting = redis.duplicate();
+  onTestFinished(() => waiting.disconnect());
+  await waiting.connect();
+  const id = await waiting.client('ID');
+  const { commit, lockOf } = ownStore({
+    commits: { redis: waiting, ackRule: () => ({ commands: [], judge: () => null }) },
+  });
+  const blocked = waiting.wait(99, 0);
+  const next = commit('next');
+  await expect.poll(() => redis.get(lockOf('next'))).not.toBeNull();
+  await redis.client('UNBLOCK', id);
+  await blocked;
+  await next;
+});
+
+test('a content is stored plain if an older backup was restored while its lock was taken', async () => {
+  let isNewFormat = true;
+  const { commit, keyspace } = ownStore({
+    data: { ...sameData, mayCompress: () => isNewFormat },
+    probe: (point) => void (point === 'after-lock' && (isNewFormat = false)),
+  });
+  const text = 'long '.repeat(1_000);
+  expect(await commit(text)).toEqual(['saved']);
+  const [entry] = await redis.xrange(
+    itemsKey(keyspace, placeOf(keyspace, identityOfContent(text)).partition),
+    '-',
+    '+',
+  );
+  expect(entry?.[1][1]).toBe(text);
 });
 
 test('after a slow commit, locks last long enough for the next one, and after a quick one as usual', async () => {

@@ -8,11 +8,11 @@ import type { Keyspace } from './keys.ts';
 export type Shard = {
   /** In a Redis Cluster, the value of the metrics label `shard`. */
   readonly name: string;
-  /** For commits, erasures and locks only, because WAIT blocks the connection. */
+  /** For commits and erasures only, because WAIT blocks the connection. */
   readonly commits: ConfirmingConnection;
   /** Waits for replicas like the commits. */
   readonly feeds: ConfirmingConnection;
-  /** For short commands. */
+  /** For short commands, and for the locks of contents. */
   readonly commands: Redis;
   /** For pages, which take time. */
   readonly pages: Redis;

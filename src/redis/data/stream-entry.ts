@@ -60,8 +60,11 @@ export function detailsText(details: ItemDetails): string {
 }
 
 /** As JSON, with the body in base64. Empty without an original. */
-export const originalText = (original: Original | undefined): string =>
-  original === undefined ? '' : JSON.stringify({ ...original, body: original.body?.toString('base64') });
+export function originalText(original: Original | undefined): string {
+  if (original === undefined) return '';
+  const { body } = original;
+  return JSON.stringify(body === undefined ? original : { ...original, body: body.toString('base64') });
+}
 
 export function originalIn(text: string): Original {
   const { body, ...request } = JSON.parse(text) as Omit<Original, 'body'> & { body?: string };

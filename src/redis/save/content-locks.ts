@@ -1,7 +1,7 @@
 // Takes a Redlock lock for each content. The only file that uses this library.
 import type { Redis } from 'ioredis';
 import Redlock, { ExecutionError, type Lock, ResourceLockedError } from 'redlock';
-import { holdWrites } from '../connection/connect.ts';
+import { holdWrites, sendHeld } from '../connection/connect.ts';
 
 export const LOCK_OUTCOMES = ['acquired', 'busy', 'unavailable'] as const;
 
@@ -38,7 +38,10 @@ export class ContentLocks {
       if (result.outcome === 'busy' && keys.length > 1) await Promise.all(keys.map((key) => acquireGroup([key])));
       else for (const key of keys) locks.set(key, result);
     };
-    await Promise.all(groups.map(acquireGroup));
+    const acquiring = Promise.all(groups.map(acquireGroup));
+    // At once, so that Redis works while the caller does.
+    sendHeld(redis);
+    await acquiring;
     return locks;
   }
 

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import type { NewItem } from '../../items/content.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
-import { compressed } from '../data/compression.ts';
 import {
   countsKey,
   expiredSourcesKey,
@@ -32,8 +31,10 @@ export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
 /** Of one item in the argument `batch`, with one claim. */
 const EXPECTED_BYTES = 256;
 
+/** A command with its content as `compressed` returns it; null if its partition did not allow that. */
+export type PackedCommand = { readonly command: SaveCommand; readonly packed: string | Buffer | null };
 /** A command with the key of its lock, and the value with which this commit holds it: empty if it does not. */
-export type LockedCommand = { readonly command: SaveCommand; readonly lockKey: string; readonly lockValue: string };
+export type LockedCommand = PackedCommand & { readonly lockKey: string; readonly lockValue: string };
 
 /** What the script decided about an item, or why it could not. */
 export type Decision = Verdict | { readonly kind: 'unlocked' } | { readonly kind: 'moved'; readonly error: Error };
@@ -52,7 +53,7 @@ export function saveCall(
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
-  for (const { command, lockKey, lockValue } of commands) {
+  for (const { command, packed, lockKey, lockValue } of commands) {
     const { identity, item, claims } = command;
     const { partition, bucket } = placeOf(keyspace, identity);
     if (!partitions.includes(partition)) partitions.push(partition);
@@ -73,7 +74,9 @@ export function saveCall(
       batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
     }
     const { content, original } = item;
-    texts.push(mayCompress(partition) ? compressed(content) : (content.bytes ?? content.text), originalText(original));
+    // Asked again, because an older backup may have been restored since the content was compressed.
+    const isPacked = packed !== null && mayCompress(partition);
+    texts.push(isPacked ? packed : (content.bytes ?? content.text), originalText(original));
   }
   const keysOf = (partition: number): string =>
     keyLine([

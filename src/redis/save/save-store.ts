@@ -1,13 +1,22 @@
 // Commits items: takes their locks, runs save-items.lua on their master, waits until the replicas confirm, and releases the locks.
+import type { Redis } from 'ioredis';
 import type { Identity } from '../../items/content.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { type AckObserver, type ConfirmingConnection, ScriptWhenFull } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
+import { compressed } from '../data/compression.ts';
 import { contentLockKey, partitionOf } from '../data/keys.ts';
-import type { Shards } from '../data/shards.ts';
+import type { Shard, Shards } from '../data/shards.ts';
 import type { StoredData } from '../data/stored-data.ts';
 import { ContentLocks, type LockObserver, type LockResult, type Locks } from './content-locks.ts';
-import { decisionIn, type LockedCommand, SAVE_SCRIPT, saveCall, type SaveReply } from './save-script.ts';
+import {
+  decisionIn,
+  type LockedCommand,
+  type PackedCommand,
+  SAVE_SCRIPT,
+  saveCall,
+  type SaveReply,
+} from './save-script.ts';
 
 /** Points of the save path where a test can pause or end the process, in their order. */
 export const FAULT_POINTS = [
@@ -29,7 +38,7 @@ export type StoreHooks = {
   readonly saveScript?: string | undefined;
 };
 
-/** How long a killed instance blocks an item. A lock has to last only until the script runs, one round trip later. */
+/** How long a killed instance blocks an item. A lock has to last only until its script runs, after the commit before it. */
 const LOCK_TTL_MS = 1_500;
 /**
  * While a replica is late, the script waits behind the WAITs of other calls on its connection. Locks then last twice as long
@@ -48,7 +57,7 @@ export class RedisSaveStore implements SaveStore {
   readonly #locks: ContentLocks;
   readonly #script: ScriptWhenFull;
   /** How long the last confirmed script on each connection took. */
-  readonly #commitMs = new WeakMap<object, number>();
+  readonly #commitMs = new WeakMap<Redis, number>();
 
   constructor(deps: SaveStoreDeps) {
     const { observer, saveScript = SAVE_SCRIPT } = deps;
@@ -69,34 +78,41 @@ export class RedisSaveStore implements SaveStore {
   async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
     const [first] = commands;
     if (first === undefined) return [];
-    const at = await this.#checkedConnection(first.identity);
-    if (typeof at === 'string') return commands.map(() => unknownVerdict(at));
+    const shard = await this.#checkedShard(first.identity);
+    if (typeof shard === 'string') return commands.map(() => unknownVerdict(shard));
+    const at = shard.commits;
 
     await this.#deps.probe?.('before-lock');
-    const locks = await this.#lock(at, commands);
+    const locking = this.#lock(shard, commands);
+    // While Redis takes the locks.
+    const packed = commands.map((command) => this.#pack(command));
+    const locks = await locking;
     try {
       await this.#deps.probe?.('after-lock');
       // Meanwhile the connection may have gone to another master, whose data nobody has checked yet.
       if (!this.#deps.data.isCheckedAt(at.redis)) return commands.map(() => unknownVerdict('connection'));
-      return await this.#save(at, commands, locks);
+      return await this.#save(at, packed, locks);
     } finally {
-      this.#locks.release(at.redis, locks);
+      this.#locks.release(shard.commands, locks);
     }
   }
 
-  /** The connection to the master of this item, or why nothing can be saved there now. */
-  async #checkedConnection(identity: Identity): Promise<ConfirmingConnection | UnconfirmedReason> {
+  /** The shard of this item, or why nothing can be saved there now. */
+  async #checkedShard(identity: Identity): Promise<Shard | UnconfirmedReason> {
     const { shards, data } = this.#deps;
     try {
       const partition = this.#partitionOf(identity);
-      const at = shards.shardOf(partition).commits;
-      return data.isCheckedAt(at.redis) ? at : ((await data.problemAt(at.redis, partition)) ?? at);
+      const shard = shards.shardOf(partition);
+      const { redis } = shard.commits;
+      return data.isCheckedAt(redis) ? shard : ((await data.problemAt(redis, partition)) ?? shard);
     } catch (error) {
       return reasonOf(error as Error);
     }
   }
 
-  async #lock({ redis, ackRule }: ConfirmingConnection, commands: readonly SaveCommand[]): Promise<Locks> {
+  /** Not on the connection of the commits, where the call would wait behind the WAIT of the commit before. */
+  async #lock(shard: Shard, commands: readonly SaveCommand[]): Promise<Locks> {
+    const { redis, ackRule } = shard.commits;
     // Without a way to confirm the commit, the script is not sent. Locks would only keep other instances from saving.
     if (typeof ackRule(redis) === 'string') return new Map();
     const { keyspace, isCluster } = this.#deps.shards;
@@ -104,16 +120,21 @@ export class RedisSaveStore implements SaveStore {
     const groups = Map.groupBy(commands, ({ identity }) => (isCluster ? this.#partitionOf(identity) : 'all'));
     const keys = [...groups.values()].map((group) => group.map(({ identity }) => contentLockKey(keyspace, identity)));
     const ttlMs = Math.min(MAX_LOCK_TTL_MS, Math.ceil(2 * (this.#commitMs.get(redis) ?? 0)));
-    return this.#locks.acquire(redis, keys, Math.max(LOCK_TTL_MS, ttlMs));
+    return this.#locks.acquire(shard.commands, keys, Math.max(LOCK_TTL_MS, ttlMs));
+  }
+
+  #pack(command: SaveCommand): PackedCommand {
+    const mayCompress = this.#deps.data.mayCompress(this.#partitionOf(command.identity));
+    return { command, packed: mayCompress ? compressed(command.item.content) : null };
   }
 
   /** Also sends the items whose lock we did not get: if they are duplicates, they need none. */
-  async #save(at: ConfirmingConnection, commands: readonly SaveCommand[], locks: Locks): Promise<Verdict[]> {
+  async #save(at: ConfirmingConnection, commands: readonly PackedCommand[], locks: Locks): Promise<Verdict[]> {
     const { shards, data, observer, probe } = this.#deps;
-    const locked = commands.map((command): LockedCommand => {
+    const locked = commands.map(({ command, packed }): LockedCommand => {
       const lockKey = contentLockKey(shards.keyspace, command.identity);
       const result = locks.get(lockKey);
-      return { command, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
+      return { command, packed, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
     });
     const startedMs = performance.now();
     const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));

@@ -44,6 +44,15 @@ describe('JSON', () => {
     );
   });
 
+  test('has strings that end where JSON.parse says, whatever two characters meet at whatever place', () => {
+    const chars = [...Array.from({ length: 128 }, (_, code) => String.fromCharCode(code)), 'â', 'ܢ', '\u0080', '😀'];
+    const wrong = ['', 'a', 'ab', 'abc']
+      .flatMap((before) => chars.flatMap((first) => chars.map((second) => `"${before}${first}${second}"`)))
+      .flatMap((text) => [text, `[${text},1234]`])
+      .filter((text) => (JsonValue.in(Buffer.from(text)) !== null) !== (parsed(text) !== undefined));
+    expect(wrong).toEqual([]);
+  });
+
   test.each([
     '',
     ' ',
