@@ -1,9 +1,9 @@
 // Consumers of the subscriptions: they pull, acknowledge, fail, forget and are late.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '../../stack/wait.ts';
 import { nowMs } from '../journal/attempt.ts';
 import { type DeliveryJournal, LATE, type Seen, seenOf } from '../journal/delivery-journal.ts';
 import { type ItemJson, itemsShownIn, type ShownItem } from '../journal/shown-items.ts';
+import { drain } from './drain.ts';
 import { seededRandom } from './random.ts';
 
 const WORKERS = 4;
@@ -41,17 +41,17 @@ export class Consumers {
     this.#startWorkers((name) => name !== LATE);
   }
 
-  /** Waits until each subscription has acknowledged these items, but not for ever. Then stops. */
-  async finish(saved: ReadonlySet<string>, timeoutMs: number): Promise<void> {
+  /** Waits until each subscription has acknowledged these items, or none has come for `stallMs`. Then stops. */
+  async finish(saved: ReadonlySet<string>, stallMs: number): Promise<void> {
     this.#isCareful = true;
     this.#startWorkers((name) => name === LATE);
-    const isDone = async (): Promise<boolean> => {
+    const countLeft = async (): Promise<number> => {
       await this.#findFinished();
-      return [...this.#journal.seen.values()].every((items) =>
-        [...saved].every((id) => (items.get(id)?.doneAtMs ?? Infinity) < Infinity),
-      );
+      return [...this.#journal.seen.values()].flatMap((items) =>
+        [...saved].filter((id) => (items.get(id)?.doneAtMs ?? Infinity) === Infinity),
+      ).length;
     };
-    await waitFor(isDone, { timeoutMs, everyMs: 500, what: 'not all items were delivered' }).catch(() => {});
+    await drain(countLeft, stallMs);
     this.#isStopping = true;
     await Promise.all(this.#workers);
   }

@@ -23,7 +23,7 @@ import { missingSigns, type Scenario } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
-/** For each step of the recovery: every instance and shard saves again, consumers have everything, the set has settled. */
+/** For each step of the recovery: every instance and shard saves again, consumers get a further item, the set has settled. */
 const RECOVERY_MS = 60_000;
 const WARM_UP_SAVES = 100;
 const CLIENTS = 32;
