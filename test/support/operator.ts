@@ -23,10 +23,11 @@ export function commitOf(version: string): string | null {
   return spawnSync('git', ['cat-file', '-e', `${name}^{commit}`], { cwd: ROOT }).status === 0 ? name : null;
 }
 
-/** The first block of commands below this heading of a page in docs/. */
-export function commandsOf(page: string, heading: string): string {
+/** A block of commands below this heading of a page in docs/, counted from 0. */
+export function commandsOf(page: string, heading: string, block = 0): string {
   const text = readFileSync(join(ROOT, 'docs', page), 'utf8');
-  const [, commands] = new RegExp(`^#+ ${heading}\n(?:(?!^#)[^])*?^\`\`\`sh\n([^]*?)^\`\`\`$`, 'm').exec(text) ?? [];
+  const next = '(?:(?!^#)[^])*?^```sh\n([^]*?)^```$';
+  const commands = new RegExp(`^#+ ${heading}\n${next.repeat(block + 1)}`, 'm').exec(text)?.[block + 1];
   if (commands === undefined) throw new Error(`${page} has no commands below "${heading}"`);
   return commands;
 }
