@@ -7,10 +7,11 @@ import { configDefaults, defineConfig } from 'vitest/config';
  */
 const WAITS = { testTimeout: 300_000, hookTimeout: 900_000, expect: { poll: { timeout: 120_000 } } };
 
-/** These measure CPU time, expect no alert about latency, or start three Docker engines. */
+/** These measure CPU time, expect no alert about latency, or start two sets or three Docker engines. */
 const ALONE = [
   'compose-operations',
   'compose-runbook',
+  'compose-second-set',
   'compose-shards',
   'compose-update',
   'save-cost',
