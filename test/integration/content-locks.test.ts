@@ -191,6 +191,12 @@ test.each([
   expect(seen.filter((event) => event === 'lock acquired')).toHaveLength(calls);
 });
 
+test('if Redis is full only while the lock is asked for, the item is known not to be saved', async () => {
+  const { commit } = ownStore();
+  using _ = vi.spyOn(Redlock.prototype, 'acquire').mockRejectedValue(new Error('OOM command not allowed'));
+  expect(await commit('no room')).toEqual(['full']);
+});
+
 test('locks are taken while the commit before waits for its replicas', async () => {
   const waiting = redis.duplicate();
   onTestFinished(() => waiting.disconnect());

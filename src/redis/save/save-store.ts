@@ -155,11 +155,13 @@ export class RedisSaveStore implements SaveStore {
     return verdicts;
   }
 
-  /** A new item that the script did not save, because we do not hold its lock. The save queue tries it again. */
+  /** A new item that the script did not save, because we do not hold its lock. */
   #verdictWithoutLock(result: LockResult | undefined): Verdict {
     if (result?.outcome === 'busy') return { kind: 'busy' };
     if (result?.outcome === 'acquired') this.#deps.observer.lockLost();
     const why = result?.outcome === 'unavailable' ? reasonOf(result.error) : 'lost';
+    // Memory hovers around its limit, so the script may have found room. An unknown result would turn the 507 into a 503.
+    if (why === 'oom') return { kind: 'full' };
     return { kind: 'unknown', failure: 'store-unavailable', detail: `not locked: ${why}` };
   }
 
