@@ -35,7 +35,7 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
   },
   {
     name: 'archive-unconfirmed',
-    what: 'master, archivers and an instance cut off from the rest, so that the archivers see items that the failover removes',
+    what: 'the master is cut off, but archivers and an instance reach it, and see items that the failover removes',
     trims: true,
     needs: ['namespace'],
     direct: true,
@@ -43,7 +43,9 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
     async run(chaos) {
       const { master, replicas } = await chaos.roles();
       const side = [master, ...chaos.stack.archivers, ...chaos.instances.slice(0, 1)];
-      const cut = chaos.cutOff(side, 6_000);
+      const others = [...chaos.servers, ...chaos.keepers].filter((one) => one !== master);
+      // In a cluster, clients reach both sides. Archivers that wait for other shards would read this one too late.
+      const cut = chaos.shards.length > 1 ? chaos.cut([master], others, 6_000) : chaos.cutOff(side, 6_000);
       await chaos.rest(900);
       const [onReplica, onMaster] = [await savedAt(replicas[0]), await savedAt(master)];
       if (onMaster > onReplica) chaos.fact(ONLY_ON_MASTER);
