@@ -79,7 +79,10 @@ export function planOf(control: Control): ControlPlan {
     case 'archive-acks-0':
       return {
         scenario: named('archive-unconfirmed'),
-        red: (result) => counted(result, 'stray', 'items archived that the failover removed'),
+        // An archiver that finds the new master older than its files brings such items back, and resets the subscriptions.
+        red: (result) =>
+          counted(result, 'stray', 'items archived that the failover removed') ??
+          counted(result, 'redelivered', 'finished items came again, after a catch-up with unconfirmed data'),
       };
     case 'no-replay':
       return {
