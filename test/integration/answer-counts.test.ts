@@ -56,6 +56,7 @@ test('failed writes are retried', async () => {
   const tally = new RedisAnswerTally(onlyShard(cut, store.keyspace));
   const writes = vi.spyOn(cut, 'eval');
   tally.add(command('x').identity, 'duplicates');
+  tally.add(command('x').identity, 'replayed');
   await vi.waitUntil(() => writes.mock.calls.length > 0, { timeout: 20_000 });
   expect(await totals()).toEqual(before);
   await cut.connect();
@@ -63,5 +64,6 @@ test('failed writes are retried', async () => {
   await waitFor(async () => (await totals())['duplicate'] === before['duplicate']! + 2, {
     what: 'both were not counted',
   });
+  expect((await totals())['replayed']).toBe(before['replayed']! + 1);
   cut.disconnect();
 });

@@ -27,6 +27,8 @@ test('no content leaves Redis for the empty folder, even before the journal has 
 
   const mount = unmount(place.files);
   const failure: unknown = await trimAll().catch((error: unknown) => error);
+  // No erasure would reach a content that stays beneath the volume.
+  expect(await textOfFiles(place.files)).toBe('');
   mount();
   expect(await listAll(store)).toHaveLength(20);
   expect(failure).toMatchObject({ message: expect.stringContaining('no longer has the archive') });

@@ -52,7 +52,7 @@ async function watchedStore() {
     return ids;
   };
   const erase = async (id: string): Promise<void> => deliveries.forget(positionAt(id));
-  return { deliveries, erase, watch, saveMany };
+  return { deliveries, other: store.deliveries, erase, watch, saveMany };
 }
 
 /** A subscription with a failing item, and so many behind it. */
@@ -126,4 +126,17 @@ test('a pull that waits at a limit runs no further script', async () => {
   await take({ limits });
   const { scripts } = await watch(() => take({ limits, waitMs: 1_000 }));
   expect(scripts.length).toBeLessThan(3);
+});
+
+test('an instance that was alone needs one script for a pull again, once it has noticed a second one', async () => {
+  const { saveMany, watch, deliveries, other } = await watchedStore();
+  const [first, second] = [await subscribe({ deliveries }), await subscribe({ deliveries: other })];
+  await saveMany(numbered(100));
+  for (let n = 0; n < 20; n++) await first.take({ max: 1 });
+  const scriptsAfterSecond = async (): Promise<number> => {
+    await second.take({ max: 1 });
+    return (await watch(() => first.take({ max: 1 }))).scripts.length;
+  };
+  await scriptsAfterSecond();
+  expect([await scriptsAfterSecond(), await scriptsAfterSecond()]).toEqual([1, 1]);
 });

@@ -136,6 +136,17 @@ test('after FLUSHALL, instances report the loss and continue with their layout',
   ]);
 });
 
+test('the loss of the newest items is reported once, not by each check', async () => {
+  await using store = open(OTHER);
+  await checked(store);
+  await confirmed(store, [command('lost')]);
+  await ask('HSET', 'counts:{0}', 'clock', '1-0');
+  for (let n = 0; n < 2; n++) await checked(store);
+  expect(store.seen.filter((line) => line.includes('data has vanished'))).toEqual([
+    expect.stringContaining('the newest items are missing'),
+  ]);
+});
+
 test('after a restore of data with another layout, an instance saves nothing, and ends', async () => {
   await using store = open();
   await checked(store);

@@ -40,6 +40,11 @@ test.each([
   ['a percent sign that is no escape', 'a=100%+%41', '', '100% A'],
 ])('a form with %s', (_, text, charset, a) => expect(fieldsOf(bodyOf(text, FORM_TYPE + charset))).toEqual({ a }));
 
+test('a form keeps its last field, however many come before it', () => {
+  const many = Array.from({ length: 2_000 }, (_, n) => `f${n}=1`).join('&');
+  expect(fieldsOf(bodyOf(`${many}&id=7`, FORM_TYPE))).toHaveProperty('id', '7');
+});
+
 test.each([
   ['base64', part('a', btoa('text'), 'Content-Transfer-Encoding: base64\r\n'), { a: 'text' }],
   ['an escaped name', part('a%22b', '1'), { 'a"b': '1' }],

@@ -87,3 +87,7 @@ describe('a number', () => {
     );
   });
 });
+
+test.each(['12345678901234567891', '1e400', '0.12345678901234567891'])('%s differs from its negative', (number) => {
+  expect(canonicalJson(`-${number}`)).toBe(`-${canonicalJson(number)}`);
+});

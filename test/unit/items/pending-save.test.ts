@@ -85,6 +85,13 @@ test('a locked item is in progress after the longest wait, counted from the firs
   expect([steps, answers]).toEqual([['busy', 'busy', null], ['busy']]);
 });
 
+test('at the deadline, a request gets the reason of the last commit, although the store was full before', () => {
+  const { commit, answers } = saveOf({});
+  commit({ kind: 'making_room' });
+  commit({ kind: 'unknown', failure: 'store-unavailable', detail: '' }, 12_000);
+  expect(answers).toEqual(['store-unavailable']);
+});
+
 test('the trace of each request shows that it joined, and why it waits', () => {
   const steps: string[] = [];
   const trace = { enter: (step: string) => void steps.push(step) };

@@ -80,6 +80,18 @@ test('a shard that does not respond leaves room in the queue for the others', as
   expect(new Set(await Promise.all([first, ...lost]))).toEqual(new Set(['store-unavailable', 'overloaded']));
 });
 
+test('a shard that responds again can fill the whole queue', async () => {
+  const { clock, faults, save } = setUpShards(100);
+  await save('b');
+  faults.set('a', 'commits are lost');
+  const first = save('a');
+  await settle();
+  faults.clear();
+  await clock.advance(COMMIT_TIMEOUT_MS + MAX_RETRY_MS);
+  const saves = [await first, ...(await Promise.all(Array.from({ length: 100 }, (_, i) => save(`a${i}`))))];
+  expect(new Set(saves)).toEqual(new Set(['saved']));
+});
+
 test('a shard that was not used for a minute is forgotten when another one appears', async () => {
   const { clock, queue, store, save } = setUpShards(2_000);
   const open = holdCommits(store);

@@ -179,3 +179,10 @@ test.each([
   const item = await itemOf('mailgun', plain('', headers), bodyAt(NOW_MS / 1_000));
   expect(signedLater(item, sourceNamed('mailgun')).body).toEqual(bodyAt(LATER_MS / 1_000));
 });
+
+test('a compressed body that gets a new signature inside is sent plain, and is not called compressed', async () => {
+  const sent = plain('', { ...FORM, 'content-encoding': 'gzip' });
+  const item = await itemOf('mailgun', sent, gzipSync(form(NOW_MS / 1_000)));
+  const { body, headers } = signedLater(item, sourceNamed('mailgun'));
+  expect([body, headers['content-encoding']]).toEqual([form(LATER_MS / 1_000), undefined]);
+});

@@ -2,7 +2,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, revokeKey, type Scope, SCOPES } from '../../../../src/access/key-file.ts';
 import { Keyring } from '../../../../src/access/keyring.ts';
+import { itemAt } from '../../../../src/items/item.ts';
 import { openApiDocument } from '../../../../docs/openapi/document.ts';
+import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, type Headers, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -148,6 +150,15 @@ test('without items:read, a duplicate does not show who saved it first', async (
   expect(batch.json()).toMatchObject({ results: [{ item }] });
   const own = (await service.post(body, bearer(writer))).json<object>();
   expect((await service.post(body, bearer(writer))).json()).toMatchObject({ item: own });
+});
+
+test('without items:read, a duplicate does not show the headers of the webhook that brought it', async () => {
+  const event = { ...newItem('known'), details: { headers: { 'x-shop': 'corner-shop' } } };
+  const item = itemAt({ ms: 1, seq: 0, partition: 0 }, event, 'hook');
+  service.items.onSave = async () => ({ kind: 'duplicate', item });
+  expect((await service.save('known', bearer(all))).body).toContain('corner-shop');
+  const answer = await service.save('known', bearer(writer));
+  expect([answer.statusCode, answer.body.includes('corner-shop')]).toEqual([409, false]);
 });
 
 test('wrong keys are limited for their own address only', async () => {

@@ -153,6 +153,14 @@ test('events of a source are in its space, and only its clients can post to it w
   expect((await service.post('1', acme, '/v1/sources/keyed')).statusCode).toBe(201);
 });
 
+test('events are imported into a source of a space only by clients of that space', async () => {
+  const importAs = (client: Headers) =>
+    service.post('{"items":[{"content":1}]}', client, '/v1/items/batch?first=1&source=hook');
+  for (const stranger of [other, common]) problemOf(await importAs(stranger), 422, 'validation-failed');
+  await importAs(acme);
+  expect(service.items.saves).toMatchObject([{ source: 'acme/hook' }]);
+});
+
 test('a digest is the same as before without a space, and shows whether an item is in one', () => {
   const item = newItem('text');
   expect(identityOf(item, 'shop').hex).toBe('b2d604efcd91a1fbab531f234f8ebbe61a722cce');

@@ -85,6 +85,10 @@ test.each([
   expect((await service.post(A, { 'content-type': type })).statusCode).toBe(201);
 });
 
+test('two different types are not read as JSON, because a browser would go by the last one', async () => {
+  problemOf(await service.post(A, { 'content-type': 'application/json, text/plain' }), 415, 'unsupported-media-type');
+});
+
 const EMOJI = '\u{1F600}'.repeat(MAX_CONTENT_BYTES / 4);
 
 test.each([

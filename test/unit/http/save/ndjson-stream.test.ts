@@ -99,6 +99,13 @@ test('lines can arrive in any pieces', () => {
   expect(lines.end().map(String)).toEqual(['', '"c"']);
 });
 
+test('a line that arrives in thousands of pieces is kept whole', () => {
+  const lines = new NdjsonLines();
+  const pieces = Array.from({ length: 5_000 }, (_, n) => `${n},`);
+  for (const piece of pieces) lines.push(Buffer.from(piece));
+  expect(lines.end().map(String)).toEqual([pieces.join('')]);
+});
+
 test('a line that is too long is not kept in memory, and the next one is read', () => {
   const lines = new NdjsonLines();
   const piece = Buffer.alloc(MAX_BODY_BYTES / 8, 'x');

@@ -106,6 +106,17 @@ describe('a worker', () => {
     revoke();
     expect((await waiting).statusCode).toBe(401);
   });
+
+  test('whose key is revoked while an item comes leaves it to others at once', async () => {
+    const { headers, revoke } = keyWith(['items:deliver']);
+    const waiting = post('shop/pull', { waitSeconds: 20 }, headers);
+    await expect.poll(() => deliveries.takes).toBe(1);
+    revoke();
+    deliveries.save('1');
+    expect((await waiting).statusCode).toBe(401);
+    const other = keyWith(['items:deliver']).headers;
+    expect(await pull('shop', { waitSeconds: 20 }, other)).toMatchObject([{ item: { content: 1 } }]);
+  });
 });
 
 test('a client cannot fill all places for pulls, and gets each back when its connection closes', async () => {

@@ -1,10 +1,13 @@
 // A webhook is kept as it came: /v1/items/{id}/original and /request.
+import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
 import { urlOf } from '../../../../src/http/app.ts';
+import { identityOfEvent } from '../../../../src/items/content.ts';
 import { anyBodies } from '../../../support/bodies.ts';
+import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, type Headers, keysFor, sharedTestApp } from '../../../support/test-app.ts';
@@ -17,6 +20,7 @@ const entries = {
   printer: open({ dedupKey: ['query:order', 'body:/status'] }),
   list: open({ items: 'body:/events' }),
   nested: open({ items: 'body:/entry/*/changes/*' }),
+  signed: { verify: { scheme: 'hmac', header: 'x-proof', encoding: 'hex', secretFile: 'secret' } },
   token: { verify: { scheme: 'token', in: 'query:t', secretFile: 'secret' } },
   header: { headers: ['x-sync-token'], verify: { scheme: 'token', in: 'header:x-who', secretFile: 'secret' } },
 };
@@ -109,6 +113,13 @@ describe('credentials are not stored', () => {
       headers: { 'x-sync-token': 'named in the file' },
     });
   });
+
+  test('a signature without a time, with which a reader could post the body again', async () => {
+    const signature = createHmac('sha256', SECRET).update('{}').digest('hex');
+    const saved = await send('signed', '{}', { 'x-proof': signature });
+    expect(JSON.stringify(service.items.saves)).not.toContain(signature);
+    expect(await requestOf(saved)).toMatchObject({ isVerified: true, withheld: ['header:x-proof'] });
+  });
 });
 
 test('the item of a client has its content, and says that this is all', async () => {
@@ -117,6 +128,24 @@ test('the item of a client has its content, and says that this is all', async ()
   ) as [Answer, Answer];
   expect([String(await bodyOf(json)), String(await bodyOf(text))]).toEqual(['{"a": 1.0}', 'ä']);
   expect(await requestOf(json)).toMatchObject({ headers: typed('application/json'), isReconstructed: true });
+});
+
+test('an event of an earlier release, which kept no request, has the headers that were stored with it', async () => {
+  const item = { ...newItem('paid'), details: { headers: { 'x-topic': 'orders' } } };
+  const identity = identityOfEvent(item, 'open');
+  const request = {
+    identity,
+    item,
+    source: 'open',
+    token: 'earlier',
+    tokenKind: 'random',
+    deadlineMs: Infinity,
+  } as const;
+  const saved = await service.items.save(request);
+  expect('item' in saved && (await requestOf(saved.item))).toMatchObject({
+    headers: { 'x-topic': 'orders' },
+    isReconstructed: true,
+  });
 });
 
 test.each(['original', 'request'])('/%s needs the right to read, in the space of the item', async (part) => {

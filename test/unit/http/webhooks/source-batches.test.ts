@@ -100,6 +100,14 @@ test('a large delivery saves 1,000 items at a time, all of them in order', async
   expect(saved().map(({ dedupKey }) => dedupKey)).toEqual(events.map(({ event_id }) => event_id));
 });
 
+test.each([{ 'ce-source': '/shop', 'ce-id': '1' }, { 'webhook-id': 'msg_1' }])(
+  'elements without a key of their own stay apart, although they share the id %j',
+  async (headers) => {
+    expect(await deliverAll('batches', [{ n: 1 }, { n: 2 }], headers)).toEqual([201, [false, false]]);
+    expect(await deliverAll('batches', [{ n: 1 }, { n: 2 }], headers)).toEqual([200, [true, true]]);
+  },
+);
+
 test('too many items, or one that is too large, are a 413', async () => {
   problemOf(await deliver('batches', JSON.stringify(Array(10_001).fill(1))), 413, 'payload-too-large');
   problemOf(await deliver('batches', JSON.stringify([1, 'x'.repeat(1_048_577)])), 413, 'payload-too-large');
