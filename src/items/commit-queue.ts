@@ -18,6 +18,11 @@ const MAX_GATHERING_MS = 5;
 /** If this many saves wait, the next commit is sent before the reply to the last one, so that the store has work meanwhile. */
 const MIN_SAVES_AHEAD = 12;
 const MAX_COMMITS = 2;
+/**
+ * After a commit that took so long, the next ones go one at a time. While a replica is late, each blocks the connection for
+ * a second, so with more of them all would time out.
+ */
+const SLOW_COMMIT_MS = 500;
 /** The weight of the newest commit in the average, so that one slow commit rejects no saves. */
 const NEWEST_WEIGHT = 0.25;
 
@@ -41,6 +46,7 @@ export class CommitQueue {
   #commits = 0;
   #isCommitDue = false;
   #isFailing = false;
+  #isSlow = false;
   #commitMs: number | null = null;
   #lastCommitEndedMs = Number.NEGATIVE_INFINITY;
 
@@ -93,7 +99,7 @@ export class CommitQueue {
 
   get #canCommit(): boolean {
     const mayGoAhead = this.#saves.length >= MIN_SAVES_AHEAD || this.#length >= ENOUGH_LENGTH;
-    return this.#commits === 0 || (this.#commits < MAX_COMMITS && mayGoAhead);
+    return this.#commits === 0 || (this.#commits < MAX_COMMITS && mayGoAhead && !this.#isSlow);
   }
 
   /** Removes the saves of the next commit, in order. */
@@ -146,6 +152,7 @@ export class CommitQueue {
     // Without the time that it waited for the previous commit.
     const durationMs = endedMs - Math.max(startedMs, this.#lastCommitEndedMs);
     this.#lastCommitEndedMs = endedMs;
+    this.#isSlow = endedMs - startedMs >= SLOW_COMMIT_MS;
     this.#isFailing = !hasDecided;
     if (this.#isFailing) return;
     this.#commitMs ??= durationMs;

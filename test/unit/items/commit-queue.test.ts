@@ -68,6 +68,18 @@ test('a second commit also leaves early if 64 KB wait', async () => {
   expect(sizes).toEqual([1, 8]);
 });
 
+test('after a slow commit, they leave one at a time, until one is quick again', async () => {
+  const { add, finish, sizes } = openQueue();
+  await add(1);
+  await finish(1_000);
+  await add(1);
+  await add(50);
+  expect(sizes).toEqual([1, 1]);
+  await finish(10);
+  await add(12);
+  expect(sizes).toEqual([1, 1, 50, 12]);
+});
+
 test('a content that is larger than a commit leaves alone', async () => {
   const { add, finish, sizes } = openQueue();
   await add(2, 'x'.repeat(MEBIBYTE + 1));
