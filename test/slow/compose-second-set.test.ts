@@ -39,6 +39,7 @@ const archive = (command: string): string =>
 const restoring = commandsOf('runbook.md', 'Restore into a second set').trim().split('\n');
 const itemsAt = async (baseUrl: string) =>
   (await Array.fromAsync(new ItemsClient({ baseUrl }).list())).flatMap(({ items }) => items);
+const contentsAt = async (url: string) => (await itemsAt(url)).map(({ content }) => JSON.stringify(content)).toSorted();
 
 test('a second set gets the backup and a copy of the archive, and then has all items', SLOW, async () => {
   first.write('keys/sources.json', { sources: SOURCES });
@@ -49,9 +50,9 @@ test('a second set gets the backup and a copy of the archive, and then has all i
   // It writes a last journal file.
   await follow('docker compose stop archiver');
   // The files belong to the user of the container.
-  onTestFinished(() =>
-    follow(`docker compose run --rm --no-deps -v ${copy}:/copy archiver find /copy -mindepth 1 -delete`).then(() => {}),
-  );
+  onTestFinished(async () => {
+    await follow(`docker compose run --rm --no-deps -v ${copy}:/copy archiver find /copy -mindepth 1 -delete`);
+  });
   await follow(commandsOf('runbook.md', 'Back up', 1));
 
   await follow(restoring.slice(0, -1).join('\n'));
@@ -73,7 +74,5 @@ test('everything can be copied to a new set with a larger index', SLOW, async ()
   await follow(inSecond('docker compose down --volumes'));
   await follow(`echo INDEX_BUCKETS=65536 >>second.env\n${restoring.at(-1)}`);
   await follow(commandsOf('runbook.md', 'Copy everything to a new set'));
-  const contentsAt = async (url: string) =>
-    (await itemsAt(url)).map(({ content }) => JSON.stringify(content)).toSorted();
   expect(await contentsAt(second.url)).toEqual(await contentsAt(first.url));
 });
