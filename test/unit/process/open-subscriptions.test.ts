@@ -73,6 +73,6 @@ test('the gauges show the backlog of each subscription, until it leaves the file
   });
   expect(opened.counts()).toMatchObject([{ name: 'work', unread: 2 }, { problem: 'No push workers run.' }]);
   write({});
-  await vi.advanceTimersByTimeAsync(20_000);
-  expect(await gauges()).toEqual({});
+  // The file is looked at in real time, which fake timers do not wait for.
+  await expect.poll(() => vi.advanceTimersByTimeAsync(1_000).then(gauges)).toEqual({});
 });
