@@ -64,7 +64,8 @@ test('a key can be limited to subscriptions', () => {
   if (caller === null) throw new Error('the key is invalid');
   expect(['billing', 'warehouse', 'shop'].map((name) => mayUse(caller, name))).toEqual([true, true, false]);
   expect(run('list')).toContain('items:deliver  only billing warehouse  created');
-  expect(() => create('--scopes', 'items:all')).toThrow(KeyUsageError);
+  for (const scopes of ['items:all', 'items:read,items:all'])
+    expect(() => create('--scopes', scopes)).toThrow(KeyUsageError);
   expect(() => create('--subscriptions', 'Not a name')).toThrow(/subscriptions\.0: must be/);
   // The operator removes one of them in the file.
   writeFileSync(path, readFileSync(path, 'utf8').replace('"billing",', ''));

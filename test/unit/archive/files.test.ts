@@ -127,8 +127,8 @@ test('of a changed or cut file, a reader gets the right items or an error', asyn
 
 test('a file under the name of another one is damaged', async () => {
   const { files, segment } = await stored(events);
-  const other = { ...segment, last: '1900000000000-0' };
-  await expect(openSegment(files, other, 'parts')).rejects.toMatchObject({ code: 'damaged' });
+  for (const other of [{ last: '1900000000000-0' }, { after: '1-0' }, { partition: 4 }])
+    await expect(openSegment(files, { ...segment, ...other }, 'parts')).rejects.toMatchObject({ code: 'damaged' });
 });
 
 test('a file with a newer format is refused, and not misread', async () => {

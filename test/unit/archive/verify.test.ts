@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
-import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
+import { readJournal } from '../../../src/archive/inventory.ts';
+import { type JournalPart, readNewestParts, storeJournal } from '../../../src/archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';
 import { JOURNAL, LABEL } from '../../../src/archive/names.ts';
 import { FORMAT } from '../../../src/archive/table.ts';
@@ -13,11 +14,12 @@ import { MemoryFiles } from '../../support/memory-files.ts';
 const LAST = '7-0';
 const ITEM = { partition: 0, id: LAST, digest: 'ab', source: 'shop', token: 't', details: null, original: null };
 
-function addJournal(files: MemoryFiles, round: number): Promise<void> {
+/** `newer` is the id of an item that only this file has. */
+function addJournal(files: MemoryFiles, round: number, newer?: string): Promise<void> {
   const part: JournalPart = {
     partition: 0,
     after: LAST,
-    last: LAST,
+    last: newer ?? LAST,
     round,
     sealed: LAST,
     expired: NO_ID,
@@ -25,7 +27,9 @@ function addJournal(files: MemoryFiles, round: number): Promise<void> {
     meta: { partitions: '1' },
     subscriptions: {},
   };
-  return storeJournal(files, new FileWriter({ hasFilter: false }), { parts: [part] });
+  const writer = new FileWriter({ hasFilter: false });
+  if (newer !== undefined) writer.add({ ...ITEM, id: newer, kind: 'string', content: 'order 4712' });
+  return storeJournal(files, writer, { parts: [part] });
 }
 
 /** An archive with one item in one segment. */
@@ -116,4 +120,77 @@ test('the archive of a newer version is refused', async () => {
   const files = new MemoryFiles();
   await files.write(LABEL, Buffer.from(JSON.stringify({ id: 'ours', format: FORMAT + 1 })));
   await expect(readLabel(files)).rejects.toMatchObject({ code: 'refused' });
+});
+
+const journalOf = async (files: MemoryFiles) => (await Array.fromAsync(files.list(JOURNAL))).map(({ name }) => name);
+
+function changeByte(files: MemoryFiles, name: string, at: number): void {
+  const bytes = Buffer.from(files.bytes.get(name) as Buffer);
+  bytes[at < 0 ? bytes.length + at : at]! ^= 1;
+  files.bytes.set(name, bytes);
+}
+
+test('a check counts the items of segments and of the journal, and reports its progress', async () => {
+  const { files } = await archiveOf('ours');
+  await addJournal(files, 2, '8-0');
+  const progress: object[] = [];
+  const bytes = [...files.bytes].reduce((sum, [name, { length }]) => sum + (name === LABEL ? 0 : length), 0);
+  expect(await verifyArchive(files, (step) => progress.push(step))).toEqual({
+    files: 3,
+    bytes,
+    sealedItems: 1,
+    journaledItems: 1,
+    problems: [],
+  });
+  expect(progress.at(-1)).toEqual({ files: 3, allFiles: 3, bytes });
+});
+
+test('a check names each damaged file, and the items that no other one has', async () => {
+  const { files, segment } = await archiveOf('ours');
+  await addJournal(files, 2, '8-0');
+  const [, journal = ''] = await journalOf(files);
+  for (const name of [segment, journal]) changeByte(files, name, 20);
+  expect(await problemsOf(files)).toEqual([
+    `${segment} is damaged`,
+    `${journal} is damaged`,
+    `no readable file has the items of partition 0 after ${NO_ID} up to 8-0`,
+  ]);
+});
+
+test('an archive without its label is not whole, and is not copied', async () => {
+  const { files } = await archiveOf('ours');
+  await files.remove(LABEL);
+  expect(await problemsOf(files)).toEqual([`${files.place} has no ${LABEL}`]);
+  await expect(copy(files, new MemoryFiles())).rejects.toThrow('has no archive');
+});
+
+test.each(['{', 'null', '{"id":"ours"}', `{"format":${FORMAT}}`])(
+  'the label %s is damaged, not absent',
+  async (text) => {
+    const files = new MemoryFiles();
+    await files.write(LABEL, Buffer.from(text));
+    await expect(readLabel(files)).rejects.toMatchObject({ code: 'damaged' });
+  },
+);
+
+test('the copy drops what the archive has replaced, and nothing else', async () => {
+  const { files, backup } = await withBackup();
+  const [replaced = ''] = await journalOf(files);
+  await addJournal(files, 2);
+  await files.remove(replaced);
+  await copy(files, backup);
+  expect(backup.bytes).toEqual(files.bytes);
+});
+
+test('the newest round of the journal counts, or the one before if its file is damaged', async () => {
+  const { files } = await archiveOf('ours');
+  for (const round of [10, 9]) await addJournal(files, round);
+  const read = async () => {
+    const { partitions, unreadable } = await readJournal(files);
+    return [(await readNewestParts(files))[0]?.round, partitions.get(0)?.newest.round, unreadable];
+  };
+  expect(await read()).toEqual([10, 10, []]);
+  const newest = (await journalOf(files)).at(-1) ?? '';
+  changeByte(files, newest, -1);
+  expect(await read()).toEqual([9, 9, [newest]]);
 });

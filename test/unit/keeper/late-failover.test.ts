@@ -74,6 +74,20 @@ test.each([
   expect(results).toEqual([null, null]);
 });
 
+test('helps although the Sentinels saw the master a moment after the keeper', () => {
+  expect(helped((second) => [second - 1, second - 1, second - 1])).toEqual(['-', '-', '-', 'b', '-']);
+});
+
+test('does nothing while one Sentinel is in a failover', () => {
+  const late = new LateFailover();
+  late.update(poll(0, null));
+  const results = [30, 60].map((second) => {
+    const look = poll(second, [second, second, second]);
+    return late.update({ ...look, answers: look.answers.with(0, { ...look.answers[0]!, isFailingOver: true }) });
+  });
+  expect(results).toEqual([null, null]);
+});
+
 test('waits again for the whole time after the master was back', () => {
   const late = new LateFailover();
   const looks = [poll(0, null), poll(1, [1, 1, 1]), poll(10, null), poll(20, [10, 10, 10]), poll(35, [25, 25, 25])];

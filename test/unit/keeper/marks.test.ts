@@ -197,3 +197,30 @@ test.each<[string, PollReplies[], number[]]>([
   }
   expect([...marks.missed]).toEqual([]);
 });
+
+test('without a confirmed master, nothing is decided or forgotten', () => {
+  const marks = new Marks();
+  for (const look of [{}, { master: 'b', inSync: { a: 0 }, connected: ['a'] }]) marks.update(seen(look));
+  const unconfirmed = { ...seen({ named: [] }), confirmed: null };
+  marks.update(unconfirmed);
+  expect([marks.decide('c', replica(100), unconfirmed), marks.isFormerMaster('a', unconfirmed)]).toEqual([[], false]);
+  expect([...marks.missed]).toEqual(['c']);
+});
+
+test('a node that the Sentinels no longer list is forgotten', () => {
+  const marks = new Marks();
+  marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
+  expect([...marks.missed]).toEqual(['c']);
+  marks.update({ ...seen({}), known: new Set(['a', 'b']) });
+  expect([...marks.missed]).toEqual([]);
+});
+
+test('a late replica loses its mark if one of several others can replace the master', () => {
+  const marks = new Marks();
+  for (const askedAtMs of [NOW_MS, NOW_MS + 2_000]) {
+    const poll = { ...seen({ inSync: { c: 0, d: 0 } }), known: new Set([...NODES, 'd']), askedAtMs };
+    marks.update(poll);
+    marks.decide('c', replica(100), poll);
+  }
+  expect([...marks.missed]).toEqual(['b']);
+});

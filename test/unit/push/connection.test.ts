@@ -203,6 +203,14 @@ describe('a proxy', () => {
     expect(names).toEqual(['receiver.test']);
   });
 
+  test('gets a login only if it has one, also without a password', async () => {
+    using to = await startReceiver(undefined, server);
+    using proxy = await startProxy(to.port);
+    for (const login of ['', 'token@'])
+      expect(await senderTo({ url: to.url, caFile: 'ca.crt' }, proxyIn(login + proxy.address))()).toBe(200);
+    expect(proxy.asked.map((line) => /Basic .*/.exec(line)?.[0])).toEqual([undefined, `Basic ${btoa('token:')}`]);
+  });
+
   test('does not replace the checks of address and certificate, except for a name that only it knows', async () => {
     using to = await startReceiver(undefined, server);
     using proxy = await startProxy(to.port);
@@ -234,6 +242,8 @@ describe('a proxy', () => {
 
   test.each([
     ['https://erp.corp.example', 'corp.example', false],
+    ['https://corp.example', '.corp.example:443', false],
+    ['https://erp.corp.example', '10.2.0.0/16', true],
     ['https://erp.corp.example', 'a.example, .CORP.example', false],
     ['https://erp.corp.example:8443', '*.corp.example:8443', false],
     ['https://erp.corp.example', 'corp.example:8443', true],

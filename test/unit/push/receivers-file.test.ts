@@ -24,6 +24,8 @@ describe('an address', () => {
     ['public', '93.184.215.14 2606:2800:21f:cb07:6820:80da:af6b:8b2c 64:ff9b::5db8:d70e'],
     ['private', '10.2.3.4 ::ffff:10.2.3.4'],
     ['refused', '10.3.0.1 192.168.1.1 100.64.0.1 127.0.0.1 ::1 0.0.0.0 :: 224.0.0.1 fe80::1'],
+    // Their last four bytes would be a public or a listed IPv4 address.
+    ['refused', 'fc00::5db8:d70e fe80::5db8:d70e fc00::a02:304'],
     // Metadata of clouds, also if the range is allowed.
     ['refused', '169.254.169.254 ::ffff:169.254.169.254 64:ff9b::a9fe:a9fe fd00:ec2::254 168.63.129.16'],
   ])('is %s: %s', (expected, addresses) => {
@@ -51,6 +53,16 @@ describe('an address', () => {
       );
     const checked = promisify(checkedLookup(lookup, (address) => address === 'allowed'));
     await expect(checked('a.example', { all: true })).rejects.toThrow('not allowed');
+  });
+
+  test('is looked up with all others of its name, also if the connection wants only one', async () => {
+    const found = ['first', 'second'].map((address) => ({ address, family: 4 }));
+    const lookup: LookupFunction = (_name, { all }, callback) =>
+      all ? callback(null, found) : callback(null, 'first', 4);
+    const allowing = (...allowed: string[]) =>
+      promisify(checkedLookup(lookup, (address) => allowed.includes(address)))('a.example', {});
+    expect(await allowing('first', 'second')).toBe('first');
+    await expect(allowing('first')).rejects.toThrow('not allowed');
   });
 
   test('on this machine needs an entry and a service that only this machine can reach', () => {

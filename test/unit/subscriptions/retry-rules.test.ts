@@ -1,8 +1,19 @@
-// The pauses between the attempts of an item.
+// The pauses between the attempts of an item, and when it gets no more.
 import { expect, test } from 'vitest';
-import { pauseAfter } from '../../../src/subscriptions/retry-rules.ts';
+import { isHopeless, pauseAfter } from '../../../src/subscriptions/retry-rules.ts';
 
 test('the last pause of the list holds for all further attempts', () => {
   const rules = { retryAfterMs: [10_000, 60_000], parkAfter: { attempts: 100 } };
   expect([1, 2, 3, 99].map((attempt) => pauseAfter(rules, attempt, 0))).toEqual([10_000, 60_000, 60_000, 60_000]);
+});
+
+// Within a minute, it would be tried at 0, 10, 40 and 70 seconds.
+test.each([
+  ['after four attempts in more than its minute', 5, 70_000, true, true],
+  ['not after a pause of all workers, in which it had fewer', 4, 3_600_000, true, false],
+  ['not before its minute is over', 9, 59_000, true, false],
+  ['not if the store does not blame the item', 5, 70_000, false, false],
+])('an item whose workers crash is given up %s', (_name, attemptNumber, laterMs, mayBeParked, expected) => {
+  const rules = { retryAfterMs: [10_000, 30_000], parkAfter: { ms: 60_000 } };
+  expect(isHopeless(rules, { attemptNumber, failingSinceMs: 1_000, mayBeParked }, 1_000 + laterMs)).toBe(expected);
 });

@@ -126,6 +126,25 @@ test('waits again for a late replica, without running the script again', async (
   expect(redis.names).toEqual(['EVALSHA', 'ROLE', 'WAIT', 'ROLE', 'PING', 'WAIT', 'ROLE', 'PING']);
 });
 
+test('stops waiting for a late replica in the end', async () => {
+  const redis = new StubRedis({ ROLE: [roleWith(0), roleWith(99)] });
+  await run(redis);
+  expect(redis.names.filter((name) => name === 'WAIT')).toHaveLength(1);
+});
+
+test('reports a missing right, and no other error', async () => {
+  const refusals: Error[] = [];
+  const denied = Object.assign(new Error('NOPERM User app may not run the wait command'), { name: 'ReplyError' });
+  for (const error of [denied, new Error('Command timed out')]) {
+    const redis = new StubRedis({ WAIT: [error] }) as unknown as Redis;
+    await new ConfirmedScript('return 1', { acknowledged() {}, unconfirmed() {} }).run(
+      { redis, ackRule: ruleWith(), shard: 'a', onRefusal: (refusal) => refusals.push(refusal) },
+      CALL,
+    );
+  }
+  expect(refusals).toEqual([denied]);
+});
+
 test('is not sent without a view', async () => {
   const redis = new StubRedis();
   expect((await run(redis, ruleWith([null]))).result).toEqual({

@@ -1,9 +1,11 @@
 // Behind REDIS_URL, a commit counts only at the master that was watched, and with all replicas that are awaited by then.
 import type { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { AckAttempt } from '../../../../src/redis/confirm/acknowledgement.ts';
 import { urlRule } from '../../../../src/redis/confirm/url-rule.ts';
+import { CONFIRM_MS } from '../../../../src/redis/masters/times.ts';
 import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 
 const VIEW = { nodeId: 'a', showsReplication: true, waitRefusal: null } as UrlView;
 
@@ -47,4 +49,18 @@ test('DURABILITY=disk waits for the disks, too', () => {
 
 test('nothing is sent before the master is known', () => {
   expect(urlRule({ ...sent().watch, view: null }, 500)({} as Redis)).toBe('no_view');
+});
+
+test('a late replica is waited for again, but not for ever', () => {
+  useFakeTime();
+  const { attempt } = sent();
+  vi.advanceTimersByTime(CONFIRM_MS - 1);
+  expect(attempt.again?.()).toMatchObject({ commands: attempt.commands });
+  vi.advanceTimersByTime(1);
+  expect(attempt.again?.()).toBeNull();
+});
+
+test('where Redis refuses WAIT, none is sent', () => {
+  const view = { ...VIEW, waitRefusal: 'ERR unknown command' };
+  expect(urlRule({ ...sent().watch, view }, 500)({} as Redis)).toMatchObject({ commands: [] });
 });

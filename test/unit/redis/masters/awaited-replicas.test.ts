@@ -52,6 +52,42 @@ test.each([
   }
 });
 
+test('an instance awaits the replicas of the former master, also if the new one lacks their record', () => {
+  const replicas = after(['a', 'b']);
+  replicas.update(seeing([], { id: 'two', wasPromoted: true }), null, 1_000);
+  expect(replicas.count).toBe(1);
+});
+
+test('replicas count also if the master hides their addresses', () => {
+  const replicas = new AwaitedReplicas(GRACE_MS);
+  replicas.update(seeing([], { confirming: 2 }), null, 0);
+  expect([replicas.count, replicas.usual]).toEqual([2, 2]);
+});
+
+test('a starting instance awaits a missing replica of the record, also if another one has taken its place', () => {
+  const starting = new AwaitedReplicas(GRACE_MS);
+  starting.update(seeing(['a', 'c']), after(['a', 'b']).record, 0);
+  expect(starting.count).toBe(3);
+});
+
+test('a starting instance takes the usual number from the record', () => {
+  const starting = new AwaitedReplicas(GRACE_MS);
+  starting.update(seeing(['a']), after(['a', 'b']).record, 0);
+  expect(starting.usual).toBe(2);
+});
+
+test.each([
+  ['without a record, for a limited time', null, [1, 0, 0]],
+  ['not if the record has none', after([]).record, [0, 0, 0]],
+])('a starting instance awaits a replica that the master had lately %s', (_name, record, expected) => {
+  const replicas = new AwaitedReplicas(GRACE_MS);
+  const counts = [0, GRACE_MS, GRACE_MS + 1].map((nowMs) => {
+    replicas.update(seeing([], { hadReplica: true }), record, nowMs);
+    return replicas.count;
+  });
+  expect(counts).toEqual(expected);
+});
+
 test('a record that nobody can replace delays saves only once', () => {
   const { record } = after(['a']);
   const replicas = new AwaitedReplicas(GRACE_MS);
