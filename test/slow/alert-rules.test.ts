@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { dockerAnswers } from '../support/compose.ts';
 
 /** Promtool looks for the rules beside the test file. */
@@ -72,7 +72,11 @@ test.skipIf(!canRun).each(sections)(
   (heading = '', section = '') => {
     const [interval = '', ...files] = heading.split(' ');
     const rule_files = files.map((file) => `rules/${file}.yml`);
-    const suite = { rule_files, evaluation_interval: interval, tests: testsIn(section, interval) };
+    // Promtool takes groups in any order, and a record of the last evaluation can be too old for an alert to see.
+    const group_eval_order = rule_files.flatMap((file) =>
+      parse(readFileSync(join(cwd, file), 'utf8')).groups.map(({ name }: { name: string }) => name),
+    );
+    const suite = { rule_files, group_eval_order, evaluation_interval: interval, tests: testsIn(section, interval) };
     const input = stringify(suite, { aliasDuplicateObjects: false });
     const { status, stdout, stderr } = spawnSync(program, [...options, '-c', SCRIPT], { cwd, input, encoding: 'utf8' });
     expect(status, stdout + stderr).toBe(0);

@@ -5,7 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { zstdCompressSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFailed, test } from 'vitest';
 import { Ports } from '../../stack/ports.ts';
 import { hasBrowser, openPage } from '../support/browser.ts';
 import { opened, spawnForTest } from '../support/ending.ts';
@@ -134,9 +134,12 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
   const isReady = async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok === true;
   const program = `import { ItemsClient } from 'item-integration-client';
     console.log((await new ItemsClient({ baseUrl: '${url}' }).save({ order: 17 })).kind);`;
+  let said = '';
+  onTestFailed(() => console.error(said));
   for (const [start, outcome] of Object.entries({ first: 'saved', restart: 'duplicate', rebuild: 'duplicate' })) {
-    const options = { cwd: project.dir, env: { ...process.env, PATH }, stdio: 'ignore' } as const;
+    const options = { cwd: project.dir, env: { ...process.env, PATH } };
     const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`], options);
+    for (const output of [up.stdout, up.stderr]) output?.on('data', (piece) => (said += piece));
     await expect.poll(isReady).toBe(true);
     expect(await (await fetch(url)).text()).toContain('<div id="app"');
     expect((await fetch(`${url}/assets/text.woff2`)).status).toBe(200);
