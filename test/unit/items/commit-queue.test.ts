@@ -13,17 +13,18 @@ function openQueue() {
   const clock = new VirtualClock();
   const { request } = setUp({ clock });
   const sizes: number[] = [];
-  const running: (() => void)[] = [];
+  const running: ((verdict: Verdict) => void)[] = [];
+  const durationsMs: number[] = [];
   const expired: PendingSave[] = [];
   const commit = (commands: readonly unknown[]) =>
     new Promise<Verdict[]>((resolve) => {
       sizes.push(commands.length);
-      running.push(() => resolve(commands.map(() => ({ kind: 'busy' }))));
+      running.push((verdict) => resolve(commands.map(() => verdict)));
     });
   const queue = new CommitQueue({
     store: { commit },
     clock,
-    committed() {},
+    committed: (_size, durationMs) => durationsMs.push(durationMs),
     settled() {},
     expired: (save) => expired.push(save),
   });
@@ -39,12 +40,12 @@ function openQueue() {
     await settle();
   }
   /** Ends the oldest commit after this time. */
-  async function finish(afterMs = 0): Promise<void> {
+  async function finish(afterMs = 0, verdict: Verdict = { kind: 'busy' }): Promise<void> {
     await clock.advance(afterMs);
-    running.shift()?.();
+    running.shift()?.(verdict);
     await settle();
   }
-  return { queue, clock, sizes, expired, add, finish };
+  return { queue, clock, sizes, durationsMs, expired, add, finish };
 }
 
 test('a second commit leaves early if twelve saves wait, and a third one never', async () => {
@@ -105,6 +106,14 @@ test('the expected wait follows the duration of commits, and ends with the backl
   expect(queue.waitMs).toBe(2 * 200);
   for (let i = 0; i < 3; i++) await finish(200);
   expect(queue.waitMs).toBe(0);
+});
+
+test('a commit that decides nothing, as in a failover, is measured but predicts no later one', async () => {
+  const { queue, add, finish, durationsMs } = openQueue();
+  await add(5, 'x'.repeat(MEBIBYTE));
+  await finish(100);
+  await finish(400, { kind: 'unknown', failure: 'store-unavailable', detail: 'timeout' });
+  expect([queue.isFailing, queue.waitMs, durationsMs]).toEqual([true, 2 * 100, [100, 400]]);
 });
 
 test('the time that a commit waited behind another does not count as its duration', async () => {

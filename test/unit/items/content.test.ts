@@ -6,8 +6,10 @@ import {
   comparedForm,
   contentDiffers,
   identityOf,
+  IMPORTED,
   type ItemDetails,
   NO_DETAILS,
+  type Original,
 } from '../../../src/items/content.ts';
 import { itemTokens, requestToken } from '../../../src/items/request-token.ts';
 
@@ -95,4 +97,29 @@ describe('the request token', () => {
     expect(ids.map((id) => requestToken({ source, ...id }).tokenKind)).toEqual(['random', 'attempt', 'key']);
     expect(ids.map((id) => itemTokens({ source, ...id })(1).tokenKind)).toEqual(['random', 'attempt', 'batch']);
   });
+});
+
+test('texts that would be equal as JSON still differ', () => {
+  expect([differ(json('{"a":1}'), json('{ "a": 1.0 }')), differ(text('{"a":1}'), text('{ "a": 1 }'))]).toEqual([
+    false,
+    true,
+  ]);
+});
+
+const sentWith = (query: string, way?: string): Original => ({
+  method: 'POST',
+  query,
+  headers: {},
+  ...(way !== undefined && { proof: { way } }),
+});
+
+test.each([
+  ['another query differs', sentWith('a=1'), sentWith('a=2'), true],
+  ['the same query does not', sentWith('a=1'), sentWith('a=1'), undefined],
+  ['the query of an imported original is unknown', sentWith('a=1'), sentWith('', IMPORTED), undefined],
+  ['so is that of an imported duplicate', sentWith('', IMPORTED), sentWith('a=1'), undefined],
+  ['and that of an earlier release', sentWith('a=1'), undefined, undefined],
+])('of a webhook without a key, %s', (_name, sent, saved, expected) => {
+  const item = { content: text('paid'), details: NO_DETAILS };
+  expect(contentDiffers({ ...item, original: sent }, { ...item, original: saved })).toBe(expected);
 });

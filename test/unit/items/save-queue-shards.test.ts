@@ -80,6 +80,18 @@ test('a shard that does not respond leaves room in the queue for the others', as
   expect(new Set(await Promise.all([first, ...lost]))).toEqual(new Set(['store-unavailable', 'overloaded']));
 });
 
+test('the only shard can fill the whole queue while it does not respond', async () => {
+  const { clock, faults, queue, save } = setUpShards(100);
+  faults.set('a', 'commits are lost');
+  const saves = [save('a')];
+  await clock.advance(COMMIT_TIMEOUT_MS);
+  saves.push(...Array.from({ length: 100 }, (_, i) => save(`a${i}`)));
+  await settle();
+  expect(queue.pending).toBe(100);
+  await clock.advance(2 * DEADLINE_MS);
+  await Promise.all(saves);
+});
+
 test('a shard that responds again can fill the whole queue', async () => {
   const { clock, faults, save } = setUpShards(100);
   await save('b');

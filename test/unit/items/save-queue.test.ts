@@ -1,7 +1,7 @@
 // The save path over a store in memory: batching and joining.
 import { describe, expect, test, vi } from 'vitest';
 import type { ItemDetails } from '../../../src/items/content.ts';
-import type { OpenStore } from '../../../src/items/ports.ts';
+import type { OpenStore, Verdict } from '../../../src/items/ports.ts';
 import type { SaveOutcome } from '../../../src/items/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
@@ -163,6 +163,12 @@ test('closing rejects new saves and waits for the accepted ones', async () => {
   await closing;
 });
 
+test('closing an empty queue ends at once', async () => {
+  const { queue, save } = setUp();
+  await queue.close();
+  expect(await save('a')).toBe('draining');
+});
+
 test('closing also waits for the saves of a later commit', async () => {
   const { save, store, queue } = setUp();
   const open = holdCommits(store);
@@ -180,6 +186,18 @@ describe('a store', () => {
     expect(await save('a', { key: 'used' })).toBe('key_reused');
     expect(store.commits).toEqual([]);
     expect(await save('a', { key: 'new' })).toBe('saved');
+    // Only idempotency keys are checked.
+    expect(await save('b', { token: 'used', kind: 'batch' })).toBe('saved');
+  });
+
+  test('that needs more time for one item delays no other, and its later verdict counts', async () => {
+    const { save, store } = setUp();
+    const later = Promise.withResolvers<Verdict>();
+    store.faults.push({ when: 'before', result: [{ kind: 'full', later: later.promise }, { kind: 'full' }] });
+    const [slow, other] = [save('a'), save('b')];
+    expect(await other).toBe('storage-full');
+    later.resolve({ kind: 'key_reused' });
+    expect(await slow).toBe('key_reused');
   });
 
   test('with an unsafe setup gets neither keys nor items', async () => {

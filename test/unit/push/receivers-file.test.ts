@@ -88,12 +88,16 @@ describe('a mistake', () => {
   test.each([
     ...[
       'https://user:pw@a.example',
+      'https://token@a.example',
       'https://a.example?token=x',
       'https://a.example?sig=x',
       'ftp://a.example',
       'a',
     ].map((text) => [{ url: text }, /^subscriptions\.a\.push\.url: must be an https.*urlFile/] as const),
-    [{ allow: ['10.2.0.0/33'] }, /push\.allow\.0: must be an address/] as const,
+    ...['10.2.0.0/33', 'fd00::/129', 'erp.example'].map(
+      (range) => [{ allow: ['fd00::/64', range] }, /^[^\n]*push\.allow\.1: must be an address[^\n]*$/] as const,
+    ),
+    [{ headerFiles: Object.fromEntries(Array.from({ length: 17 }, (_, n) => [`x-${n}`, 'a'])) }, /at most 16/] as const,
     [{ url: undefined }, /needs either url or urlFile/] as const,
     [{ urlFile: 'a.url' }, /needs either url or urlFile/] as const,
     [{ certFile: 'a.crt' }, /needs both certFile and keyFile/] as const,

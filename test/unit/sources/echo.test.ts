@@ -13,17 +13,46 @@ test('a GET with a challenge is a check only if it has no other parameters', () 
 
 test('a POST without a proof gets its header back only from a source that checks signatures', () => {
   const sent = webhook({ headers: { 'x-hook-secret': 'abc' } });
-  const answerOf = (scheme: string) =>
+  const answerOf = (scheme: string, more = {}) =>
     answerToCheck(
-      sourceWith({ echo: 'header:x-hook-secret', verify: { scheme, secretFile: 'secret' } }, 'user:pass'),
+      sourceWith({ echo: 'header:x-hook-secret', verify: { scheme, secretFile: 'secret', ...more } }, 'user:pass'),
       sent,
       null,
     );
   expect(answerOf('github')?.headers).toEqual({ 'x-hook-secret': 'abc' });
-  expect(answerOf('basic')).toBeUndefined();
+  expect([answerOf('basic'), answerOf('token', { in: 'header:x-token' })]).toEqual([undefined, undefined]);
 });
 
 test('a POST with a challenge in its address is an event', () => {
   const sent = webhook({ method: 'POST', query: 'challenge=abc' });
   expect(answerToCheck(sourceWith({ verify: 'none' }), sent, null)).toBeUndefined();
+});
+
+test.each([
+  ['slack', 'url_verification', (type: string) => ({ body: JSON.stringify({ type, challenge: 'abc' }) })],
+  [
+    'zoom',
+    'endpoint.url_validation',
+    (event: string) => ({ body: JSON.stringify({ event, payload: { plainToken: 'abc' } }) }),
+  ],
+  [
+    'github',
+    'SubscriptionValidation',
+    (type: string) => ({ headers: { 'aeg-event-type': type }, body: '[{"data":{"validationCode":"abc"}}]' }),
+  ],
+])('for %s, only %s is a check, although other events can have the same members', (scheme, type, sentAs) => {
+  const source = sourceWith({ verify: { scheme, secretFile: 'secret' } });
+  const answers = [type, 'paid'].map((one) => answerToCheck(source, webhook(sentAs(one)), 'a-secret'));
+  expect(answers.map((answer) => answer !== undefined)).toEqual([true, false]);
+});
+
+test.each([
+  ['GET', 'subscribe', 'abc'],
+  ['GET', 'unsubscribe', undefined],
+  ['POST', 'subscribe', undefined],
+])('for Meta, %s with the mode %s gets the challenge %s', (method, mode, challenge) => {
+  const sent = webhook({ method, query: `hub.mode=${mode}&hub.challenge=abc` });
+  expect(answerToCheck(sourceWith({ verify: { scheme: 'meta', secretFile: 'secret' } }), sent, null)?.body).toBe(
+    challenge,
+  );
 });

@@ -1,5 +1,6 @@
 // A stored webhook, signed anew three days later. test/unit/sources/sender-packages.test.ts has the checks of the senders.
-import { gzipSync } from 'node:zlib';
+import { createHmac } from 'node:crypto';
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
 import { requestOf } from '../../../src/items/original.ts';
@@ -28,6 +29,7 @@ const sources = new Map<string, Source>([
   ...senderSources(),
   ['open', sourceWith({ verify: 'none' })],
   ['own', sourceWith({ verify: OWN }, SECRET)],
+  ['timed', sourceWith({ verify: { ...OWN, tolerance: '5m' } }, SECRET)],
   [
     'two',
     sourceWith({ verify: { scheme: 'token', in: 'header:x-who', secretFile } }, 'the old secret\nthe new secret'),
@@ -154,13 +156,39 @@ test('of two secrets, an imported event has the newest', () => {
   expect(signedLater(item, source).headers['x-who']).toBe('the new secret');
 });
 
-test('a body that was signed before it was compressed is signed like that again', async () => {
+test.each([
+  ['gzip', gzipSync],
+  ['br', brotliCompressSync],
+  ['zstd', zstdCompressSync],
+  ['deflate', deflateSync],
+  ['deflate', deflateRawSync],
+])('a body that was signed before it was compressed is signed like that again: %s (%#)', async (coding, pack) => {
   const sent = sentBy('stripe');
-  const packed = gzipSync(sent.body);
-  const item = await itemOf('stripe', { ...sent, headers: { ...sent.headers, 'content-encoding': 'gzip' } }, packed);
+  const packed = pack(sent.body);
+  const item = await itemOf('stripe', { ...sent, headers: { ...sent.headers, 'content-encoding': coding } }, packed);
   const { body, headers } = signedLater(item, sourceNamed('stripe'));
   expect(body.equals(packed)).toBe(true);
-  expect(headers).toMatchObject({ ...sentBy('stripe').headers, 'content-encoding': 'gzip' });
+  expect(headers).toMatchObject({ ...sentBy('stripe').headers, 'content-encoding': coding });
+});
+
+test('a body that was signed after it was compressed is signed like that again', async () => {
+  const packed = gzipSync('{}');
+  const signatureAt = (ms: number) => createHmac('sha256', SECRET).update(`${ms}`).update(packed).digest('base64');
+  const query = `?ts=${NOW_MS}&sig=${encodeURIComponent(signatureAt(NOW_MS))}`;
+  const item = await itemOf('own', plain('', { 'content-encoding': 'gzip' }, query), packed);
+  expect(new URL(signedLater(item, sourceNamed('own')).url).searchParams.get('sig')).toBe(signatureAt(LATER_MS));
+});
+
+test.each<[string, (time: Date) => string]>([
+  ['seconds', (time) => `${Math.floor(time.getTime() / 1_000)}`],
+  ['a date of HTTP', (time) => time.toUTCString()],
+  ['ISO 8601', (time) => time.toISOString()],
+  ['ISO 8601 without a fraction', (time) => time.toISOString().replace(/\.\d+/, '')],
+])('a time that was written as %s is written like that again', async (_name, write) => {
+  const ts = write(new Date(NOW_MS));
+  const query = `?${new URLSearchParams({ ts, sig: hmac(`${ts}{}`, 'base64') }).toString()}`;
+  const { url } = signedLater(await itemOf('timed', plain('{}', {}, query)), sourceNamed('timed'));
+  expect(new URL(url).searchParams.get('ts')).toBe(write(new Date(LATER_MS)));
 });
 
 const part = (name: string, value: string) =>

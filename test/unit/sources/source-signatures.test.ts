@@ -254,3 +254,47 @@ test('a signature of the configured address does not cover an event or a hash in
     false,
   );
 });
+
+test.each([
+  ['RSA', generateKeyPairSync('rsa', { modulusLength: 2_048 }), 'der'],
+  ['ECDSA', generateKeyPairSync('ec', { namedCurve: 'prime256v1' }), 'der'],
+  ['ECDSA', generateKeyPairSync('ec', { namedCurve: 'prime256v1' }), 'ieee-p1363'],
+] as const)('%s signs with the algorithm of the source, and its key can be PEM (%#)', (_name, keys, dsaEncoding) => {
+  const signature = sign('sha512', Buffer.from('{}'), { key: keys.privateKey, dsaEncoding }).toString('base64');
+  const pem = `${keys.publicKey.export({ type: 'spki', format: 'pem' }).toString()}\n`;
+  const verify = { scheme: 'public-key', header: 'x-signature', encoding: 'base64' };
+  const sent = { headers: { 'x-signature': signature }, body: '{}' };
+  expect(['sha512', 'sha256'].map((algorithm) => isGenuine({ ...verify, algorithm }, pem, sent))).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test('an empty file has no public key', () => {
+  expect(() => isGenuine({ scheme: 'public-key', header: 'x-signature', encoding: 'hex' }, '', {})).toThrow(
+    'public keys',
+  );
+});
+
+test('an unproven request cannot make the service try hundreds of signatures', () => {
+  const right = createHmac('sha256', 'secret').update('{}').digest('hex');
+  const after = (others: number) =>
+    isGenuine({ scheme: 'hmac', header: 'x-signature', encoding: 'hex' }, 'secret', {
+      headers: { 'x-signature': '00,'.repeat(others) + right },
+      body: '{}',
+    });
+  expect([after(2), after(200)]).toEqual([true, false]);
+});
+
+const inJson = (count: number) => (sig: string) =>
+  JSON.stringify({ id: '7', sig, more: Array.from({ length: count }, () => 0) });
+const inForm = (count: number) => (sig: string) => `id=7&sig=${sig}${'&more=0'.repeat(count)}`;
+
+test.each([
+  ['JSON', inJson(60_000), inJson(70_000)],
+  ['a form', inForm(998), inForm(999)],
+])('a signature inside %s is only looked for up to a size', (_name, small, large) => {
+  const verify = { scheme: 'hmac', in: 'body:/sig', signs: '{body:/id}', encoding: 'hex' };
+  const sig = createHmac('sha256', 'secret').update('7').digest('hex');
+  expect([small, large].map((bodyWith) => isGenuine(verify, 'secret', { body: bodyWith(sig) }))).toEqual([true, false]);
+});

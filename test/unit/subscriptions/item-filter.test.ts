@@ -7,7 +7,7 @@ import type { ItemStore } from '../../../src/items/ports.ts';
 import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
-import { filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
+import { decide, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
 
@@ -233,6 +233,11 @@ describe('a finished item', () => {
     expect(refusalToResend(paid, json('{"type":"paid"}', { source: 'acme/shop' }), 'done')).toBe('not-found');
   });
 
+  test('is not sent again without its content', () => {
+    const expired = { id: draft.id, source: 'shop', createdAt: '', contentExpired: true } as const;
+    expect([null, expired].map((item) => refusalToResend(paid, item, 'done'))).toEqual(['not-found', 'not-found']);
+  });
+
   test('has its outcome by the stored filter, which is unknown if that needs an expired content', () => {
     const expired = { id: draft.id, source: 'shop', createdAt: '', contentExpired: true } as const;
     const outcomes = (one: object) =>
@@ -241,4 +246,19 @@ describe('a finished item', () => {
     expect(outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
     expect(outcomes({ sources: ['payments'] })[0]).toBe('filtered');
   });
+});
+
+test('a subscription wants only the items of its space', () => {
+  const wanted = (one: object) =>
+    ['shop', 'acme/shop'].map((source) => decide(subscriptionWith(one), json('{}', { source })) !== null);
+  expect([wanted({}), wanted({ space: 'acme' })]).toEqual([
+    [true, false],
+    [false, true],
+  ]);
+});
+
+test('an item has the order key of 0.3.0 as well, if that is another one', () => {
+  const keysOf = (item: Item) => Object.keys(decide(subscriptionWith({ orderKey: '/id' }), item) ?? {}).join();
+  const items = [json('{"id":9007199254740993}'), json('{"id":7}'), json('{}'), text('{"id":9007199254740993}')];
+  expect(items.map(keysOf)).toEqual(['key,formerKey', 'key', 'key', 'key']);
 });
