@@ -149,6 +149,8 @@ describe('POST /v1/items/lookup', () => {
         item: { id: item.id, createdAt: item.createdAt, contentExpired: true },
         ...compared,
       });
+      for (const path of ['', '/original'])
+        problemOf(await service.get(`/v1/items/${item.id}${path}`), 410, 'content-expired');
     },
   );
 

@@ -272,3 +272,27 @@ test('a shutdown ends a waiting pull', async () => {
   service.readiness.drain();
   expect((await waiting).json()).toEqual({ deliveries: [], leaseSeconds: 30 });
 });
+
+test('a pull that the store fails is an error, and not an empty list', async () => {
+  await pull('shop');
+  const failing = vi.spyOn(deliveries, 'take').mockRejectedValue(new ServiceFailure('not-replicated', 'no replica'));
+  const { statusCode } = await post('shop/pull');
+  failing.mockRestore();
+  expect(statusCode).toBe(503);
+});
+
+const receipts = (count: number) => Array.from({ length: count }, (_, n) => `receipt-${n}`);
+
+test('a report has at most 1,000 receipts, in all its lists together', async () => {
+  const statusWith = async (released: number) =>
+    (await post('shop/settle', { done: receipts(600), release: receipts(released).map((receipt) => ({ receipt })) }))
+      .statusCode;
+  expect([await statusWith(400), await statusWith(401)]).toEqual([200, 422]);
+});
+
+test('a client of a space sees no figure that counts the items of others', async () => {
+  deliveries.save('1');
+  const { headers } = keyWith(['items:deliver'], { space: 'acme' });
+  const hidden = { name: 'tenant', unread: null, missed: null, filtered: null, oldestUnfinishedAt: null };
+  expect(await read('subscriptions/tenant', headers)).toMatchObject(hidden);
+});

@@ -2,6 +2,8 @@
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/evidence/recorder.ts';
 import type { EvidenceStore } from '../../../../src/evidence/store.ts';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { readSeries } from '../../../support/metrics-text.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
@@ -36,4 +38,37 @@ test('a wrong token is not kept, also if it is in a header that is shown otherwi
   await recorder.flush();
   const rejection = { reason: 'signature-wrong', userAgent: null, contentType: 'application/json', bodyBytes: 2 };
   expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ rejection }] }]]);
+});
+
+test.each([
+  [{ scheme: 'github' }, {}, 'the request has no signature in the header x-hub-signature-256'],
+  [{ scheme: 'token', in: 'query:token' }, {}, 'the request has no token in the query'],
+  [{ scheme: 'basic' }, {}, 'the request has no password in the header authorization'],
+  [{ scheme: 'basic' }, { authorization: 'Basic YTpi' }, 'the password in the header authorization is wrong'],
+  [{ scheme: 'microsoft-graph' }, {}, 'the clientState in the body is wrong'],
+])('the reason says where the proof was looked for: %j %j', async (verify, headers, detail) => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const sources = new Map([['one', sourceWith({ verify: { ...verify, secretFile: 'secret' } }, 'user:our-secret')]]);
+  await using service = await createTestApp({ sources, evidence: { recorder, store: NO_EVIDENCE } });
+  await service.post('{}', headers, '/v1/sources/one');
+  await recorder.flush();
+  expect(JSON.stringify(addTallies.mock.calls)).toContain(detail);
+});
+
+test('each webhook is counted once, by its outcome', async () => {
+  const source = sourceWith({ verify: { scheme: 'token', in: 'header:x-token', secretFile: 'secret' } }, 'our-secret');
+  await using service = await createTestApp({ sources: new Map([['one', source]]) });
+  const post = (token: string, body = '{}') => service.post(body, { 'x-token': token }, '/v1/sources/one');
+  for (const token of ['our-secret', 'our-secret', 'wrong']) await post(token);
+  service.items.onSave = () => Promise.reject(new ServiceFailure('not-replicated', 'no replica'));
+  await post('our-secret', '[]');
+  const series = readSeries(await service.metrics.registry.metrics());
+  const counted = [...series].filter(([name, count]) => name.startsWith('source_deliveries_total') && count > 0);
+  expect(counted.map(([name, count]) => `${/outcome="(.*?)"/.exec(name)?.[1]} ${count}`).toSorted()).toEqual([
+    'duplicate 1',
+    'failed 1',
+    'invalid 1',
+    'saved 1',
+  ]);
 });
