@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { requestToken } from '../../src/items/request-token.ts';
 import { UNOBSERVED } from '../../src/redis/connection/connect.ts';
+import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
 import {
   countsKey,
   IN_CLUSTER,
@@ -13,10 +14,12 @@ import {
   recordKey,
   recordKeyInSet,
   setLockKey,
+  StoredKeyspace,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { watchMasters } from '../../src/redis/masters/master-watch.ts';
 import { VIEW_OF_INSTANCES } from '../../src/redis/masters/times.ts';
+import { openMigration } from '../../src/redis/topology/open-migration.ts';
 import { importSet } from '../../src/reshard/import-set.ts';
 import { keysLike } from '../../src/reshard/node-connection.ts';
 import { clientOptions } from '../../stack/ask-redis.ts';
@@ -134,4 +137,17 @@ test.each([
   instance.disconnect();
   await importing;
   expect(isClosed).toBe(false);
+});
+
+test('a process that does not use the cluster yet, such as an archiver, connects to it for the import', async () => {
+  const access = accessTo(servers.sentinels);
+  const target = { kind: 'migrating', from: access.target, to: moves.access.target } as StoreAccess['target'];
+  const stored = new StoredKeyspace(keyspace.prefix);
+  const topology = openMigration(
+    { access: { ...access, target }, keyspace: stored, acks: 'all', ackTimeoutMs: 1_000 },
+    { ...UNOBSERVED, masterChanged() {} },
+  );
+  onTestFinished(() => topology.close(0));
+  for (const master of clients)
+    await expect.poll(() => master.call('CLIENT', 'LIST')).toContain(' name=items-migrating-commit ');
 });

@@ -20,8 +20,12 @@ const partitions = 48;
 const size = { shards: 3, replicas: 1, partitions };
 const cluster = await opened(startRedisCluster({ launcher, dir: join(dir, 'cluster'), secrets, ...size }));
 const PARTITIONS = `${partitions}`;
-/** Its instances know both. */
-const stack = await openStack({ dir, env: { REDIS_CLUSTER: cluster.settings['REDIS_CLUSTER']!, PARTITIONS } });
+/** Its instances and its archiver know both. */
+const stack = await openStack({
+  dir,
+  archivers: 1,
+  env: { REDIS_CLUSTER: cluster.settings['REDIS_CLUSTER']!, PARTITIONS },
+});
 
 const importAll = (onMove?: OnMove): Promise<void> =>
   shardsCommand(cluster, ['import'], onMove, { ...stack.redis.settings });

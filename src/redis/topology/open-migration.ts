@@ -21,6 +21,8 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   let locks: readonly (string | null)[] = [];
   let polledAtMs = Number.NEGATIVE_INFINITY;
   const polls = new PollLoop(async (startedAtMs) => {
+    // Connects to the cluster before it is needed, because the import begins only when every process has.
+    void cluster.shards.all;
     const partitions = allPartitions({ partitions: keyspace.possiblePartitions });
     const names = partitions.map((partition) => partitionLockKey(keyspace, partition));
     const reply = await former.commands.mget(names).catch(() => null);
