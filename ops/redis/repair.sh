@@ -1,6 +1,7 @@
 #!/bin/sh
 # Repairs data of the first release (e2ab88c) that the second one (09824f2) has opened with another layout: it did not find
-# existing items, and saved its own in other places. Stop all instances first. If it is interrupted, run it again.
+# existing items, and saved its own in other places. Stop all instances and archivers first. If it is interrupted,
+# run it again.
 #
 #   docker compose run --rm -T operator sh /ops/redis/repair.sh >new-ids.txt
 #
