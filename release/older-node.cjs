@@ -10,5 +10,5 @@ if (typeof AsyncDisposableStack === 'undefined') {
   require('core-js/actual/promise/with-resolvers');
   require('core-js/actual/set');
   // That of core-js can replace the whole class.
-  URL.parse ??= (url, base) => (URL.canParse(url, base) ? new URL(url, base) : null);
+  if (!('parse' in URL)) URL.parse = (url, base) => (URL.canParse(url, base) ? new URL(url, base) : null);
 }

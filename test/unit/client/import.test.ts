@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { AppendedFile } from '../../../client/cli/appended-file.ts';
 import { FailedLines } from '../../../client/cli/failed-lines.ts';
 import type { Form } from '../../../client/cli/import-form.ts';
 import { importLines } from '../../../client/cli/import-lines.ts';
@@ -27,7 +28,13 @@ async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Arr
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
-type Run = { state?: ImportState; form?: Form; chunkBytes?: number; save?: (now: ImportState) => Promise<void> };
+type Run = {
+  savedIds?: AppendedFile;
+  state?: ImportState;
+  form?: Form;
+  chunkBytes?: number;
+  save?: (now: ImportState) => Promise<void>;
+};
 const SELDOM_MS = 1e9;
 
 /** Imports the lines that this state has not read. Returns the error that ended it. */
@@ -38,7 +45,7 @@ async function runOnce(service: ScriptedService, file: Buffer, run: Run): Promis
   const client = new ItemsClient({ baseUrl: service.url, retry: { baseMs: 0, capMs: 0 } });
   const lines = importLines(pieces(file, chunkBytes), form, { skippedLines: state.lines });
   const saving = save === undefined ? { save: async () => {}, saveEveryMs: SELDOM_MS } : { save, saveEveryMs: 0 };
-  const importing = runImport({ client, state, failed, savedIds: null, signal, lines, ...saving });
+  const importing = runImport({ client, state, failed, savedIds: run.savedIds ?? null, signal, lines, ...saving });
   const error = await importing.then(
     () => undefined,
     (reason: Error) => reason,
@@ -191,4 +198,14 @@ test('the progress shows position, speed and remaining time', () => {
   expect(progressLine({ counts }, position, samples, 79)).toBe(text);
   expect(progressLine({ counts }, { ...position, sizeBytes: null }, [])).toMatch(/^500\.0 MB {2}0\/s/);
   expect(countsText({ ...counts, replayed: 3 })).toContain('replayed 3');
+});
+
+test('the ids for an undo include those that a killed run had saved', async () => {
+  await using service = await ScriptedService.start();
+  const file = Buffer.from('{"content":1}\n{"content":2}\n');
+  await runOnce(service, file, {});
+  const savedIds = await AppendedFile.open(join(dir, 'ids'), 0);
+  await runOnce(service, file, { savedIds });
+  await savedIds.close();
+  expect((await readFile(savedIds.path, 'utf8')).trim().split('\n')).toHaveLength(2);
 });

@@ -1,6 +1,7 @@
 // When the client sends a request again, and what it sends. Its fetch is replaced, and the test moves the clock.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
+import { readRetryAfterMs } from '../../../client/retry-after.ts';
 import { problemFrom } from '../../../client/errors.ts';
 import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -221,4 +222,10 @@ test('a problem keeps its details, also that of a proxy its status', () => {
   const error = problemFrom(422, new Headers({ 'x-request-id': 'r1' }), JSON.stringify(body));
   expect(error).toMatchObject({ message: 'wrong', requestId: 'r1', errors: body.errors, body });
   for (const other of ['null', '<html>']) expect(problemFrom(502, new Headers(), other).code).toBe('http-502');
+});
+
+test('Retry-After as a date counts from now', () => {
+  const nowMs = Date.UTC(2026, 11, 24, 18);
+  const afterMs = (laterMs: number) => readRetryAfterMs(new Date(nowMs + laterMs).toUTCString(), nowMs);
+  expect([afterMs(90_000), afterMs(-90_000)]).toEqual([90_000, 0]);
 });

@@ -291,3 +291,16 @@ describe('the feed', () => {
     await expect(ended).rejects.toThrow('enough');
   });
 });
+
+test('each item of a batch is sent with its deduplication key', async () => {
+  const bodies: unknown[] = [];
+  const client = new ItemsClient({
+    baseUrl: 'http://items.test',
+    fetch: async (_url, init) => {
+      bodies.push(JSON.parse(init?.body as string));
+      return Response.json({ results: [{ status: 201, id: '1-0-0' }] });
+    },
+  });
+  await client.saveBatch([{ id: 'o-1' }], { dedupKey: ({ id }) => id });
+  expect(bodies).toEqual([{ items: [{ content: { id: 'o-1' }, dedupKey: 'o-1' }] }]);
+});

@@ -7,7 +7,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { runItems } from '../../../client/cli/run-items.ts';
 import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
-import { RECORDS_TABLE } from '../../../client/record-once.ts';
+import { recordOnce, RECORDS_TABLE } from '../../../client/record-once.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
@@ -233,4 +233,12 @@ test('an item takes effect once, although its worker is killed before the acknow
   expect(db.prepare('SELECT number FROM invoices').all()).toEqual([{ number: 17 }]);
   db.close();
   expect(await shop.state()).toMatchObject({ done: 1 });
+});
+
+test('an item is recorded once for each subscription', async () => {
+  using db = new DatabaseSync(':memory:');
+  db.exec(RECORDS_TABLE);
+  const record = (subscription: string) =>
+    recordOnce({ subscription, item: { id: '1-0-0' } } as Delivery, (sql) => db.prepare(sql).all());
+  expect([await record('billing'), await record('mail'), await record('billing')]).toEqual([true, true, false]);
 });

@@ -121,5 +121,5 @@ test.each([
   ['and that of an earlier release', sentWith('a=1'), undefined, undefined],
 ])('of a webhook without a key, %s', (_name, sent, saved, expected) => {
   const item = { content: text('paid'), details: NO_DETAILS };
-  expect(contentDiffers({ ...item, original: sent }, { ...item, original: saved })).toBe(expected);
+  expect(contentDiffers({ ...item, original: sent }, { ...item, ...(saved && { original: saved }) })).toBe(expected);
 });

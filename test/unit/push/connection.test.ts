@@ -103,6 +103,19 @@ describe('a connection', () => {
     expect(to.received).toHaveLength(1);
   });
 
+  test('carries the body of a GET with its length', async () => {
+    using to = await startReceiver();
+    const receiver = receiverOf({ url: to.url }, files);
+    const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+    onTestFinished(() => connection.close());
+    for (const body of ['a=1', ''])
+      await connection.send({ method: 'GET', url: receiver.url, headers: {}, body: Buffer.from(body) });
+    expect(to.received.map(({ headers, body }) => [headers['content-length'], String(body)])).toEqual([
+      ['3', 'a=1'],
+      [undefined, ''],
+    ]);
+  });
+
   test('is not made for a header that HTTP does not allow', async () => {
     using to = await startReceiver();
     expect(await senderTo({ url: to.url })({ 'x-topic': 'a\nb' })).toMatch(/^reached: the request has a header/);

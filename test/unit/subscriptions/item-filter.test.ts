@@ -248,17 +248,19 @@ describe('a finished item', () => {
   });
 });
 
+const wanted = (one: object) =>
+  ['shop', 'acme/shop'].map((source) => decide(subscriptionWith(one), json('{}', { source })) !== null);
+
 test('a subscription wants only the items of its space', () => {
-  const wanted = (one: object) =>
-    ['shop', 'acme/shop'].map((source) => decide(subscriptionWith(one), json('{}', { source })) !== null);
   expect([wanted({}), wanted({ space: 'acme' })]).toEqual([
     [true, false],
     [false, true],
   ]);
 });
 
+const keysOf = (item: Item) => Object.keys(decide(subscriptionWith({ orderKey: '/id' }), item) ?? {}).join();
+
 test('an item has the order key of 0.3.0 as well, if that is another one', () => {
-  const keysOf = (item: Item) => Object.keys(decide(subscriptionWith({ orderKey: '/id' }), item) ?? {}).join();
   const items = [json('{"id":9007199254740993}'), json('{"id":7}'), json('{}'), text('{"id":9007199254740993}')];
   expect(items.map(keysOf)).toEqual(['key,formerKey', 'key', 'key', 'key']);
 });

@@ -36,7 +36,9 @@ describe('without API keys', () => {
   test.each(['/v1/items', '/v1/items/1-0-0', '/v1/stats', '/metrics', '/openapi.json'])(
     '%s can be read under known names only',
     async (url) => {
-      expect(problemOf(await open.get(url, rebound), 400, 'bad-request').detail).toContain('ALLOWED_HOSTS');
+      // Twice, because the last name is remembered.
+      for (let i = 0; i < 2; i++)
+        expect(problemOf(await open.get(url, rebound), 400, 'bad-request').detail).toContain('ALLOWED_HOSTS');
       for (const host of ['localhost:8080', 'items.example']) {
         expect((await open.get(url, { host })).statusCode, host).not.toBe(400);
       }

@@ -114,6 +114,24 @@ test('one concurrent request too many gets 429, until another one ends', async (
   expect((await from('192.0.2.1')).statusCode).toBe(200);
 });
 
+test('a client that hangs up gets its place back', async () => {
+  await limit(null, 1, 1);
+  const url = `${await service.app.listen({ host: '127.0.0.1', port: 0 })}/v1/items`;
+  const [arrived, hold] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  service.items.onRead = () => {
+    service.items.onRead = async () => {};
+    arrived.resolve();
+    return hold.promise;
+  };
+  const gone = new AbortController();
+  const abandoned = fetch(url, { signal: gone.signal }).catch(() => {});
+  await arrived.promise;
+  gone.abort();
+  await abandoned;
+  await expect.poll(async () => (await from('127.0.0.1')).statusCode).toBe(200);
+  hold.resolve();
+});
+
 test('too many wrong keys get 429, for their address only; valid keys still work', async () => {
   service = await createTestApp({ keys: keysFor({ right: ['items:read'] }), nowMs: () => nowMs });
   const wrong = (address: string) => from(address, { authorization: 'wrong' });

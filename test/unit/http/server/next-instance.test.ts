@@ -11,9 +11,11 @@ const LAST = { ...FROM_NGINX, 'x-last-attempt': '1' };
 let nowMs = 0;
 let readiness: Readiness;
 let url: string;
+let isTrusted = true;
 beforeEach(async () => {
   readiness = new Readiness(TOLERANCE_MS, () => nowMs);
-  const { app } = await createTestApp({ readiness, isTrustedProxy: () => true });
+  isTrusted = true;
+  const { app } = await createTestApp({ readiness, isTrustedProxy: () => isTrusted });
   await app.listen();
   url = urlOf(app);
   return () => app.close();
@@ -67,4 +69,6 @@ test('the last attempt gets a response, at once if this instance cannot become r
 test('other clients always get a response', async () => {
   expect(await save()).toBe(201);
   expect((await fetch(`${url}/readyz`)).status).toBe(503);
+  isTrusted = false;
+  expect(await save(FROM_NGINX)).toBe(201);
 });

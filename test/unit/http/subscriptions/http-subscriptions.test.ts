@@ -62,8 +62,13 @@ describe('a worker', () => {
     deliveries.nowMs += 1_002;
     const second = await take('billing');
     expect(await read('subscriptions/billing')).toMatchObject({ lastFailure: { id, error: 'no database' } });
-    await settle('billing', { retry: [{ receipt: second.receipt, afterSeconds: 0 }] });
-    expect(await pull('billing')).toMatchObject([{ attempt: 3 }]);
+    await settle('billing', { retry: [{ receipt: second.receipt, afterSeconds: 5 }] });
+    deliveries.nowMs += 4_999;
+    expect(await pull('billing')).toEqual([]);
+    deliveries.nowMs += 1;
+    const third = await take('billing');
+    await settle('billing', { retry: [{ receipt: third.receipt, afterSeconds: 0 }] });
+    expect(await pull('billing')).toMatchObject([{ attempt: 4 }]);
   });
 
   test('that waits gets an item that a changed filter wants, and none of another space', async () => {
@@ -262,17 +267,6 @@ test('invalid requests are rejected with the place of each mistake', async () =>
   expect((await post('shop/pull', {}, { 'content-type': 'text/plain' })).statusCode).toBe(415);
 });
 
-// The last one, because the application stays so.
-test('a shutdown ends a waiting pull', async () => {
-  const takeNow = deliveries.take.bind(deliveries);
-  // Otherwise, it would also end by itself.
-  vi.spyOn(deliveries, 'take').mockImplementation((name, options) => takeNow(name, { ...options, waitMs: 1e9 }));
-  const waiting = post('shop/pull', { waitSeconds: 20 });
-  await expect.poll(() => deliveries.takes).toBe(1);
-  service.readiness.drain();
-  expect((await waiting).json()).toEqual({ deliveries: [], leaseSeconds: 30 });
-});
-
 test('a pull that the store fails is an error, and not an empty list', async () => {
   await pull('shop');
   const failing = vi.spyOn(deliveries, 'take').mockRejectedValue(new ServiceFailure('not-replicated', 'no replica'));
@@ -283,10 +277,11 @@ test('a pull that the store fails is an error, and not an empty list', async () 
 
 const receipts = (count: number) => Array.from({ length: count }, (_, n) => `receipt-${n}`);
 
+const statusWith = async (released: number) =>
+  (await post('shop/settle', { done: receipts(600), release: receipts(released).map((receipt) => ({ receipt })) }))
+    .statusCode;
+
 test('a report has at most 1,000 receipts, in all its lists together', async () => {
-  const statusWith = async (released: number) =>
-    (await post('shop/settle', { done: receipts(600), release: receipts(released).map((receipt) => ({ receipt })) }))
-      .statusCode;
   expect([await statusWith(400), await statusWith(401)]).toEqual([200, 422]);
 });
 
@@ -295,4 +290,24 @@ test('a client of a space sees no figure that counts the items of others', async
   const { headers } = keyWith(['items:deliver'], { space: 'acme' });
   const hidden = { name: 'tenant', unread: null, missed: null, filtered: null, oldestUnfinishedAt: null };
   expect(await read('subscriptions/tenant', headers)).toMatchObject(hidden);
+});
+
+test('of the parked items, only those that are named come again', async () => {
+  const [, { id }] = [deliveries.save('1'), deliveries.save('2')];
+  for (let i = 0; i < 2; i++)
+    await settle('shop', { park: [{ receipt: (await take('shop')).receipt, error: 'broken' }] });
+  expect(await read('subscriptions/shop')).toMatchObject({ parked: 2 });
+  expect((await post('shop/parked/retry', { ids: [id] })).json()).toEqual({ retried: 1 });
+  expect(await pull('shop', { max: 2 })).toMatchObject([{ item: { id } }]);
+});
+
+// The last one, because the application stays so.
+test('a shutdown ends a waiting pull', async () => {
+  const takeNow = deliveries.take.bind(deliveries);
+  // Otherwise, it would also end by itself.
+  vi.spyOn(deliveries, 'take').mockImplementation((name, options) => takeNow(name, { ...options, waitMs: 1e9 }));
+  const waiting = post('shop/pull', { waitSeconds: 20 });
+  await expect.poll(() => deliveries.takes).toBe(1);
+  service.readiness.drain();
+  expect((await waiting).json()).toEqual({ deliveries: [], leaseSeconds: 30 });
 });
