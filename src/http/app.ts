@@ -75,7 +75,8 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   fontRoutes(app);
   const showsReasons = (): boolean => deps.servesMetrics && deps.keys?.areRequired() !== true;
   healthRoutes(app, { ...deps, showsReasons });
-  if (deps.servesMetrics) metricsRoute(app, deps);
+  // A plugin, so that its check of the host leaves requests with an API key alone.
+  if (deps.servesMetrics) await app.register(async (plugin) => metricsRoute(plugin, deps));
   statusRoutes(app, deps, 'console');
   addAllowedMethods();
   return app;

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 /** Rejects a request by throwing, or ends it itself. */
 export type Check = (request: FastifyRequest, reply: FastifyReply) => void;
 
-/** Applies the checks in this order to all routes that are registered later. A setting that is off leaves null. */
+/** Applies the checks in this order to all routes of this application or plugin. A setting that is off leaves null. */
 export function installChecks(app: FastifyInstance, checks: readonly (Check | null)[]): void {
   const needed = checks.filter((check) => check !== null);
   app.addHook('onRequest', (request, reply, done) => {

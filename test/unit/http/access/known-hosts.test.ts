@@ -65,9 +65,12 @@ describe('without API keys', () => {
   });
 });
 
-test('with API keys every name works, because browsers have no key', async () => {
-  await using withKeys = await createTestApp({ keys: keysFor({}) });
-  problemOf(await withKeys.get('/v1/items', { host: 'evil.example' }), 401, 'unauthorized');
+test('with API keys every name works, because browsers have no key; but not for the metrics, which need none', async () => {
+  await using withKeys = await createTestApp({ keys: keysFor({ reader: ['items:read'] }) });
+  const host = 'items.example';
+  problemOf(await withKeys.get('/v1/items', { host }), 401, 'unauthorized');
+  expect((await withKeys.get('/v1/items', { host, authorization: 'reader' })).statusCode).toBe(200);
+  problemOf(await withKeys.get('/metrics', { host }), 400, 'bad-request');
 });
 
 test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-data; boundary=x', ''])(
