@@ -21,7 +21,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   let locks: readonly (string | null)[] = [];
   let polledAtMs = Number.NEGATIVE_INFINITY;
   const polls = new PollLoop(async (startedAtMs) => {
-    // Connects to the cluster before it is needed, because the import begins only when every process has.
+    // Reading `all` opens the connections to the cluster. The import waits until every instance and archiver has them.
     void cluster.shards.all;
     const partitions = allPartitions({ partitions: keyspace.possiblePartitions });
     const names = partitions.map((partition) => partitionLockKey(keyspace, partition));

@@ -73,6 +73,6 @@ test('the gauges show the backlog of each subscription, until it leaves the file
   });
   expect(opened.counts()).toMatchObject([{ name: 'work', unread: 2 }, { problem: 'No push workers run.' }]);
   write({});
-  // The file is looked at in real time, which fake timers do not wait for.
+  // Checking the file is real I/O, and advancing fake timers does not wait for it.
   await expect.poll(() => vi.advanceTimersByTimeAsync(1_000).then(gauges)).toEqual({});
 });

@@ -1,4 +1,4 @@
-// The dispatcher: the secret of receipts, and what follows from the reports of workers.
+// The dispatcher reads the secret of receipts again after a failure, and turns reports of workers into outcomes.
 import { expect, test } from 'vitest';
 import { Dispatcher, type EndedAttempt } from '../../../src/subscriptions/dispatcher.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';

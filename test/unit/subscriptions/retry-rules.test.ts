@@ -7,7 +7,7 @@ test('the last pause of the list holds for all further attempts', () => {
   expect([1, 2, 3, 99].map((attempt) => pauseAfter(rules, attempt, 0))).toEqual([10_000, 60_000, 60_000, 60_000]);
 });
 
-// Within a minute, it would be tried at 0, 10, 40 and 70 seconds.
+// With these pauses, attempts are at 0, 10, 40 and 70 seconds. So the fourth is the first after the minute of `parkAfter`.
 test.each([
   ['after four attempts in more than its minute', 5, 70_000, true, true],
   ['not after a pause of all workers, in which it had fewer', 4, 3_600_000, true, false],

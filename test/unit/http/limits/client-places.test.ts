@@ -1,4 +1,4 @@
-// Places for pulls and streams: no client takes all, and all together take no more than there are.
+// The limit on concurrent pulls and streams holds for all clients together, and one client cannot use it up.
 import { expect, test } from 'vitest';
 import { ClientPlaces } from '../../../../src/http/limits/client-places.ts';
 
