@@ -1,9 +1,11 @@
 // The archive is a backup: an empty or older Redis gets from the files all that they have, and nothing that was erased.
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FolderStore } from '../../src/archive/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { FAULT_POINTS } from '../../src/archiver/context.ts';
+import { LABEL } from '../../src/archive/names.ts';
 import { archiveKeys, type Keyspace, metaKey } from '../../src/redis/data/keys.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
@@ -18,9 +20,19 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
-import { DECIDES_AT_ONCE, openUncheckedStore, redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
+import { DONE, idsOf, PARK, subscribe } from '../support/delivery-examples.ts';
+import {
+  DECIDES_AT_ONCE,
+  expire,
+  openUncheckedStore,
+  redisAtMaster,
+  saveAged,
+  saved,
+  useFormat5,
+} from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
+const DAY_MS = 86_400_000;
 const redis = await redisAtMaster();
 
 /** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
@@ -193,6 +205,84 @@ test('an archiver leaves the archive of another Redis alone', async () => {
   );
   await expect(sweep()).rejects.toThrow('Redis belongs to another archive');
   expect(pathsIn(theirs.place.files, '.')).toEqual(files);
+});
+
+test('no new archive begins in a place that has lost its label, with this Redis or an empty one', async () => {
+  const place = newArchivePlace();
+  await saved(await openStoreAt(place), ...webhooks(0, 3));
+  await (await openArchiver(place)).journal();
+  rmSync(join(place.files.place, LABEL));
+  await expect((await openArchiver(place)).states()).rejects.toThrow('Redis has an archive');
+  const other = newArchivePlace(place.files);
+  await openStoreAt(other, { archive: undefined });
+  await expect((await openArchiver(other)).states()).rejects.toThrow('has files of an archive, but no');
+});
+
+test.each([{ partitions: 2 }, { buckets: 16 }])('a Redis with another layout is not filled: %o', async (layout) => {
+  const place = newArchivePlace();
+  await saved(await openStoreAt(place), ...webhooks(0, 3));
+  await (await openArchiver(place)).journal();
+  const other = { files: place.files, keyspace: { ...newArchivePlace(place.files).keyspace, ...layout } };
+  await openStoreAt(other, { archive: undefined });
+  await expect(rebuilt(other)).rejects.toThrow('the archive has PARTITIONS=3 and INDEX_BUCKETS=8');
+});
+
+test('with a damaged list of erased items, a rebuild needs consent', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal } = await openArchiver(place);
+  const [position] = await saved(store, ...webhooks(0, 3));
+  await journal();
+  await store.erasure.erase(position!);
+  await journal();
+  writeFileSync(pathsIn(place.files, 'erased')[0]!, 'torn');
+  await expect(rebuilt(newArchivePlace(place.files))).rejects.toThrow('lacks the list of erased items');
+});
+
+test('a restored backup gets the subscriptions of the archive, and nothing of its own state stays', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal } = await openArchiver(place);
+  const { name, take, settle } = await subscribe(store);
+  await saved(store, ...webhooks(0, 6));
+  await settle(await take({ max: 2 }), PARK);
+  await journal();
+  const backup = await backUp(place);
+  await store.deliveries.dropParked(name, 'all');
+  await settle(await take({ max: 2 }), DONE);
+  await journal();
+
+  const restored = await subscribe(await rebuilt(backup));
+  expect(await restored.state()).toMatchObject({ parked: 0, done: 2, unread: 2 });
+  expect(idsOf(await restored.take())).toEqual(idsOf(await take()));
+});
+
+test('after a rebuild, new items follow those of the archive, even if the clock is behind', async () => {
+  const place = newArchivePlace();
+  await openStoreAt(place);
+  const ahead = await saveAged(redis, place.keyspace, 'from tomorrow', -DAY_MS);
+  await (await openArchiver(place)).journal();
+  const positions = await saved(await rebuilt(newArchivePlace(place.files)), ...webhooks(0, 12));
+  expect(new Set(positions.map(({ partition }) => partition)).size).toBe(3);
+  expect(Math.min(...positions.map(({ ms }) => ms))).toBe(ahead.ms);
+});
+
+test('contents that have expired do not come back with a rebuild or a backup', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal, sealAll } = await openArchiver(place);
+  const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
+  await saved(store, ...webhooks(0, 6));
+  await sealAll();
+  await journal();
+  const backup = await backUp(place);
+  await expire(redis, place.keyspace, DAY_MS);
+  await journal();
+  for (const target of [backup, newArchivePlace(place.files)]) {
+    const again = await rebuilt(target);
+    expect(await again.items.find(old)).toMatchObject({ contentExpired: true });
+    expect(await again.items.counts()).toMatchObject({ stored: 6, expired: 1 });
+  }
 });
 
 test('a copy is a whole archive, and a second run removes what was erased', async () => {

@@ -8,7 +8,7 @@ import type { FileStore } from '../../src/archive/file-store.ts';
 import { FolderStore } from '../../src/archive/folder-store.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
-import { type Context, LIMITS } from '../../src/archiver/context.ts';
+import { type Context, LIMITS, type Limits } from '../../src/archiver/context.ts';
 import type { PairingOptions } from '../../src/archiver/pairing.ts';
 import { identityOfEvent, type NewItem } from '../../src/items/content.ts';
 import type { Item } from '../../src/items/item.ts';
@@ -55,7 +55,7 @@ export type TestArchiver = Awaited<ReturnType<typeof openArchiver>>;
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
   { files, keyspace: { prefix } }: ArchivePlace,
-  options: Partial<PairingOptions & Pick<Context, 'probe'>> = {},
+  options: Partial<PairingOptions & Pick<Context, 'probe'> & { limits: Partial<Limits> }> = {},
 ) {
   const keyspace = new StoredKeyspace(prefix);
   const quiet = recordingObservers([]);
@@ -77,7 +77,7 @@ export async function openArchiver(
     caughtUp: ignore,
     noticed: (_level: string, text: string) => void notices.push(text),
   };
-  const limits = { ...LIMITS, segmentBytes: 300_000, memoryShare: 0 };
+  const limits = { ...LIMITS, segmentBytes: 300_000, memoryShare: 0, ...options.limits };
   const archiver = new Archiver(
     { files, ledger, limits, observer, probe: options.probe },
     { rebuilds: false, ...options },
@@ -93,6 +93,7 @@ export async function openArchiver(
   };
   return {
     archiver,
+    ledger,
     notices,
     states,
     sealAll,

@@ -1,9 +1,10 @@
-// What the archiver does where it cannot know how full Redis is.
-import { expect, test } from 'vitest';
-import type { Context } from '../../../src/archiver/context.ts';
+// When contents leave Redis, and which.
+import { expect, test, vi } from 'vitest';
+import { type Context, LIMITS } from '../../../src/archiver/context.ts';
 import { Trimmer } from '../../../src/archiver/trim.ts';
 import { Ledger } from '../../../src/redis/archive/ledger.ts';
 import type { Shards } from '../../../src/redis/data/shards.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 
 const refusal = Object.assign(new Error("ERR unknown command 'info'"), { name: 'ReplyError' });
 
@@ -19,4 +20,74 @@ test.each([
   const trimmer = new Trimmer({ ledger, observer } as unknown as Context, {} as never);
   expect([await trimmer.relieve(), await trimmer.relieve()]).toEqual([false, false]);
   expect(notices.filter((text) => text.includes('only a backup'))).toHaveLength(warnings);
+});
+
+const MB = 1_000_000;
+const partitionWith = (partition: number, more: object = {}) => ({
+  partition,
+  shard: 'a',
+  raised: 1,
+  untrimmed: null,
+  unsealedBytes: 0,
+  ...more,
+});
+const segmentUntil = (last: string) => ({ untrimmed: { name: 'segment', size: 1, last } });
+
+/** The masters `a` and `b` have 100 MB each. Returns what a run does while `a` uses so many bytes. */
+function trimmerOf(states: readonly object[], isTrimAllowed = true): (usedBytes: number) => Promise<string[]> {
+  const done: string[] = [];
+  const [a, b] = ['a', 'b'].map((shard) => ({ shard, usedBytes: 0, limitBytes: 100 * MB }));
+  const note = async ({ partition }: { partition: number }, step = 'seal'): Promise<boolean> => {
+    done.push(`${step} ${partition}`);
+    return isTrimAllowed;
+  };
+  const context = {
+    ledger: { memory: async () => [a, b], step: note },
+    observer: { noticed() {}, trimmed() {} },
+    limits: LIMITS,
+  };
+  const deps = {
+    pairing: { states: async () => states },
+    sealer: { unsealedBytes: (state: { unsealedBytes: number }) => state.unsealedBytes, seal: note },
+    damage: { lost: new Map(), check: async () => true },
+  };
+  const trimmer = new Trimmer(context as unknown as Context, deps as never);
+  return async (usedBytes) => {
+    a!.usedBytes = usedBytes;
+    await trimmer.relieve();
+    return done.splice(0);
+  };
+}
+
+test('above half of its memory, a master loses its own oldest segment', async () => {
+  const runAt = trimmerOf([
+    partitionWith(0, segmentUntil('10-0')),
+    partitionWith(1, segmentUntil('9-0')),
+    partitionWith(2, { ...segmentUntil('1-0'), shard: 'b' }),
+  ]);
+  expect(await runAt(50 * MB)).toEqual([]);
+  expect(await runAt(50 * MB + 1)).toEqual(['trim 1']);
+});
+
+test('without a segment, the fullest partition is sealed: the sooner, the less room is left, but never tiny', async () => {
+  const runAt = trimmerOf([partitionWith(0, { unsealedBytes: MB }), partitionWith(1, { unsealedBytes: 2 * MB })]);
+  expect(await runAt(83 * MB)).toEqual([]);
+  expect(await runAt(84 * MB)).toEqual(['seal 1']);
+  expect(await trimmerOf([partitionWith(0, { unsealedBytes: 30_000 })])(100 * MB)).toEqual([]);
+});
+
+test('while the first trim has to wait, the next segment is sealed', async () => {
+  const runAt = trimmerOf([partitionWith(0, { ...segmentUntil('1-0'), unsealedBytes: 20 * MB })], false);
+  expect(await runAt(60 * MB)).toEqual(['trim 0', 'seal 0']);
+});
+
+test('a burst raises the data version six seconds before memory is short, and slow growth does not', async () => {
+  useFakeTime();
+  const runAt = trimmerOf([partitionWith(0), partitionWith(1, { raised: 0 })]);
+  const steps = [];
+  for (const megabytes of [10, 11, 12, 17, 22]) {
+    steps.push(await runAt(megabytes * MB));
+    vi.advanceTimersByTime(1_001);
+  }
+  expect(steps).toEqual([[], [], [], [], ['raiseVersion 1']]);
 });

@@ -1,0 +1,96 @@
+// Redis refuses a step of an archiver that is late, or was prepared for other data.
+import { expect, test } from 'vitest';
+import { NO_ID } from '../../src/archive/ids.ts';
+import { memberOf } from '../../src/redis/archive/catalog.ts';
+import { countsKey, itemsKey, metaKey, partitionLockKey } from '../../src/redis/data/keys.ts';
+import { waitFor } from '../../stack/wait.ts';
+import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+
+/** One partition, whose five items are in one segment. */
+async function sealed() {
+  const { files, keyspace: given } = newArchivePlace();
+  const keyspace = { ...given, partitions: 1 };
+  const store = await useFormat5(redis, await openStoreAt({ files, keyspace }));
+  const { ledger, states, sealAll } = await openArchiver({ files, keyspace });
+  const positions = await saved(store, ...webhooks(0, 5));
+  await sealAll();
+  const look = async () => (await states())[0]!;
+  const state = await look();
+  const segment = { member: memberOf(state.untrimmed!), last: state.sealed };
+  const counts = countsKey(keyspace, 0);
+  const inLog = () => redis.xlen(itemsKey(keyspace, 0));
+  return { keyspace, ledger, look, state, segment, counts, inLog, ids: positions.map(({ ms, seq }) => `${ms}-${seq}`) };
+}
+
+test('the first trim waits until instances of 0.3.0 have seen the new data version', async () => {
+  const { keyspace, ledger, look, state, segment, inLog } = await sealed();
+  const version = () => redis.hget(metaKey(keyspace, 0), 'version');
+  expect(await ledger.step(state, 'trim', segment)).toBe(false);
+  await ledger.step(state, 'raiseVersion', {});
+  expect(await version()).toBe('6');
+  await waitFor(() => ledger.step(state, 'trim', segment), { what: 'nothing was trimmed' });
+  const [seconds, microseconds] = (await redis.time()).map(Number);
+  expect(seconds! * 1_000 + microseconds! / 1_000 - (await look()).raised).toBeGreaterThanOrEqual(2_500);
+  expect([await inLog(), await version()]).toEqual([0, '7']);
+});
+
+test('only a segment of the catalog is trimmed, and expired entries do not count as archived', async () => {
+  const { ledger, look, state, segment, counts, inLog, ids } = await sealed();
+  await redis.hset(counts, { raised: 1, expired: ids[1] });
+  expect(await ledger.step(state, 'trim', { ...segment, member: `${segment.member}x` })).toBe(false);
+  expect(await inLog()).toBe(5);
+  expect(await ledger.step(state, 'trim', segment)).toBe(true);
+  expect(await look()).toMatchObject({ archived: 3, trimmed: ids[4] });
+});
+
+test('of two archivers, only the first seals or replaces a segment', async () => {
+  const { ledger, look, state, segment } = await sealed();
+  const rival = memberOf({ ...state.untrimmed!, size: 1 });
+  expect(await ledger.step(state, 'seal', { ...segment, after: NO_ID, member: rival, sealedItems: 5 })).toBe(false);
+  expect(await ledger.step(state, 'replace', { old: `${segment.member}x`, member: rival })).toBe(false);
+  expect((await look()).untrimmed).toEqual(state.untrimmed);
+});
+
+test('a late archiver moves no mark back, and counts no erasure again', async () => {
+  const { ledger, look, state, counts, ids } = await sealed();
+  await redis.hset(counts, 'deleted', 2);
+  for (const id of [ids[3]!, ids[1]!]) {
+    await ledger.step(state, 'journaled', { last: id });
+    await ledger.step(state, 'swept', { ids: [], cleared: id });
+    await ledger.step(state, 'note', { ids: [], unnoted: 2 });
+  }
+  expect(await look()).toMatchObject({ journaled: ids[3], cleared: ids[3], noted: 2 });
+});
+
+test('a step is refused by a Redis that has become older since its state was read', async () => {
+  const { ledger, state, segment, counts, inLog } = await sealed();
+  await redis.hset(counts, { raised: 1, round: state.round - 1 });
+  await expect(ledger.step(state, 'trim', segment)).rejects.toThrow('refused');
+  expect(await inLog()).toBe(5);
+});
+
+test('catching up is refused after another archiver has finished it', async () => {
+  const { ledger, look, state, segment } = await sealed();
+  const late = ledger.catchUp(state, state.round, 'catalog', { added: [], removed: [segment.member] });
+  await expect(late).rejects.toThrow('refused');
+  expect((await look()).untrimmed).toEqual(state.untrimmed);
+});
+
+test('nothing changes in a partition while it is moved', async () => {
+  const { keyspace, ledger, state, segment, counts, inLog } = await sealed();
+  await redis.hset(counts, 'raised', 1);
+  await redis.set(partitionLockKey(keyspace, 0), 'moving');
+  await expect(ledger.step(state, 'trim', segment)).rejects.toThrow('moved');
+  expect(await inLog()).toBe(5);
+});
+
+test('a state counts only on the connection that has confirmed it', async () => {
+  const { ledger, state, segment, counts, inLog } = await sealed();
+  await redis.hset(counts, 'raised', 1);
+  const former = { ...state, connection: { ...state.connection, stream: {} } };
+  await expect(ledger.step(former, 'trim', segment)).rejects.toThrow('the master has changed');
+  expect(await inLog()).toBe(5);
+});

@@ -1,0 +1,36 @@
+// When a segment is written.
+import { expect, test } from 'vitest';
+import type { FileWriter } from '../../../src/archive/file-writer.ts';
+import { type Context, LIMITS } from '../../../src/archiver/context.ts';
+import { ItemSize, Sealer } from '../../../src/archiver/seal.ts';
+import type { PartitionState } from '../../../src/redis/archive/partition-state.ts';
+
+const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0`;
+const FEW = { saved: 5_001, sealedItems: 5_000, sealed: '5-0', left: '5-0', oldestUnsealed: savedAgo(0) };
+
+function isDue(changes: Partial<PartitionState>, itemSize = new ItemSize()): boolean {
+  return new Sealer({ limits: LIMITS } as Context, itemSize).isDue({ ...FEW, ...changes } as PartitionState);
+}
+
+test.each([
+  ['one new item', {}, false],
+  ['almost 16 MB of typical webhooks', { saved: 7_047 }, false],
+  ['16 MB of them', { saved: 7_048 }, true],
+  ['an item of 11 hours', { oldestUnsealed: savedAgo(11) }, false],
+  ['an item of 12 hours', { oldestUnsealed: savedAgo(12) }, true],
+  ['only erased items', { saved: 9_000, oldestUnsealed: null }, false],
+  ['items that have expired before they were sealed', { left: '6-0', oldestUnsealed: null }, true],
+])('a partition with %s', (_, changes, expected) => {
+  expect(isDue(changes)).toBe(expected);
+});
+
+test('the size of items follows many that were measured, but not a single one or an empty file', () => {
+  const itemSize = new ItemSize();
+  const measure = (items: number) => itemSize.measured({ items, lineBytes: items * 1_000_000 } as FileWriter);
+  measure(0);
+  measure(1);
+  expect(isDue({ saved: 5_020 }, itemSize)).toBe(false);
+  measure(1_000);
+  expect(itemSize.bytes).toBeCloseTo(1_000_000);
+  expect(isDue({ saved: 5_020 }, itemSize)).toBe(true);
+});
