@@ -31,6 +31,7 @@ quietly() {
   output=$("$@" 2>&1 </dev/null) || { printf '%s\n' "$output" | tail -n 5 >&2; fail "$message"; }
 }
 free() { awk 'NR == 2 { print $4 }'; }
+version_in() { sed -n 's/^  "version": "\(.*\)",$/\1/p'; }
 # setting NAME: its value in .env or in the shell.
 setting() { docker compose config --environment | sed -n "s/^$1=//p"; }
 # shard_of NODE: the master that it belongs to. With three masters on three machines, each machine has one node of each.
@@ -70,6 +71,10 @@ get_image() {
   if [ -n "$(setting IMAGE)" ]; then
     say 'pulling the image'
     quietly 'IMAGE in .env could not be pulled; nothing was changed' docker compose pull --policy missing
+    # The releases before 0.4.0 all call themselves 0.1.0, so only those can be confused.
+    pulled=$(docker compose run --rm --no-deps -T api cat package.json </dev/null | version_in)
+    [ "$pulled" = "$(version_in <package.json)" ] ||
+      fail "IMAGE in .env has version ${pulled:-unknown}: name the image of the version that you want; nothing was changed"
   else
     say 'building the image, which can take some minutes'
     has_older_image=$newer

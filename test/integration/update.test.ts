@@ -25,6 +25,7 @@ case "$*" in
   *" await import("*) step='older settings' ;;
   'stop '* | 'rm '*) step=$* ;;
   'compose ps --quiet api') printf 'a\\nb\\n'; exit ;;
+  *' api cat package.json') printf '  "version": "%s",\\n' "\${IMAGE##*:}"; exit ;;
   *' du -sk /data') printf '1000\\t/data\\n'; exit ;;
   *' df -Pk /data') printf 'Filesystem\\n/dev/a 9 9 %s 1%% /data\\n' "$(cat "$DIR/free")"; exit ;;
   'compose config --quiet') step='compose files' ;;
@@ -77,6 +78,7 @@ function cloneWithReleases() {
   let changelog = '';
   for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'next']) {
     writeFileSync(join(origin, 'version'), version);
+    writeFileSync(join(origin, 'package.json'), JSON.stringify({ version, private: true }, null, 2));
     writeFileSync(join(origin, 'CHANGELOG.md'), changelog);
     git('add', '--all');
     git('commit', '--quiet', '--message', version);
@@ -136,8 +138,17 @@ test.each([...CHECKS, 'Redis', 'instances'])('stops if "%s" fails, and replaces 
 });
 
 test('pulls IMAGE instead of building one', () => {
-  const { steps } = update({ env: { IMAGE: 'registry.example.com/item-integration:1.0.0' } });
+  const { steps } = update({ env: { IMAGE: 'registry.example.com/item-integration:next' } });
   expect(steps.slice(0, 5)).toEqual(CHECKS.map((step) => (step === 'build' ? 'pull' : step)).slice(0, 5));
+});
+
+test.each([
+  [[], '0.4.0'],
+  [['--back', '0.3.0'], 'next'],
+])('%j stops if IMAGE still names %s', (args, former) => {
+  const { status, output, steps, version } = update({ args, env: { IMAGE: `item-integration:${former}` } });
+  expect(output).toContain(`IMAGE in .env has version ${former}`);
+  expect([status, steps.at(-1), version]).toEqual([1, 'pull', 'next']);
 });
 
 test('backs up another node if one cannot be, and stops without a backup of each master', () => {
