@@ -66,7 +66,7 @@ export function createMetrics(labels: MetricLabels) {
     ),
     itemSavesJoined: set.counter('item_saves_joined_total', 'Saves that joined a running save of the same item.'),
     // Their series come and go with the sources in the file, see `openSources`.
-    sourceDeliveries: set.counter('source_deliveries_total', 'Webhook deliveries, by source and outcome.', {
+    sourceWebhooks: set.counter('source_deliveries_total', 'Webhook deliveries, by source and outcome.', {
       source: [],
       outcome: [],
     }),
@@ -96,7 +96,7 @@ export function createMetrics(labels: MetricLabels) {
       'Webhook deliveries that were duplicates, although their headers or contents say that they are other events.',
       { source: [] },
     ),
-    sourceLastDelivery: set.gauge(
+    sourceLastWebhook: set.gauge(
       'source_last_delivery_timestamp_seconds',
       'When the last webhook delivery was accepted. The start of the instance counts as one.',
       { source: [] },

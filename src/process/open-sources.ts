@@ -13,7 +13,7 @@ export function openSources(
   reporting: FileReporting & { readonly metrics: Metrics },
 ): OpenEntries<Source> {
   const { metrics, logger } = reporting;
-  const { sourceDeliveries, sourceKeysMissing, sourceRepeats, sourceLastDelivery, sourceExpected } = metrics;
+  const { sourceWebhooks, sourceKeysMissing, sourceRepeats, sourceLastWebhook, sourceExpected } = metrics;
   return openEntries(
     'SOURCES_FILE',
     SOURCES_FILE,
@@ -21,14 +21,14 @@ export function openSources(
     (next, previous) => {
       for (const source of previous.keys()) {
         if (next.has(source)) continue;
-        for (const outcome of SOURCE_OUTCOMES) sourceDeliveries.remove({ source, outcome });
-        for (const metric of [sourceKeysMissing, sourceRepeats, sourceLastDelivery, sourceExpected])
+        for (const outcome of SOURCE_OUTCOMES) sourceWebhooks.remove({ source, outcome });
+        for (const metric of [sourceKeysMissing, sourceRepeats, sourceLastWebhook, sourceExpected])
           metric.remove({ source });
       }
       for (const [source, { warnings, expectEveryMs }] of next) {
-        for (const outcome of SOURCE_OUTCOMES) sourceDeliveries.inc({ source, outcome }, 0);
+        for (const outcome of SOURCE_OUTCOMES) sourceWebhooks.inc({ source, outcome }, 0);
         for (const metric of [sourceKeysMissing, sourceRepeats]) metric.inc({ source }, 0);
-        if (!previous.has(source)) sourceLastDelivery.set({ source }, Date.now() / 1_000);
+        if (!previous.has(source)) sourceLastWebhook.set({ source }, Date.now() / 1_000);
         if (expectEveryMs === null) sourceExpected.remove({ source });
         else sourceExpected.set({ source }, expectEveryMs / 1_000);
         for (const warning of warnings) logger.warn({ source }, warning);
@@ -42,7 +42,7 @@ export function openSources(
 export const watchSources = (metrics: Metrics, logger: Logger): SourceWatch =>
   new SourceWatch({
     repeated: (source) => metrics.sourceRepeats.inc({ source }),
-    accepted: (source, atMs) => metrics.sourceLastDelivery.set({ source }, atMs / 1_000),
+    accepted: (source, atMs) => metrics.sourceLastWebhook.set({ source }, atMs / 1_000),
     warn: (source, problem) => logger.warn({ source }, problem),
     dateMs: () => Date.now(),
   });

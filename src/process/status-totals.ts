@@ -23,18 +23,18 @@ export async function saveTotals({ itemSaves }: Metrics): Promise<PerOutcome> {
 
 /** Webhooks of each source by outcome since the start. */
 export async function sourceTotals({
-  sourceDeliveries,
+  sourceWebhooks,
   sourceExpected,
-  sourceLastDelivery,
+  sourceLastWebhook,
 }: Metrics): Promise<SourceCounts[]> {
   const totals = new Map<string, SourceCounts>();
   const countsOf = (source: unknown): SourceCounts =>
     totals.get(String(source)) ?? { name: String(source), saved: 0, duplicate: 0, invalid: 0, failed: 0 };
-  for (const { labels, value } of (await sourceDeliveries.get()).values) {
+  for (const { labels, value } of (await sourceWebhooks.get()).values) {
     const counts = countsOf(labels.source);
     totals.set(counts.name, { ...counts, [String(labels.outcome)]: value });
   }
-  const last = (await sourceLastDelivery.get()).values;
+  const last = (await sourceLastWebhook.get()).values;
   for (const { labels, value } of (await sourceExpected.get()).values) {
     const counts = countsOf(labels.source);
     const lastAt = 1_000 * (last.find((one) => one.labels.source === labels.source)?.value ?? 0);

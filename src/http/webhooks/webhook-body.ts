@@ -5,7 +5,7 @@ import { listedIn } from '../../sources/webhook-events.ts';
 import type { Element } from '../../sources/elements.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import { MAX_BATCH_VALUES } from '../save/item-body.ts';
-import { MAX_DELIVERED_ITEMS } from '../limits/limits.ts';
+import { MAX_WEBHOOK_ITEMS } from '../limits/limits.ts';
 import { ProblemError } from '../response/problems.ts';
 
 /** The received bytes, and the decompressed ones. */
@@ -30,8 +30,7 @@ export function checkedElements(source: Source, { body, unpacked }: Webhook, max
   if ((body.json?.outline.values ?? 0) > MAX_BATCH_VALUES)
     throw tooLarge(`the body must have at most ${MAX_BATCH_VALUES} values`);
   const elements = listedIn(source, body);
-  if (elements.length > MAX_DELIVERED_ITEMS)
-    throw tooLarge(`a delivery must have at most ${MAX_DELIVERED_ITEMS} items`);
+  if (elements.length > MAX_WEBHOOK_ITEMS) throw tooLarge(`a delivery must have at most ${MAX_WEBHOOK_ITEMS} items`);
   if (isLarge && (elements.length === 0 || elements.some(({ bytes }) => bytes.length > maxItemBytes)))
     throw tooLarge(tooLargeItem);
   return elements;

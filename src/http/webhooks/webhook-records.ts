@@ -22,7 +22,7 @@ export function recordStored(
   }));
   const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
   const saved = stored.length - duplicates;
-  metrics.sourceDeliveries.inc({ source: source.name, outcome: saved === 0 ? 'duplicate' : 'saved' });
+  metrics.sourceWebhooks.inc({ source: source.name, outcome: saved === 0 ? 'duplicate' : 'saved' });
   sourceWatch.accepted(source, request, found);
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
@@ -37,7 +37,7 @@ const differsInQuery = (one: StoredOutcome): boolean =>
 /** For a webhook whose items were not all confirmed. */
 export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {
   request.saveLog ??= { outcome: 'failed', source: name };
-  metrics.sourceDeliveries.inc({ source: name, outcome: 'failed' });
+  metrics.sourceWebhooks.inc({ source: name, outcome: 'failed' });
 }
 
 /** For a webhook that ended before its items were saved. */
@@ -51,5 +51,5 @@ export function recordRejected(
   if (outcome === 'invalid') sourceWatch.rejected(name);
   request.saveLog = { outcome, source: name };
   metrics.itemSaves.inc({ outcome, mode: 'source' });
-  metrics.sourceDeliveries.inc({ source: name, outcome });
+  metrics.sourceWebhooks.inc({ source: name, outcome });
 }

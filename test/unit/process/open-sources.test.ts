@@ -31,8 +31,8 @@ test('series begin at 0 with their source, and end with it', async () => {
     'source_expected_interval_seconds{source="gone"}': 3_600,
     'source_last_delivery_timestamp_seconds{source="gone"}': expect.closeTo(Date.now() / 1_000, -4) as number,
   });
-  metrics.sourceDeliveries.inc({ source: 'kept', outcome: 'saved' });
-  metrics.sourceLastDelivery.set({ source: 'kept' }, 5);
+  metrics.sourceWebhooks.inc({ source: 'kept', outcome: 'saved' });
+  metrics.sourceLastWebhook.set({ source: 'kept' }, 5);
 
   write({ kept: { verify: 'none' } });
   await expect.poll(names).toEqual(['kept']);

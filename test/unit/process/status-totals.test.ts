@@ -16,10 +16,10 @@ test('every outcome of a save is in one of the totals, for all modes', async () 
 
 test('each source has its own totals, and its times in milliseconds', async () => {
   const metrics = newMetrics();
-  for (const source of ['shop', 'chat']) metrics.sourceDeliveries.inc({ source, outcome: 'saved' }, 2);
-  metrics.sourceDeliveries.inc({ source: 'shop', outcome: 'invalid' });
-  metrics.sourceLastDelivery.set({ source: 'shop' }, 5);
-  metrics.sourceLastDelivery.set({ source: 'chat' }, 7);
+  for (const source of ['shop', 'chat']) metrics.sourceWebhooks.inc({ source, outcome: 'saved' }, 2);
+  metrics.sourceWebhooks.inc({ source: 'shop', outcome: 'invalid' });
+  metrics.sourceLastWebhook.set({ source: 'shop' }, 5);
+  metrics.sourceLastWebhook.set({ source: 'chat' }, 7);
   metrics.sourceExpected.set({ source: 'chat' }, 60);
   expect(await sourceTotals(metrics)).toEqual([
     { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 },
