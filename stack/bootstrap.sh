@@ -76,7 +76,7 @@ provide_node() {
   else
     [ "$1" != --or-build ] || return 0
     false
-  fi || fail "Install Node 24 from https://nodejs.org, because this one is $version."
+  fi || fail "Install Node 24.12 or later from https://nodejs.org, because this one is $version."
   ln -sf ../.cache/node/bin/node node_modules/.bin/node
 }
 

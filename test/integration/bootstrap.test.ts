@@ -50,7 +50,7 @@ test('where Node is too old, micromamba installs one for our scripts', () => {
 test('says which Node to install if it cannot', () => {
   expect(bootstrap(['--packages'], { ...OLD, micromamba: 'exit 1' })).toMatchObject({
     status: 1,
-    lastLine: 'Install Node 24 from https://nodejs.org, because this one is 20.19.0.',
+    lastLine: 'Install Node 24.12 or later from https://nodejs.org, because this one is 20.19.0.',
   });
 });
 
