@@ -32,6 +32,13 @@ export function commandsOf(page: string, heading: string, block = 0): string {
   return commands;
 }
 
+/** Docker 20.10 sometimes cannot remove an empty network (moby issue 42119). An operator goes on, as the runbook says. */
+const despiteStuckNetworks = (commands: string): string =>
+  commands.replaceAll(
+    /^docker compose down(?=$| &&)/gm,
+    (down) => `{ said=$(${down} 2>&1) || { echo "$said"; echo "$said" | grep -q 'has active endpoints'; }; }`,
+  );
+
 /**
  * Clones this checkout with its uncommitted changes. `commit` is where the clone stands; `git pull` brings the rest. Its
  * containers and volumes are removed at the end.
@@ -67,7 +74,7 @@ export async function operatorsClone(settings: Readonly<Record<string, string>>,
     new Promise<{ isSuccess: boolean; output: string }>((resolve) => {
       const child = execFile(
         'sh',
-        ['-ec', `exec 2>&1\n${commands}`],
+        ['-ec', `exec 2>&1\n${despiteStuckNetworks(commands)}`],
         { cwd: dir, maxBuffer: 2 ** 26 },
         (error, output) => resolve({ isSuccess: error === null, output }),
       );
