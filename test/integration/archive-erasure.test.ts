@@ -165,10 +165,22 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   const text = await textOfFiles(place.files);
   expect(texts.filter((one) => text.includes(one))).toEqual(texts.slice(21));
   expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 30 });
+  // Its content no longer counts, so erasing it must not lower that number.
+  await store.erasure.erase(positions[10]!);
+  expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 20 });
   expect(await finalVerdicts(store, [command('aged 0.'), command('aged 20.')])).toMatchObject([
     { kind: 'duplicate', item: null },
     { kind: 'duplicate', item: null },
   ]);
+});
+
+test('when a content expires in Redis, the older ones in the archive have expired, too', async () => {
+  const { store, trimAll } = await opened();
+  for (let n = 0; n < 12; n++) await saveAged(redis, store.keyspace, `older ${n}`, 3 * DAY_MS);
+  await trimAll();
+  for (let n = 0; n < 12; n++) await saveAged(redis, store.keyspace, `old ${n}`, 2 * DAY_MS);
+  await expire(redis, store.keyspace, DAY_MS);
+  expect(await store.items.counts()).toMatchObject({ stored: 0, expired: 24 });
 });
 
 test('after a content has expired, an event of another source with the same body is still saved', async () => {

@@ -18,6 +18,7 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
+import { subscribe } from '../support/delivery-examples.ts';
 import { command, confirmed, redisAtMaster, saved, type TestStore, useFormat5 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
@@ -150,6 +151,13 @@ test('without the files, reads fail and saves go on', async () => {
     renameSync(`${place.files.place}-away`, place.files.place);
   }
   expect(await listAll(store)).toHaveLength(21);
+});
+
+test('a subscription that begins among trimmed items knows how many are unread', async () => {
+  const { store, positions, trimAll } = await opened();
+  await trimAll();
+  const { state } = await subscribe(store, { from: positions[30]! });
+  expect(await state()).toMatchObject({ unread: positions.length - 30 });
 });
 
 test('a hole in the catalog is an error, not an absent item', async () => {

@@ -1,7 +1,7 @@
 // Subscriptions on logs and queues in the shape that earlier releases gave them.
 import { describe, expect, test } from 'vitest';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
-import { DONE, idsOf, LATER, ofType, ORDERED, subscribe } from '../support/delivery-examples.ts';
+import { DONE, idsOf, LATER, ofType, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
 
 describe('what earlier versions have left', () => {
@@ -17,6 +17,54 @@ describe('what earlier versions have left', () => {
     expect(await take()).toEqual([]);
     await settle(first, DONE);
     expect(idsOf(await take())).toEqual(['1000-0-2']);
+  });
+
+  test('does not hand out a parked item because an item with an earlier id has overtaken it', async () => {
+    const store = await openRedisStore();
+    const saveAt = (partition: number, at: string) =>
+      store.redis.xadd(itemsKey(store.keyspace, partition), at, 'c', '{"order":1}', 'm', 'j anonymous token');
+    const { name, take, settle } = await subscribe(store, ORDERED);
+    await saveAt(3, '2000-0');
+    await settle(await take(), PARK);
+    await saveAt(2, '1000-0');
+    await take();
+    expect(await store.deliveries.drop(name, positionAt('1000-0-2'))).toBe('dropped');
+    expect(await take()).toEqual([]);
+  });
+
+  test('puts an item behind those of its long number that 0.3.0 has queued under a rounded one', async () => {
+    const store = await openRedisStore(1);
+    const saveAt = (at: string, order: string) =>
+      store.redis.xadd(itemsKey(store.keyspace, 0), at, 'c', `{"order":${order}}`, 'm', 'j anonymous token');
+    const { take, settle } = await subscribe(store, ORDERED);
+    // Its key is the one that 0.3.0 gave to both.
+    await saveAt('1000-0', '9007199254740992');
+    const first = await take();
+    await saveAt('2000-0', '9007199254740993');
+    expect(await take()).toEqual([]);
+    await settle(first, DONE);
+    expect(idsOf(await take())).toEqual(['2000-0-0']);
+  });
+
+  test('forgets how items had ended, after 0.3.0 has used seek', async () => {
+    const store = await openRedisStore(1);
+    const ids = await store.save([{ n: 1 }]);
+    const { name, take, settle, outcomes } = await subscribe(store);
+    await settle(await take(), PARK);
+    await store.deliveries.dropParked(name, 'all');
+    await store.redis.hset(keysOfSubscription(store.keyspace, 0, name).state, { pos: '0-0', passed: 0, replay: 1 });
+    await settle(await (await subscribe({ deliveries: await store.instance() })).take(), DONE);
+    expect(await outcomes(ids)).toEqual(['done']);
+  });
+
+  test('begins after the last item of a log that has no clock, also if that item has expired', async () => {
+    const store = await openRedisStore(1);
+    await store.redis.xadd(itemsKey(store.keyspace, 0), '1000-0', 'c', '{}', 'm', 'j anonymous token');
+    const first = await subscribe(store, { from: 'now' });
+    expect(await first.take()).toEqual([]);
+    await store.expireAll();
+    const second = await subscribe(store, { name: 'second', from: 'now' });
+    expect(await second.outcomes(['1000-0-0'])).toEqual(['skipped']);
   });
 
   test('is filtered when its turn comes, is found, and has no outcome that nobody knows', async () => {

@@ -376,6 +376,17 @@ export function transitionExamples(open: OpenExampleStore): void {
       expect(await outcomes(ids)).toEqual(['done', 'skipped', 'skipped']);
     });
 
+    test('is skipped by a step forward when it is ready, unless a worker has had it', async () => {
+      const orders = [1, 1, 2].map((order, n) => ({ order, n }));
+      const { ids, name, deliveries, take, settle, outcomes } = await start(orders, ORDERED);
+      const [first, other] = await take();
+      await settle([first], DONE);
+      await settle([other], { verdict: 'release' });
+      await deliveries.seek(name, 'now');
+      expect(idsOf(await take())).toEqual([ids[2]]);
+      expect(await outcomes([ids[1]])).toEqual(['skipped']);
+    });
+
     test('stays after a step back to a later item', async () => {
       const { ids, name, deliveries, take, settle } = await queue();
       const first = await take();

@@ -79,6 +79,96 @@ export function ruleExamples(open: OpenExampleStore): void {
     });
   });
 
+  describe('an operator', () => {
+    test('resends an item whose lease has ended as a failed one, and a ready one as it is', async () => {
+      const { ids, take, settle, resend, history } = await start(numbered(2));
+      const [, untouched] = await take(ENDED);
+      await settle([untouched], { verdict: 'release' });
+      for (const id of ids) expect(await resend(id)).toBe('resent');
+      expect(await history(ids[0])).toMatchObject({ attempts: [{ outcome: 'no response' }] });
+      expect(await take()).toMatchObject([{ isRetry: true }, { isRetry: false }]);
+    });
+
+    test('resends only unfinished items of a group', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(4));
+      const [waiting, parked, done] = await take();
+      await settle([waiting], LATER);
+      await settle([parked], PARK);
+      await settle([done], DONE);
+      expect(await deliveries.resendUnfinished(name, ids.map(positionAt))).toEqual(ids.slice(0, 2).map(positionAt));
+      expect(idsOf(await take())).toEqual(ids.slice(0, 2));
+    });
+
+    test('parks waiting items with the attempts that they have had', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(3, { order: 1 }), ORDERED, 2);
+      const park = (id: string | undefined) => deliveries.park({ name, whenParked: 'continue' }, positionAt(id));
+      await settle(await take(), LATER);
+      expect([await park(ids[0]), await park(ids[1])]).toEqual(['parked', 'parked']);
+      expect((await deliveries.parked(name, null, 10)).items).toMatchObject([{ attempts: 1 }, { attempts: 0 }]);
+    });
+
+    test('cannot park beyond the limit', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(2), {}, 1);
+      const [parked, failed] = await take();
+      await settle([parked], PARK);
+      await settle([failed], LATER);
+      expect(await deliveries.park({ name }, positionAt(ids[1]))).toBe('too-many-parked');
+    });
+
+    test('can repeat a drop, and drops no item that is done, leased or unread', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(4));
+      const [failed, done] = await take({ max: 3 });
+      await settle([failed], LATER);
+      await settle([done], DONE);
+      const outcomes = [];
+      for (const id of [ids[0], ...ids]) outcomes.push(await deliveries.drop(name, positionAt(id)));
+      expect(outcomes).toEqual(['dropped', 'dropped', 'finished', 'leased', 'unread']);
+    });
+
+    test('removes a subscription, and nothing that comes late brings it back', async () => {
+      const { ids, name, deliveries, take, settle, state } = await start(numbered(1));
+      const taken = await take();
+      await deliveries.remove(name);
+      expect(await settle(taken, LATER)).toEqual(['settled']);
+      await deliveries.seek(name, 'beginning');
+      await deliveries.resendUnfinished(name, ids.map(positionAt));
+      await deliveries.park({ name }, positionAt(ids[0]));
+      await deliveries.drop(name, positionAt(ids[0]));
+      expect([await state(), await deliveries.spaces()]).toEqual([null, new Map()]);
+    });
+  });
+
+  describe('a late report', () => {
+    test('neither extends nor releases an item that has failed', async () => {
+      const { take, settle, resend, ids } = await start(numbered(1));
+      const taken = await take();
+      await settle(taken, LATER);
+      expect(await settle(taken, { verdict: 'extend', leaseMs: 0 })).toEqual(['taken-over']);
+      await settle(taken, { verdict: 'release' });
+      expect(await take()).toEqual([]);
+      await resend(ids[0]);
+      expect(await take()).toMatchObject([{ attemptNumber: 2 }]);
+    });
+
+    test('does not finish an item that was replayed before the last seek', async () => {
+      const { ids, name, deliveries, take, settle, state } = await start(numbered(2));
+      const [late] = await take();
+      await deliveries.seek(name, 'beginning');
+      await take();
+      await deliveries.seek(name, positionAt(ids[1]));
+      expect(await settle([late], DONE)).toEqual(['taken-over']);
+      expect(await state()).toMatchObject({ leased: 1, done: 0 });
+    });
+
+    test('extends the lease of an erased item, whose key stays taken', async () => {
+      const { ids, erase, take, settle } = await start(numbered(2, { order: 1 }), ORDERED);
+      const taken = await take();
+      await erase(ids[0]!);
+      await settle(taken, { verdict: 'extend', leaseMs: LATER.afterMs });
+      expect(await take()).toEqual([]);
+    });
+  });
+
   describe('items that fail', () => {
     test('take turns with fresh ones, in one pull and from pull to pull', async () => {
       const { take } = await failingAndFresh();
@@ -104,6 +194,17 @@ export function ruleExamples(open: OpenExampleStore): void {
       await settle(first, DONE);
     });
 
+    test('are on trial only in a pull that has no other item', async () => {
+      const { save, take } = await start(numbered(1));
+      await take(ENDED);
+      await take(ENDED);
+      await save(numbered(2, { fresh: true }));
+      const pulls = [await take(), await take()];
+      expect(pulls.map((taken) => taken.map(({ isRetry }) => isRetry)).toSorted((a, b) => a.length - b.length)).toEqual(
+        [[true], [false, false]],
+      );
+    });
+
     test('may be parked after a silence of their own', async () => {
       const { take } = await start(numbered(2));
       for (let n = 0; n < 2; n++) await take(ENDED);
@@ -124,6 +225,11 @@ export function ruleExamples(open: OpenExampleStore): void {
       const waiting = take({ limits, waitMs: LATER.afterMs });
       await settle(taken.slice(0, 1), DONE);
       expect(await waiting).toHaveLength(1);
+    });
+
+    test('of leases also holds beside a generous rate', async () => {
+      const { take } = await start(numbered(10));
+      expect(await take({ limits: { leased: 3, perSecond: 1_000 } })).toHaveLength(3);
     });
 
     test('of time pauses all workers, and a shorter one does not end it', async () => {

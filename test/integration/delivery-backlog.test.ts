@@ -1,0 +1,82 @@
+// Work on more items than one step of the script takes is continued to its end.
+import { expect, test } from 'vitest';
+import { keysOfSubscription, repeatsKey } from '../../src/redis/data/keys.ts';
+import { DONE, idsOf, LATER, numbered, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
+import { openRedisStore } from '../support/redis-deliveries.ts';
+
+const COUNT = 250;
+
+/** One partition, and the items that a worker could take. */
+async function backlog(contents = numbered(COUNT), more = {}) {
+  const store = await openRedisStore(1);
+  const subscription = await subscribe(store, more);
+  const ids = await store.save(contents);
+  const takeAll = async () => {
+    const taken = [];
+    for (let some; (some = await subscription.take()).length > 0;) taken.push(...some);
+    return taken;
+  };
+  return { ...store, ...subscription, ids, takeAll, taken: await takeAll() };
+}
+
+test('all parked items are listed, retried and dropped', async () => {
+  const { name, deliveries, ids, taken, takeAll, settle, state } = await backlog();
+  await settle(taken, PARK);
+  const newest = await deliveries.newestIn(name, 'parked', 0, null, 1_000);
+  expect(newest.map(({ position }) => position)).toEqual(ids.toReversed().map(positionAt));
+  expect(await deliveries.retryParked(name, 'all')).toBe(COUNT);
+  await settle(await takeAll(), PARK);
+  expect(await deliveries.dropParked(name, 'all')).toBe(COUNT);
+  expect(await state()).toMatchObject({ parked: 0, waiting: 0 });
+});
+
+test('all failing items are listed and made due', async () => {
+  const { name, deliveries, taken, takeAll, settle } = await backlog(numbered(1_500));
+  await settle(taken, LATER);
+  expect(await deliveries.newestIn(name, 'failing', 0, null, 2_000)).toHaveLength(1_500);
+  expect(await deliveries.resendWaiting(name)).toBe(1_500);
+  expect(await takeAll()).toHaveLength(1_500);
+});
+
+test.each([
+  ['waiting', LATER, false],
+  ['parked', PARK, false],
+  ['dropped', PARK, true],
+])('after a seek back, all %s items are new again', async (_, result, drops) => {
+  const { name, deliveries, ids, taken, takeAll, settle, state, outcomes } = await backlog();
+  await settle(taken, result);
+  if (drops) await deliveries.dropParked(name, 'all');
+  await deliveries.seek(name, 'beginning');
+  expect(await state()).toMatchObject({ unread: COUNT, waiting: 0, parked: 0 });
+  const again = await takeAll();
+  expect(idsOf(again)).toEqual(ids);
+  await settle(again, DONE);
+  expect(new Set(await outcomes(ids))).toEqual(new Set(['done']));
+});
+
+test('a pull finishes the seek of an instance that has died, before it hands out anything', async () => {
+  const { redis, keyspace, name, ids, taken, takeAll, settle } = await backlog(numbered(1_500));
+  await settle(taken, LATER);
+  const begun = { pos: '0-0', passed: 0, replay: 1, own: '1 0-0', sought: '0-0', seeking: 'back', sweep: 'queues -' };
+  await redis.hset(keysOfSubscription(keyspace, 0, name).state, begun);
+  const again = await takeAll();
+  expect(again.map(({ item, attemptNumber }) => [item.id, attemptNumber])).toEqual(ids.map((id) => [id, 1]));
+  await settle(again, LATER);
+  expect(await redis.hget(keysOfSubscription(keyspace, 0, name).state, 'seeking')).toBeNull();
+});
+
+test('without its order key, a long queue is ready at once, and before newer items', async () => {
+  const { ids, save, take, change } = await backlog(numbered(COUNT, { order: 1 }), ORDERED);
+  await save([{ n: 'newer' }]);
+  change({ orderKey: undefined });
+  expect(idsOf(await take({ max: COUNT - 1 }))).toEqual(ids.slice(1));
+});
+
+test('all repeats of an item are found among those of others', async () => {
+  const { redis, keyspace, deliveries, ids } = await backlog(numbered(2));
+  const notes = redis.pipeline();
+  for (let n = 0; n < 1_200; n++)
+    notes.xadd(repeatsKey(keyspace, 0), '*', 'i', ids[n % 2]!.replace(/-0$/, ''), 'n', 1, 'd', 0);
+  await notes.exec();
+  expect(await deliveries.repeatsOf(positionAt(ids[0]))).toHaveLength(600);
+});

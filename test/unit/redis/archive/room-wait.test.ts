@@ -1,0 +1,28 @@
+// When a new item waits for the archiver to make room in a full Redis.
+import { expect, test } from 'vitest';
+import type { SaveStore } from '../../../../src/items/ports.ts';
+import { RoomWait } from '../../../../src/redis/archive/room-wait.ts';
+import { countsKey } from '../../../../src/redis/data/keys.ts';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { command, singleShard } from '../../../support/open-store.ts';
+
+const KEYSPACE = { prefix: '', partitions: 3, buckets: 8 };
+const NOW_MS = 1_000_000;
+
+test.each([
+  ['has just freed some, in any partition', async () => NOW_MS - 9_000, 'making_room'],
+  ['has freed none for ten seconds', async () => NOW_MS - 10_000, 'full'],
+  ['has freed some by a clock that was far ahead', async () => NOW_MS + 60_000, 'full'],
+  ['has never freed any', async () => null, 'full'],
+  ['cannot be asked for', () => Promise.reject(new Error('Connection is closed.')), 'full'],
+])('with an archiver that %s', async (_, relievedAt, kind) => {
+  const commands = {
+    time: async () => [NOW_MS / 1_000, 0],
+    hget: async (key: string) => (key === countsKey(KEYSPACE, 2) ? relievedAt() : null),
+  };
+  const saves = { commit: async () => [{ kind: 'duplicate' }, { kind: 'full' }] } as unknown as SaveStore;
+  const store = new RoomWait(saves, singleShard({ commands } as unknown as Shard, KEYSPACE));
+  const [known, waiting] = await store.commit([command('known'), command('new')]);
+  expect(known).toEqual({ kind: 'duplicate' });
+  expect(await (waiting as { later?: unknown }).later).toEqual({ kind });
+});
