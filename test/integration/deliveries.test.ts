@@ -3,12 +3,14 @@
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import { ServiceFailure } from '../../src/items/errors.ts';
-import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
+import { itemsKey, keysOfSubscription, partitionLockKey, subscriptionsKey } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import {
+  AT_ONCE,
   DONE,
   ENDED,
   idsOf,
+  LATER,
   numbered,
   ofType,
   ORDERED,
@@ -223,6 +225,91 @@ describe('outcomes', () => {
     }
     expect(await outcomes(ids)).toEqual([null, 'done', 'dropped', 'dropped']);
   });
+});
+
+test.each([
+  ['holds up only its own items', {}, ['3000-0-1']],
+  ['lets nothing overtake its items, with an order key', ORDERED, []],
+])('a partition at its limit %s', async (_, more, expected) => {
+  const { redis, keyspace, instance } = await openRedisStore();
+  const saveAt = (partition: number, at: string, order: number) =>
+    redis.xadd(itemsKey(keyspace, partition), at, 'c', `{"order":${order}}`, 'm', 'j anonymous token');
+  const { take, settle } = await subscribe({ deliveries: await instance({ maxWaiting: 1 }) }, more);
+  await saveAt(0, '1000-0', 1);
+  await settle(await take(), LATER);
+  await saveAt(0, '2000-0', 2);
+  await saveAt(1, '3000-0', 2);
+  expect(idsOf([...(await take()), ...(await take())])).toEqual(expected);
+});
+
+test('in a cluster, nothing is handed out of a partition that is being moved', async () => {
+  const store = await openRedisStore();
+  const shards = { ...onlyShard(store.redis, store.keyspace), isCluster: true };
+  const { take } = await subscribe({ deliveries: await store.instance({ shards }) });
+  const ids = await store.save(numbered(40));
+  await store.redis.set(partitionLockKey(store.keyspace, 1), 'moving');
+  expect(idsOf(await take())).toEqual(ids.filter((id) => !id.endsWith('-1')));
+});
+
+test('the retry that has been due for longest comes first', async () => {
+  const store = await openRedisStore(1);
+  const ids = await store.save(numbered(2));
+  const { take, settle, resend } = await subscribe(store);
+  const [, failed] = await take(ENDED);
+  await settle([failed], LATER);
+  await resend(ids[1]);
+  expect(idsOf(await take({ max: 1 }))).toEqual([ids[1]]);
+});
+
+test('an item is failing if it has failed, was put off, or its lease has ended', async () => {
+  const store = await openRedisStore(1);
+  const ids = await store.save(numbered(7));
+  const { name, take, settle, resend, state } = await subscribe(store);
+  const [failed, putOff, released, resent, , again] = await take({ max: 6 });
+  await settle([again], AT_ONCE);
+  await take({ max: 1 });
+  await take(ENDED);
+  await settle([failed], LATER);
+  await settle([putOff], { verdict: 'release', afterMs: LATER.afterMs });
+  await settle([released], { verdict: 'release' });
+  await settle([resent], DONE);
+  await resend(ids[3]);
+  const failure = { reason: LATER.reason };
+  expect(await store.deliveries.newestIn(name, 'failing', 0, null, 10)).toMatchObject([
+    { position: positionAt(ids[6]), failure: null },
+    { position: positionAt(ids[5]), failure },
+    { position: positionAt(ids[1]), failure: null },
+    { position: positionAt(ids[0]), failure },
+  ]);
+  expect(await state()).toMatchObject({ oldestUnfinishedMs: positionAt(ids[0]).ms });
+});
+
+test('items that expired before a subscription began count as expired only if it wanted them', async () => {
+  const store = await openRedisStore(1);
+  const ids = await store.save(numbered(1));
+  await store.expireAll();
+  expect(await (await subscribe(store)).outcomes(ids)).toEqual(['expired']);
+  expect(await (await subscribe(store, { name: 'late', from: 'now' })).outcomes(ids)).toEqual(['skipped']);
+});
+
+test('a removed subscription leaves no key', async () => {
+  const store = await openRedisStore(1);
+  await store.save(numbered(2, { order: 1 }));
+  const { name, take, settle } = await subscribe(store, ORDERED);
+  await settle(await take(), PARK);
+  await store.deliveries.remove(name);
+  const keys = Object.values(keysOfSubscription(store.keyspace, 0, name));
+  expect(await store.redis.exists(...keys, subscriptionsKey(store.keyspace, 0))).toBe(0);
+});
+
+test('an item fails since its first failure, however it fails later', async () => {
+  const { take, settle } = (await twoInstances(numbered(1))).here;
+  await settle(await take(), AT_ONCE);
+  const [{ failingSinceMs } = {}] = await take(ENDED);
+  await expect.poll(() => Date.now()).toBeGreaterThan(failingSinceMs! + 1);
+  await take(ENDED);
+  await settle(await take(), AT_ONCE);
+  expect(await take()).toMatchObject([{ attemptNumber: 5, failingSinceMs }]);
 });
 
 test('an id that is not erased lowers no count', async () => {

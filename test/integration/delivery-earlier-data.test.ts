@@ -1,7 +1,17 @@
 // Subscriptions on logs and queues in the shape that earlier releases gave them.
 import { describe, expect, test } from 'vitest';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
-import { DONE, idsOf, LATER, ofType, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
+import {
+  DONE,
+  idsOf,
+  LATER,
+  numbered,
+  ofType,
+  ORDERED,
+  PARK,
+  positionAt,
+  subscribe,
+} from '../support/delivery-examples.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
 
 describe('what earlier versions have left', () => {
@@ -46,6 +56,37 @@ describe('what earlier versions have left', () => {
     expect(idsOf(await take())).toEqual(['2000-0-0']);
   });
 
+  test('keeps two long numbers apart that 0.3.0 would have rounded to the same one', async () => {
+    const { redis, keyspace, deliveries } = await openRedisStore(1);
+    const { take } = await subscribe({ deliveries }, ORDERED);
+    for (const order of ['9007199254740995', '9007199254740997'])
+      await redis.xadd(itemsKey(keyspace, 0), '*', 'c', `{"order":${order}}`, 'm', 'j anonymous token');
+    expect(await take()).toHaveLength(2);
+  });
+
+  test('does not call an item done that 0.3.0 has passed or dropped beside this version', async () => {
+    const store = await openRedisStore(1);
+    const ids = await store.save(numbered(3));
+    const { name, take, settle, outcomes } = await subscribe(store);
+    await settle(await take({ max: 1 }), DONE);
+    await settle(await take({ max: 1 }), PARK);
+    const keys = keysOfSubscription(store.keyspace, 0, name);
+    await store.redis.del(keys.parked, keys.tried);
+    await store.redis.hset(keys.state, { pos: ids[2]!.replace(/-0$/, ''), passed: 3 });
+    expect(await outcomes(ids)).toEqual(['done', null, null]);
+  });
+
+  test('starts afresh where 0.3.0 has removed a subscription, and left the keys that it does not know', async () => {
+    const store = await openRedisStore(1);
+    const ids = await store.save(numbered(1));
+    const { name, take, settle, outcomes } = await subscribe(store);
+    await settle(await take(), PARK);
+    await store.deliveries.dropParked(name, 'all');
+    await store.redis.del(keysOfSubscription(store.keyspace, 0, name).state);
+    await settle(await (await subscribe({ deliveries: await store.instance() })).take(), DONE);
+    expect(await outcomes(ids)).toEqual(['done']);
+  });
+
   test('forgets how items had ended, after 0.3.0 has used seek', async () => {
     const store = await openRedisStore(1);
     const ids = await store.save([{ n: 1 }]);
@@ -80,6 +121,8 @@ describe('what earlier versions have left', () => {
     await redis.del(keys.keys, keys.marks);
     await redis.hdel(keys.state, 'own', 'filter');
     const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
+    expect(await state()).toMatchObject({ hasFormerDone: true });
+    expect(await updated.take()).toEqual([]);
     expect(await state()).toMatchObject({ hasFormerDone: true });
     expect(await history(ids[4])).toMatchObject({ state: 'waiting' });
     await erase(ids[1]!);

@@ -82,6 +82,36 @@ describe('in a Sentinel set', async () => {
     expect(await textOf(store)).not.toContain('long ago');
   });
 
+  test('a note that was dropped is known to all instances, and only older items may lack one', async () => {
+    await using store = await openTestStore({
+      keyspace: { prefix: `test-${crypto.randomUUID()}:`, partitions: 1, buckets: 8 },
+    });
+    const old = await saveAged(redis, store.keyspace, 'old', 60_000);
+    const recent = await saveAged(redis, store.keyspace, 'recent', 0);
+    store.evidence.markLost(old);
+    expect(await store.evidence.notesOf(old)).toMatchObject({ mayLackSome: true });
+    await store.evidence.addNotes([noteFor(recent, 'about the recent')]);
+    const { evidence } = await openTestStore({ keyspace: store.keyspace });
+    expect(await evidence.notesOf(old)).toMatchObject({ mayLackSome: true });
+    expect(await evidence.notesOf(recent)).toMatchObject({ mayLackSome: false });
+  });
+
+  test('an erasure removes the notes of its item from each pool, and no others', async () => {
+    await using store = await openTestStore({
+      keyspace: { prefix: `test-${crypto.randomUUID()}:`, partitions: 1, buckets: 8 },
+    });
+    const [erased, kept] = (await saved(store, ...webhooks(0, 2))) as [ItemPosition, ItemPosition];
+    const late = [noteFor(erased, 'about the erased'), noteFor(erased, 'about the erased', 'delivered')];
+    await store.evidence.addNotes([...late, noteFor(kept, 'first')]);
+    await store.erasure.erase(erased);
+    await store.evidence.addNotes([...late, noteFor(kept, 'second')]);
+    expect(await textOf(store)).not.toContain('about the erased');
+    expect(await store.evidence.notesOf(kept)).toMatchObject({
+      notes: [{ answer: 'first' }, { answer: 'second' }],
+      mayLackSome: false,
+    });
+  });
+
   test('an item that fails for ever keeps its last notes, and says that others are missing', async () => {
     await using store = await openTestStore();
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];

@@ -125,6 +125,7 @@ export function transitionExamples(open: OpenExampleStore): void {
       const { ids, save, expireAll, take, state, outcomes } = await start(numbered(2));
       await expireAll();
       expect(await outcomes(ids)).toEqual(['expired', 'expired']);
+      expect(await state()).toMatchObject({ unread: 0, missed: 2 });
       const later = await save([{ n: 'later' }]);
       expect(idsOf(await take())).toEqual(later);
       expect(await state()).toMatchObject({ unread: 0, missed: 2, done: 0 });

@@ -107,6 +107,32 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect((await deliveries.parked(name, null, 10)).items).toMatchObject([{ attempts: 1 }, { attempts: 0 }]);
     });
 
+    test('parks an item whose lease has ended, and that attempt stays in its history', async () => {
+      const { ids, name, deliveries, take, settle, history } = await start(numbered(2));
+      const [, failed] = await take(ENDED);
+      await settle([failed], LATER);
+      for (const id of ids) await deliveries.park({ name }, positionAt(id));
+      expect(await history(ids[0])).toMatchObject({ state: 'parked', attempts: [{ outcome: 'no response' }] });
+      expect(await history(ids[1])).toMatchObject({ state: 'parked', attempts: [{ outcome: LATER.reason }] });
+    });
+
+    test('drops an item that was done and sent again', async () => {
+      const { ids, name, deliveries, take, settle, resend, outcomes } = await start(numbered(1));
+      await settle(await take(), DONE);
+      await resend(ids[0]);
+      await deliveries.drop(name, positionAt(ids[0]));
+      expect([await outcomes(ids), await take()]).toEqual([['dropped'], []]);
+    });
+
+    test('skips items after some that are done, and erases one without changing what is unread', async () => {
+      const { ids, name, deliveries, erase, take, settle, state, outcomes } = await start(numbered(4));
+      await settle(await take({ max: 2 }), DONE);
+      await erase(ids[0]!);
+      expect(await state()).toMatchObject({ unread: 2 });
+      await deliveries.seek(name, 'now');
+      expect(await outcomes(ids.slice(1))).toEqual(['done', 'skipped', 'skipped']);
+    });
+
     test('cannot park beyond the limit', async () => {
       const { ids, name, deliveries, take, settle } = await start(numbered(2), {}, 1);
       const [parked, failed] = await take();
@@ -174,6 +200,43 @@ export function ruleExamples(open: OpenExampleStore): void {
       const { take } = await failingAndFresh();
       expect((await take({ max: 4 })).map(({ isRetry }) => isRetry)).toEqual([true, true, false, false]);
       for (const isRetry of [true, false, true, false]) expect(await take({ max: 1 })).toMatchObject([{ isRetry }]);
+    });
+
+    test('keep each attempt, and a success is no failure', async () => {
+      const { ids, name, deliveries, take, settle, state, history } = await start(numbered(1));
+      await settle(await take(), PARK);
+      await deliveries.retryParked(name, 'all');
+      await settle(await take(), DONE);
+      expect(await history(ids[0])).toMatchObject({ attempts: [{ outcome: PARK.reason }, { outcome: 'done' }] });
+      expect(await state()).toMatchObject({ lastFailure: { reason: PARK.reason } });
+    });
+
+    test('stay retries when a worker gives them back', async () => {
+      const { take, settle } = await start(numbered(2));
+      const [failed, putOff] = await take();
+      await settle([failed], AT_ONCE);
+      await settle([putOff], { verdict: 'release', afterMs: 0 });
+      await settle(await take(), { verdict: 'release' });
+      expect(await take()).toMatchObject([{ isRetry: true }, { isRetry: true }]);
+    });
+
+    test('come together again after a worker has reported a failure, and may then be parked', async () => {
+      const { take, settle } = await start(numbered(2));
+      await take(ENDED);
+      await settle(await take(), AT_ONCE);
+      expect(await take(ENDED)).toMatchObject([{ mayBeParked: true }, { mayBeParked: true }]);
+      expect(await take()).toHaveLength(2);
+    });
+
+    test('have no company on trial, and those that wait for theirs lose no attempt', async () => {
+      const { ids, save, take, history } = await start(numbered(2));
+      await take(ENDED);
+      await take(ENDED);
+      const fresh = await save(numbered(2, { isFresh: true }));
+      await take({ max: 1, maxRetries: 0 });
+      expect(await take()).toMatchObject([{ isRetry: true }]);
+      expect(idsOf([...(await take()), ...(await take())])).toEqual(fresh.slice(1));
+      for (const id of ids) expect((await history(id))?.attempts).toHaveLength(2);
     });
 
     test('are left out on request', async () => {

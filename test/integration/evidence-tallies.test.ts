@@ -1,0 +1,70 @@
+// Counts over time and rejected webhooks in Redis, which have a fixed size.
+import { expect, test } from 'vitest';
+import { MAX_AGE_MS, type Rejection } from '../../src/evidence/store.ts';
+import { openTestStore } from '../support/open-store.ts';
+
+const MINUTE_MS = 60_000;
+const SHOP = { kind: 'source', name: 'shop' } as const;
+/** The beginning of a step of each range. */
+const START_MS = Math.floor(Date.now() / 7_200_000) * 7_200_000;
+
+async function opened() {
+  const { evidence } = await openTestStore();
+  return {
+    evidence,
+    count: (minute: number, counts: number[], isEvent = true) =>
+      evidence.addTallies({
+        atMs: START_MS + minute * MINUTE_MS,
+        counts: [{ series: SHOP, counts, isEvent }],
+        rejections: [],
+      }),
+    /** The steps that have counts, by their minute. */
+    countsAt: async (minute: number, range: 'hour' | 'day') => {
+      const { points } = await evidence.read(SHOP, range, START_MS + minute * MINUTE_MS);
+      const counted = points.filter(({ counts }) => counts.length > 0);
+      return Object.fromEntries(counted.map(({ atMs, counts }) => [(atMs - START_MS) / MINUTE_MS, counts]));
+    },
+    reject: (atMs: number, reason: string) =>
+      evidence.addTallies({
+        atMs,
+        counts: [],
+        rejections: [{ source: 'shop', rejection: { atMs, reason } as Rejection }],
+      }),
+  };
+}
+
+test('counts add up in the step of each range, and only an event is the last one', async () => {
+  const { evidence, count, countsAt } = await opened();
+  await count(0, [1, 2, 0]);
+  await count(0.5, [10, 0, 0]);
+  await count(1, [0, 0, 5], false);
+  expect(await countsAt(1, 'hour')).toEqual({ 0: [11, 2, 0], 1: [0, 0, 5] });
+  expect(await countsAt(1, 'day')).toEqual({ 0: [11, 2, 5] });
+  expect(await evidence.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS + MINUTE_MS / 2 });
+  expect(await evidence.read({ ...SHOP, kind: 'subscription' }, 'hour', START_MS)).toMatchObject({ lastEventMs: null });
+});
+
+test('the counts of an hour ago are neither shown nor added to those of now', async () => {
+  const { count, countsAt } = await opened();
+  await count(0, [7, 0, 0]);
+  expect(await countsAt(59, 'hour')).toEqual({ 0: [7, 0, 0] });
+  expect(await countsAt(60, 'hour')).toEqual({});
+  await count(60, [1, 0, 0]);
+  expect(await countsAt(60, 'hour')).toEqual({ 60: [1, 0, 0] });
+});
+
+test('a flood of rejections pushes out its own oldest ones, and not those with another reason', async () => {
+  const { evidence, reject } = await opened();
+  await reject(START_MS, 'too-large');
+  for (let n = 1; n <= 25; n++) await reject(START_MS + n, 'signature');
+  const kept = (await evidence.rejectionsOf('shop')).map(({ atMs }) => atMs - START_MS);
+  expect(kept).toEqual([...Array.from({ length: 19 }, (_, i) => 25 - i), 0]);
+  expect(await evidence.rejectionsOf('other')).toEqual([]);
+});
+
+test('a rejection leaves when it is 30 days older than a new one', async () => {
+  const { evidence, reject } = await opened();
+  await reject(START_MS, 'old');
+  await reject(START_MS + MAX_AGE_MS, 'new');
+  expect(await evidence.rejectionsOf('shop')).toMatchObject([{ reason: 'new' }]);
+});
