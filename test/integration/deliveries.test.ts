@@ -298,6 +298,7 @@ test('a removed subscription leaves no key', async () => {
   const { name, take, settle } = await subscribe(store, ORDERED);
   await settle(await take(), PARK);
   await store.deliveries.remove(name);
+  await store.deliveries.reportReceiver(name, 'late');
   const keys = Object.values(keysOfSubscription(store.keyspace, 0, name));
   expect(await store.redis.exists(...keys, subscriptionsKey(store.keyspace, 0))).toBe(0);
 });
@@ -310,6 +311,25 @@ test('an item fails since its first failure, however it fails later', async () =
   await take(ENDED);
   await settle(await take(), AT_ONCE);
   expect(await take()).toMatchObject([{ attemptNumber: 5, failingSinceMs }]);
+});
+
+test('`unread` is right again at the end of a log that has lost an entry without a note', async () => {
+  const { redis, keyspace, deliveries, save } = await openRedisStore(1);
+  const { take, state } = await subscribe({ deliveries });
+  const { ms, seq } = positionAt((await save(numbered(3)))[1]);
+  await redis.xdel(itemsKey(keyspace, 0), `${ms}-${seq}`);
+  expect(await take()).toHaveLength(2);
+  await take();
+  expect(await state()).toMatchObject({ unread: 0 });
+});
+
+test('the oldest unfinished item is found, whichever is due first', async () => {
+  const { redis, keyspace, deliveries } = await openRedisStore(1);
+  const { take, settle, state } = await subscribe({ deliveries });
+  for (const id of ['1000-0', '2000-0'])
+    await redis.xadd(itemsKey(keyspace, 0), id, 'c', '{}', 'm', 'j anonymous token');
+  await settle((await take()).slice(0, 1), LATER);
+  expect(await state()).toMatchObject({ oldestUnfinishedMs: 1_000 });
 });
 
 test('an id that is not erased lowers no count', async () => {

@@ -2,7 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
 import {
+  AT_ONCE,
   DONE,
+  ENDED,
   idsOf,
   LATER,
   numbered,
@@ -85,6 +87,21 @@ describe('what earlier versions have left', () => {
     await store.redis.del(keysOfSubscription(store.keyspace, 0, name).state);
     await settle(await (await subscribe({ deliveries: await store.instance() })).take(), DONE);
     expect(await outcomes(ids)).toEqual(['done']);
+  });
+
+  test('applies a filter to what 0.3.0 has opened, unless a worker has failed at it', async () => {
+    const store = await openRedisStore(1);
+    const ids = await store.save(numbered(3, { type: 'draft' }));
+    const { name, take, settle } = await subscribe(store);
+    const [failed, released] = await take(ENDED);
+    await settle([failed], AT_ONCE);
+    await settle([released], { verdict: 'release' });
+    const keys = keysOfSubscription(store.keyspace, 0, name);
+    // A failure as 0.3.0 notes it.
+    await store.redis.hset(keys.tried, ids[2]!.replace(/-0$/, ''), '1 1000 0');
+    await store.redis.hdel(keys.state, 'own', 'filter');
+    const updated = await subscribe({ deliveries: await store.instance() }, ofType('paid'));
+    expect(idsOf(await updated.take())).toEqual([ids[0], ids[2]]);
   });
 
   test('forgets how items had ended, after 0.3.0 has used seek', async () => {

@@ -22,7 +22,7 @@ const callsIn = (stats: unknown): Map<string, number> =>
   new Map([...String(stats).matchAll(/cmdstat_([hsxz]\w+):calls=(\d+)/g)].map(([, name = '', n]) => [name, Number(n)]));
 
 /** `watch` counts the commands in the scripts that some work runs. */
-async function watchedStore() {
+async function watchedStore(options = {}) {
   const store = await openRedisStore();
   const { redis } = store;
   let scripts: Map<string, number>[] = [];
@@ -38,7 +38,7 @@ async function watchedStore() {
   const counting: Redis = new Proxy(redis, {
     get: (target, name) => (name === 'evalsha' ? evalsha : Reflect.get(target, name, target)),
   });
-  const deliveries = await store.instance({}, counting);
+  const deliveries = await store.instance(options, counting);
   async function watch(work: () => Promise<unknown>) {
     scripts = [];
     await work();
@@ -125,6 +125,15 @@ test('a pull that waits at a limit runs no further script', async () => {
   const limits = { leased: 1 };
   await take({ limits });
   const { scripts } = await watch(() => take({ limits, waitMs: 1_000 }));
+  expect(scripts.length).toBeLessThan(3);
+});
+
+test('a pull that waits for room in the order queues runs no further script', async () => {
+  const { saveMany, watch, ...store } = await watchedStore({ maxWaiting: 1 });
+  const { take } = await subscribe(store, ORDERED);
+  await saveMany(numbered(10, { order: 1 }));
+  await take();
+  const { scripts } = await watch(() => take({ waitMs: 1_000 }));
   expect(scripts.length).toBeLessThan(3);
 });
 

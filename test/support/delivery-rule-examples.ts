@@ -108,7 +108,7 @@ export function ruleExamples(open: OpenExampleStore): void {
     });
 
     test('parks an item whose lease has ended, and that attempt stays in its history', async () => {
-      const { ids, name, deliveries, take, settle, history } = await start(numbered(2));
+      const { ids, name, deliveries, take, settle, history } = await start(numbered(2), {}, 10);
       const [, failed] = await take(ENDED);
       await settle([failed], LATER);
       for (const id of ids) await deliveries.park({ name }, positionAt(id));
@@ -176,6 +176,14 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect(await take()).toMatchObject([{ attemptNumber: 2 }]);
     });
 
+    test('does not end the next attempt at an item that was given back', async () => {
+      const { take, settle } = await start(numbered(1));
+      const first = await take();
+      await settle(first, { verdict: 'release' });
+      await take();
+      expect(await settle(first, PARK)).toEqual(['taken-over']);
+    });
+
     test('does not finish an item that was replayed before the last seek', async () => {
       const { ids, name, deliveries, take, settle, state } = await start(numbered(2));
       const [late] = await take();
@@ -239,6 +247,12 @@ export function ruleExamples(open: OpenExampleStore): void {
       for (const id of ids) expect((await history(id))?.attempts).toHaveLength(2);
     });
 
+    test('have a limit of their own in a pull, which fresh ones do not use up', async () => {
+      const { take } = await failingAndFresh();
+      const taken = await take({ maxRetries: 3 });
+      expect([taken.length, taken.filter(({ isRetry }) => isRetry).length]).toEqual([9, 3]);
+    });
+
     test('are left out on request', async () => {
       const { ids, take } = await failingAndFresh();
       expect(idsOf(await take({ maxRetries: 0 }))).toEqual(ids.slice(6));
@@ -288,6 +302,12 @@ export function ruleExamples(open: OpenExampleStore): void {
       const waiting = take({ limits, waitMs: LATER.afterMs });
       await settle(taken.slice(0, 1), DONE);
       expect(await waiting).toHaveLength(1);
+    });
+
+    test('of a pull holds when several come at once', async () => {
+      const { take } = await start(numbered(20));
+      const pulls = await Promise.all([1, 2, 3, 4].map((max) => take({ max })));
+      expect(pulls.map(({ length }) => length)).toEqual([1, 2, 3, 4]);
     });
 
     test('of leases also holds beside a generous rate', async () => {
