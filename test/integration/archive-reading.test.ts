@@ -18,7 +18,7 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
-import { subscribe } from '../support/delivery-examples.ts';
+import { idsOf, subscribe } from '../support/delivery-examples.ts';
 import { command, confirmed, redisAtMaster, saved, type TestStore, useFormat5 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
@@ -158,6 +158,15 @@ test('a subscription that begins among trimmed items knows how many are unread',
   await trimAll();
   const { state } = await subscribe(store, { from: positions[30]! });
   expect(await state()).toMatchObject({ unread: positions.length - 30 });
+});
+
+test('a subscription gets the items in Redis, also if all trimmed ones before them are erased', async () => {
+  const { store, positions, trimAll } = await opened(webhooks(0, 6));
+  await trimAll();
+  for (const position of positions) await store.erasure.erase(position);
+  const later = await saved(store, ...webhooks(100, 12));
+  const { take } = await subscribe(store);
+  expect(idsOf(await take())).toEqual(later.map(formatItemId));
 });
 
 test('a hole in the catalog is an error, not an absent item', async () => {

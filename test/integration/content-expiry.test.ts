@@ -85,6 +85,19 @@ test('a Redis whose clock is ahead removes nothing too soon', async () => {
   expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
 });
 
+test('archived contents expire once although two instances report them, and only when they are due', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 8 };
+  const counts = countsKey(keyspace, 0);
+  await redis.hset(counts, 'archived', 5);
+  const report = async (...ids: string[]) => {
+    const keys = async () => ids.map((id) => ({ id, digest: '' }));
+    await new ContentExpiry(onlyShard(redis, keyspace), 60_000, undefined, keys as never).expireSome();
+    return redis.hmget(counts, 'archived', 'expired');
+  };
+  for (let n = 0; n < 2; n++) expect(await report('1000-0', '2000-0')).toEqual(['3', '2000-0']);
+  expect(await report('3000-0', `${Date.now() + 600_000}-0`)).toEqual(['3', '2000-0']);
+});
+
 test('an instance removes contents by itself, and reads by id, by content and in listings report it', async () => {
   await using own = await openTestStore();
   const [old, older] = [

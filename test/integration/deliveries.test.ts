@@ -332,6 +332,47 @@ test('the oldest unfinished item is found, whichever is due first', async () => 
   expect(await state()).toMatchObject({ oldestUnfinishedMs: 1_000 });
 });
 
+test('a start at a time has the items of that millisecond, and none before', async () => {
+  const { redis, keyspace, deliveries } = await openRedisStore(1);
+  for (const id of ['999-7', '1000-0'])
+    await redis.xadd(itemsKey(keyspace, 0), id, 'c', '{}', 'm', 'j anonymous token');
+  const { take } = await subscribe({ deliveries }, { from: { timeMs: 1_000 } });
+  expect(idsOf(await take())).toEqual(['1000-0-0']);
+});
+
+test('a long reason is cut, also in the middle of a character', async () => {
+  const { take, settle, state } = (await twoInstances(numbered(1))).here;
+  await settle(await take(), { ...LATER, reason: `x${'😀'.repeat(300)}` });
+  expect(await state()).toMatchObject({ lastFailure: { reason: `x${'😀'.repeat(249)}\uFFFD` } });
+});
+
+test('an id of a partition that does not exist is not found', async () => {
+  const { deliveries, here } = await twoInstances([]);
+  const [{ name }, position] = [here, positionAt('1000-0-4')];
+  const outcomes = [deliveries.park({ name }, position), deliveries.drop(name, position), here.resend('1000-0-4')];
+  expect(await Promise.all(outcomes)).toEqual(['not-found', 'not-found', 'not-found']);
+  expect(await deliveries.historyOf(position)).toEqual([]);
+});
+
+test('closing ends a pull that waits, and later calls fail', async () => {
+  const deliveries = await (await openRedisStore()).instance();
+  const { take, state } = await subscribe({ deliveries });
+  const waiting = take(WAITS);
+  await take();
+  deliveries.close();
+  expect(await waiting).toEqual([]);
+  await expect(state()).rejects.toThrow('the deliveries are closed');
+});
+
+test('a cluster refuses an order key, because it could not keep the order', async () => {
+  const { redis, keyspace, instance } = await openRedisStore();
+  const deliveries = await instance({ shards: { ...onlyShard(redis, keyspace), isCluster: true } });
+  const { take, change } = await subscribe({ deliveries });
+  change(ORDERED);
+  await expect(take()).rejects.toThrow('cannot keep the order');
+  await expect(subscribe({ deliveries }, ORDERED)).rejects.toThrow('cannot keep the order');
+});
+
 test('an id that is not erased lowers no count', async () => {
   const { here, erase } = await twoInstances(numbered(20));
   await erase('99999999999999-0-0');

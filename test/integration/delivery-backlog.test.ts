@@ -30,12 +30,31 @@ test('all parked items are listed, retried and dropped', async () => {
   expect(await state()).toMatchObject({ parked: 0, waiting: 0 });
 });
 
+test('a page of parked items ends after 8 MiB, and the next one continues there', async () => {
+  const { name, deliveries, ids, taken, settle } = await backlog(numbered(12, { text: 'x'.repeat(1_000_000) }));
+  await settle(taken, PARK);
+  const first = await deliveries.parked(name, null, 100);
+  const second = await deliveries.parked(name, first.next, 100);
+  expect([first.items.length, second.next]).toEqual([9, null]);
+  expect([...first.items, ...second.items].map(({ item }) => item?.id)).toEqual(ids);
+});
+
 test('all failing items are listed and made due', async () => {
   const { name, deliveries, taken, takeAll, settle } = await backlog(numbered(1_500));
   await settle(taken, LATER);
   expect(await deliveries.newestIn(name, 'failing', 0, null, 2_000)).toHaveLength(1_500);
   expect(await deliveries.resendWaiting(name)).toBe(1_500);
   expect(await takeAll()).toHaveLength(1_500);
+});
+
+test.each([
+  ['parked', PARK],
+  ['failing', LATER],
+] as const)('a page of %s items begins before its cursor, and ends at its limit', async (kind, result) => {
+  const { name, deliveries, ids, taken, settle } = await backlog();
+  await settle(taken, result);
+  const page = await deliveries.newestIn(name, kind, 0, positionAt(ids[200]), 120);
+  expect(page.map(({ position }) => position)).toEqual(ids.slice(80, 200).toReversed().map(positionAt));
 });
 
 test.each([

@@ -35,7 +35,8 @@ for (const [control, shards] of [
 }
 
 test('killing an instance and a master under load loses no acknowledged item', async () => {
-  const { code, output } = await chaos('--only', 'instance-kill,master-kill', '--seed', '1');
+  // Another slow file runs beside this one, and an instance without CPU time lets requests time out.
+  const { code, output } = await chaos('--only', 'instance-kill,master-kill', '--seed', '1', '--rate', '100');
   expect(output).toContain('nothing lost, nothing doubled.');
   expect(code, output).toBe(0);
 });

@@ -133,6 +133,13 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect(await outcomes(ids.slice(1))).toEqual(['done', 'skipped', 'skipped']);
     });
 
+    test('parks an item, and the next one with its key waits for it', async () => {
+      const { ids, name, deliveries, take, settle } = await start(numbered(2, { order: 1 }), ORDERED);
+      await settle(await take(), LATER);
+      await deliveries.park({ name }, positionAt(ids[0]));
+      expect(await take()).toEqual([]);
+    });
+
     test('cannot park beyond the limit', async () => {
       const { ids, name, deliveries, take, settle } = await start(numbered(2), {}, 1);
       const [parked, failed] = await take();

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { errorGroups, failuresOf } from '../../../src/evidence/error-groups.ts';
 import type { AttemptNote } from '../../../src/evidence/store.ts';
-import type { Deliveries, Trouble } from '../../../src/subscriptions/deliveries.ts';
+import { type Deliveries, PARKED_BY_OPERATOR, type Trouble } from '../../../src/subscriptions/deliveries.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 
 const troubleAt = (ms: number): Trouble => ({
@@ -32,4 +32,25 @@ test.each([
   expect(await failuresOf({ lastFailures }, 'billing', [troubleAt(1)])).toEqual([
     { error: 'no such order', status: null, answer: null, atMs: 5_000 },
   ]);
+});
+
+test.each([
+  ['has the same error', { atMs: 1_000, error: 'no such order' }, 'no such order'],
+  ['is later', { atMs: 6_000, error: 'status 503' }, 'no such order'],
+  ['is of an item that an operator has parked since', { atMs: 1_000, error: 'status 503' }, PARKED_BY_OPERATOR],
+])('the note is shown if it %s', async (_, note, reason) => {
+  const lastFailures = async () => [{ ...note, answer: 'busy' } as AttemptNote];
+  const trouble = { ...troubleAt(1), failure: { atMs: 5_000, reason } };
+  expect(await failuresOf({ lastFailures }, 'billing', [trouble])).toMatchObject([{ ...note, answer: 'busy' }]);
+});
+
+test('the largest group comes first, with its latest failure and its newest item', async () => {
+  const parked = ['rare', 'frequent', 'frequent', 'frequent'].map((reason, n) => ({
+    ...troubleAt(n),
+    failure: { atMs: n === 2 ? 9_000 : 5_000, reason },
+  }));
+  const newestIn: Deliveries['newestIn'] = async (_name, state) => (state === 'parked' ? parked : []);
+  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_EVIDENCE, partitions: 1 }, 'billing');
+  expect(groups).toMatchObject([{ latest: { error: 'frequent', atMs: 9_000 } }, { latest: { error: 'rare' } }]);
+  expect(groups[0]?.members.map(({ position }) => position.ms)).toEqual([3, 2, 1]);
 });

@@ -64,3 +64,43 @@ test('a success before the last resend does not close the gap', () => {
   expect(timelineWith(delivered(2_000), resent(3_000)).gap).toContain('a successful attempt');
   expect(timelineWith(delivered(2_000), resent(3_000), delivered(4_000)).gap).toBeNull();
 });
+
+test('a parked item without any attempt says that they are gone, whatever other subscriptions have', () => {
+  const parked = { ...DONE, subscription: 'shop', state: 'parked', outcome: null } as const;
+  const gapWith = (note: Note) =>
+    timelineOf({ ...KNOWN, deliveries: [DONE, parked], kept: { ...kept, notes: [note] } }).gap;
+  expect(gapWith(delivered(2_000))).toContain('before it was parked');
+  expect(gapWith({ ...failed(2_000), subscription: 'shop' })).toContain('a successful attempt');
+});
+
+test('a note stands for one counted attempt with its number and its error', () => {
+  const attempts = ['status 503', 'status 500', 'status 500'].map((outcome, n) => ({
+    atMs: 2_000 + n,
+    attemptNumber: n === 2 ? 2 : 1,
+    outcome,
+  }));
+  const { entries } = timelineOf({
+    ...KNOWN,
+    deliveries: [{ ...DONE, attempts }],
+    kept: { ...kept, notes: [failed(2_001)] },
+  });
+  expect(entries.slice(1)).toMatchObject([{ status: null }, { status: 500 }, { attempt: 2, status: null }]);
+});
+
+test('each repeat is shown once: with its note of the same minute, or only counted', () => {
+  const repeats = [
+    { atMs: 2_000, count: 1, differing: 1 },
+    { atMs: 100_000, count: 5, differing: 2 },
+    { atMs: 101_000, count: 1, differing: 1 },
+  ];
+  const note: Note = { kind: 'repeat', atMs: 99_000, changes: [], hasMoreChanges: false };
+  const { entries, gap } = timelineOf({ ...KNOWN, repeats, kept: { ...kept, notes: [note] } });
+  expect(entries.slice(1)).toMatchObject([
+    { atMs: 2_000, count: 1, changes: null },
+    { atMs: 99_000, count: 1, differs: true },
+    { atMs: 100_000, count: 3, differs: false },
+    { atMs: 100_000, count: 1, changes: null },
+    { atMs: 101_000, count: 1, changes: null },
+  ]);
+  expect(gap).toContain('the room for them is limited');
+});
