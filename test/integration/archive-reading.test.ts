@@ -169,6 +169,14 @@ test('a subscription gets the items in Redis, also if all trimmed ones before th
   expect(idsOf(await take())).toEqual(later.map(formatItemId));
 });
 
+test('a listing goes on from the items in Redis to the older ones in the archive', async () => {
+  const { store, positions, trimAll } = await opened(webhooks(0, 12));
+  await trimAll();
+  positions.push(...(await saved(store, ...webhooks(100, 6))));
+  const { items } = await store.items.list('desc', 100);
+  expect(items.map(({ id }) => id)).toEqual(positions.toReversed().map(formatItemId));
+});
+
 test('a hole in the catalog is an error, not an absent item', async () => {
   const { store, positions, trimAll } = await opened();
   await trimAll();

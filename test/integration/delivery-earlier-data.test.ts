@@ -31,6 +31,16 @@ describe('what earlier versions have left', () => {
     expect(idsOf(await take())).toEqual(['1000-0-2']);
   });
 
+  test('lists each parked item once, although several partitions have its id', async () => {
+    const { redis, keyspace, deliveries } = await openRedisStore();
+    const { name, take, settle } = await subscribe({ deliveries });
+    for (const partition of [0, 1, 2])
+      await redis.xadd(itemsKey(keyspace, partition), '1000-0', 'c', '{}', 'm', 'j anonymous token');
+    await settle(await take(), PARK);
+    const { items } = await deliveries.parked(name, positionAt('1000-0-1'), 10);
+    expect(items.map(({ item }) => item?.id)).toEqual(['1000-0-2']);
+  });
+
   test('does not hand out a parked item because an item with an earlier id has overtaken it', async () => {
     const store = await openRedisStore();
     const saveAt = (partition: number, at: string) =>
