@@ -27,6 +27,9 @@ async function run({ files, keyspace }: ArchivePlace, ...args: string[]): Promis
     ARCHIVE_URL: files.place,
     REDIS_SENTINELS: inject('sentinels'),
     REDIS_KEY_PREFIX: keyspace.prefix,
+    // As `DECIDES_AT_ONCE`, for a busy machine.
+    ACKS: '2',
+    ACK_TIMEOUT_MS: '5000',
     REDIS_USERNAME: username,
     REDIS_PASSWORD: password,
     SENTINEL_USERNAME: username,

@@ -16,7 +16,7 @@ type Options = Parameters<typeof openArchiver>[1];
 
 const redis = await redisAtMaster();
 /** Memory is never short. */
-const QUICK = { journalMs: 100, erasureDelayMs: 100, memoryShare: 1 };
+const QUICK = { journalMs: 100, erasureDelayMs: 100, memoryShare: Infinity };
 
 async function opened(options: Options = {}) {
   const place = newArchivePlace();
@@ -33,7 +33,9 @@ async function opened(options: Options = {}) {
     atEnd(() => jobs.archiver.close());
   };
   /** Resolves after a run of the journal that began after the call. */
-  const nextJournalRun = () => expect.poll(() => journalRuns).toBeGreaterThan(journalRuns + 1);
+  const nextJournalRun = async (): Promise<void> => {
+    await expect.poll(() => journalRuns).toBeGreaterThan(journalRuns + 1);
+  };
   return { ...jobs, ...place, store, positions, failed, start, nextJournalRun };
 }
 

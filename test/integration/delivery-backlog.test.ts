@@ -74,11 +74,11 @@ test.each([
 });
 
 test('a pull finishes the seek of an instance that has died, before it hands out anything', async () => {
-  const { redis, keyspace, name, ids, taken, takeAll, settle } = await backlog(numbered(1_500));
+  const { redis, keyspace, name, ids, taken, take, takeAll, settle } = await backlog(numbered(1_500));
   await settle(taken, LATER);
   const begun = { pos: '0-0', passed: 0, replay: 1, own: '1 0-0', sought: '0-0', seeking: 'back', sweep: 'queues -' };
   await redis.hset(keysOfSubscription(keyspace, 0, name).state, begun);
-  const again = await takeAll();
+  const again = [...(await take({ waitMs: 600_000 })), ...(await takeAll())];
   expect(again.map(({ item, attemptNumber }) => [item.id, attemptNumber])).toEqual(ids.map((id) => [id, 1]));
   await settle(again, LATER);
   expect(await redis.hget(keysOfSubscription(keyspace, 0, name).state, 'seeking')).toBeNull();
