@@ -165,7 +165,7 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   const text = await textOfFiles(place.files);
   expect(texts.filter((one) => text.includes(one))).toEqual(texts.slice(21));
   expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 30 });
-  // Its content no longer counts, so erasing it must not lower that number.
+  // This item has expired, so erasing it must not lower `stored`.
   await store.erasure.erase(positions[10]!);
   expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 20 });
   expect(await finalVerdicts(store, [command('aged 0.'), command('aged 20.')])).toMatchObject([

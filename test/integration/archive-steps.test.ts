@@ -1,4 +1,4 @@
-// Redis refuses a step of an archiver that is late, or was prepared for other data.
+// Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test } from 'vitest';
 import { NO_ID } from '../../src/archive/ids.ts';
 import { memberOf } from '../../src/redis/archive/catalog.ts';

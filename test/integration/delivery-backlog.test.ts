@@ -1,4 +1,4 @@
-// Work on more items than one step of the script takes is continued to its end.
+// The script works in small steps. A large backlog needs many, and none of its items may be left out.
 import { expect, test } from 'vitest';
 import { keysOfSubscription, repeatsKey } from '../../src/redis/data/keys.ts';
 import { DONE, idsOf, LATER, numbered, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
