@@ -7,7 +7,7 @@ import { Workshop } from '../../bench/workshop.ts';
 import { createTestApp } from '../support/test-app.ts';
 
 /**
- * Over twice the measured values (2.0 and 0.4), so that a doubling is noticed. Each is the minimum of all rounds, which a
+ * Less than twice the measured values (2.8 and 0.9), so that a doubling is noticed. Each is the minimum of all rounds, which a
  * busy machine changes least: by 6 %, the median by 15 %.
  */
 const MOST_API = 5;
