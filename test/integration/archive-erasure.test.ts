@@ -82,6 +82,21 @@ test('an item that is erased while its segment is damaged leaves the files when 
   expect(await textOfFiles(place.files)).not.toContain(event(0).key);
 });
 
+test('a content that expires while its segment is damaged leaves the files when the segment is back', async () => {
+  const { place, store, trimAll, sweep } = await opened();
+  await saveAged(redis, store.keyspace, 'an old secret', 2 * DAY_MS);
+  await saved(store, ...webhooks(0, 12));
+  await trimAll();
+  expect(await textOfFiles(place.files)).toContain('an old secret');
+  await openStoreAt(place, { contentRetentionMs: DAY_MS });
+  await expect.poll(() => store.items.counts()).toMatchObject({ expired: 1 });
+  const undos = pathsIn(place.files, 'items').map(damage);
+  await sweep();
+  for (const undo of undos) undo();
+  await sweep();
+  expect(await textOfFiles(place.files)).not.toContain('an old secret');
+});
+
 test('a sweep goes on when it is overtaken at sealing, as under a steady load', async () => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);

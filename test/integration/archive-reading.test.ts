@@ -1,6 +1,8 @@
 // Programs cannot tell whether an item is in Redis or in the archive, and what cannot be read is an error.
 import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { ServiceFailure } from '../../src/items/errors.ts';
 import { formatItemId, type Item } from '../../src/items/item.ts';
@@ -160,11 +162,12 @@ test('a subscription that begins among trimmed items knows how many are unread',
   expect(await state()).toMatchObject({ unread: positions.length - 30 });
 });
 
-test('a subscription gets the items in Redis, also if all trimmed ones before them are erased', async () => {
+test('listings and subscriptions get the items in Redis, also if all trimmed ones before them are erased', async () => {
   const { store, positions, trimAll } = await opened(webhooks(0, 6));
   await trimAll();
   for (const position of positions) await store.erasure.erase(position);
   const later = await saved(store, ...webhooks(100, 12));
+  expect((await listAll(store)).map(({ id }) => id)).toEqual(later.map(formatItemId));
   const { take } = await subscribe(store);
   expect(idsOf(await take())).toEqual(later.map(formatItemId));
 });
@@ -212,6 +215,34 @@ test('a segment that is damaged before its trim is written again', async () => {
   await journal();
   await sweep();
   expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+});
+
+test('in time, sweeps read every segment again, and begin anew after the last', async () => {
+  const { place, archiver, states, trimAll } = await opened(webhooks(0, 450));
+  await trimAll();
+  const [state] = await states();
+  const paths = pathsIn(place.files, segmentFolder(0));
+  expect(paths.length).toBeGreaterThan(2);
+  for (const path of [paths.at(-1)!, paths[0]!]) {
+    damage(path);
+    for (const _ of paths) await archiver.damage.checkSome(state!);
+  }
+  expect([...archiver.damage.lost.keys()].map((name) => join(place.files.place, name))).toEqual([
+    paths.at(-1),
+    paths[0],
+  ]);
+});
+
+test('an archiver trims again after another process has given up the lost segment', async () => {
+  const { place, archiver, states, trimAll, sweep } = await opened(webhooks(0, 12));
+  await trimAll();
+  damage(pathsIn(place.files, 'items')[0]!);
+  await sweep();
+  const [segment] = archiver.damage.lost.values();
+  const repair = await openArchiver(place);
+  await repair.archiver.damage.giveUp((await repair.states())[segment!.partition]!, segment!);
+  await archiver.damage.checkLost(await states());
+  expect(archiver.problems).toEqual([]);
 });
 
 test('while the only copy of items is damaged, nothing is trimmed; it can be brought back or given up', async () => {

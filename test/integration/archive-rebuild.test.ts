@@ -76,6 +76,11 @@ async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
   expect(await store.saves.commit([webhook(999)])).toMatchObject([{ kind: 'unknown' }]);
 }
 
+/** Redis then does not learn of the file, so the next one has its items again. */
+function dieAfterJournal(point: string): void {
+  if (point === 'journal-written') throw new Error('killed');
+}
+
 const versionOf = (keyspace: Keyspace) => redis.hget(metaKey(keyspace, 0), 'version');
 
 test('an empty Redis saves nothing until it is rebuilt, and then has every item but the erased ones', async () => {
@@ -94,6 +99,19 @@ test('an empty Redis saves nothing until it is rebuilt, and then has every item 
   expect(await again.items.counts()).toEqual(await store.items.counts());
   const verdicts = await finalVerdicts(again, [webhook(0), webhook(3), webhook(319), webhook(204)]);
   expect(verdicts).toMatchObject(['duplicate', 'duplicate', 'duplicate', 'saved'].map((kind) => ({ kind })));
+});
+
+test('a rebuild from journal files that overlap has each item once, in segments of the usual size', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  await saved(store, ...webhooks(0, 100));
+  await expect((await openArchiver(place, { probe: dieAfterJournal })).journal()).rejects.toThrow('killed');
+  await saved(store, ...webhooks(100, 100));
+  await (await openArchiver(place)).journal();
+
+  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
+  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 200 });
+  expect(pathsIn(place.files, 'items').length).toBeGreaterThan(place.keyspace.partitions);
 });
 
 test('a restored backup catches up before it saves', async () => {

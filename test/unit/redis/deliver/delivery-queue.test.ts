@@ -1,0 +1,69 @@
+// The calls of subscriptions for one master: how they become batches, and what a caller gets if a batch goes wrong.
+import { expect, test } from 'vitest';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { DeliveryQueue, PartitionMoved } from '../../../../src/redis/deliver/delivery-queue.ts';
+import type { DeliveryScript } from '../../../../src/redis/deliver/delivery-script.ts';
+
+type Call = { readonly kind: string; readonly name?: string; readonly since?: number };
+type Result = Awaited<ReturnType<DeliveryScript['run']>>;
+
+const confirm = (replies: readonly unknown[]): Result => ({ kind: 'confirmed', nowMs: 1, replies, news: [] });
+const lose = (mayHaveRun: number | null): Result => ({ kind: 'unknown', reason: 'connection', mayHaveRun });
+
+/** The first batches get these results. After them, the reply to a call is its name. */
+function queueWith(...results: Result[]) {
+  const batches: Call[][] = [];
+  const run = async (_: Shard, texts: readonly string[]): Promise<Result> => {
+    const calls = texts.map((text) => JSON.parse(text) as Call);
+    batches.push(calls);
+    return results.shift() ?? confirm(calls.map(({ name }) => name));
+  };
+  const queue = new DeliveryQueue({} as Shard, { run } as DeliveryScript, () => {});
+  const call = async (name: string, deadlineMs = Infinity): Promise<unknown> =>
+    (await queue.run('settle', { name, holdsKey: true, settlements: [] }, deadlineMs)).reply;
+  return { queue, batches, call };
+}
+
+test('calls that the script had no budget for run next, before later ones', async () => {
+  const { batches, call } = queueWith(confirm(['0']));
+  const names = Array.from({ length: 202 }, (_, n) => `${n}`);
+  expect(await Promise.all(names.map((name) => call(name)))).toEqual(names);
+  expect(batches.map((batch) => [batch[0]?.name, batch.length])).toEqual([
+    ['0', 200],
+    ['1', 200],
+    ['201', 1],
+  ]);
+});
+
+test('after lost batches, all that was handed out since the first of them is given back', async () => {
+  const { batches, call } = queueWith(lose(null), lose(7), lose(8));
+  expect(await call('a')).toBe('a');
+  await call('b');
+  expect(batches.map(([first]) => first?.since)).toEqual([undefined, undefined, 7, 7, undefined]);
+});
+
+test('a call fails after its deadline, is not sent again, and its items are still given back', async () => {
+  const { batches, call } = queueWith(lose(3));
+  await expect(call('a', 0)).rejects.toMatchObject({ code: 'store-unavailable' });
+  await expect.poll(() => batches.slice(1)).toEqual([[{ kind: 'undo', since: 3 }]]);
+});
+
+test('an error ends only its own call, and says what is wrong', async () => {
+  const errors = ['TRYAGAIN the partition is being moved', 'NOPERM no permissions', 'ERR other'];
+  const { call } = queueWith(confirm([...errors.map((text) => ['!error', text]), 'd']));
+  expect(await Promise.all(['a', 'b', 'c', 'd'].map((name) => call(name).catch((error: unknown) => error)))).toEqual([
+    expect.any(PartitionMoved),
+    expect.objectContaining({ code: 'store-unavailable', message: expect.stringContaining('users.acl') as string }),
+    new Error('the delivery script failed: ERR other'),
+    'd',
+  ]);
+});
+
+test('a full queue and a closed one refuse at once, and finish the calls that they have', async () => {
+  const { queue, call } = queueWith();
+  const waiting = Array.from({ length: 50_000 }, () => call('a'));
+  await expect(call('b')).rejects.toMatchObject({ code: 'overloaded' });
+  queue.close();
+  await expect(call('b')).rejects.toMatchObject({ code: 'draining' });
+  expect(new Set(await Promise.all(waiting))).toEqual(new Set(['a']));
+});
