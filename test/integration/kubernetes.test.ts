@@ -93,6 +93,17 @@ test.skipIf(!hasHelm())('an archive in a folder needs a shared volume, and gives
   expect(() => manifestsOf({ archiveClaim: 'shared' })).toThrow('helm');
 });
 
+const backupJobOf = (values: object): Manifest | undefined =>
+  manifestsOf({ backups: { enabled: true }, ...values }).find(({ kind }) => kind === 'Job');
+
+test.skipIf(!hasHelm())('a Job uses the volume of backups at once, beside the node that they copy (needs helm)', () => {
+  const job = backupJobOf({});
+  expect(JSON.stringify(job)).toMatch(/pod-name":"items-redis-2".*"claimName":"items-backup"/);
+  // Kubernetes rejects a change of its pod.
+  expect(backupJobOf({ images: { redis: 'redis:9' } })?.metadata.name).not.toBe(job?.metadata.name);
+  expect(backupJobOf({ replicas: { api: 3 } })).toEqual(job);
+});
+
 test('the images are those of docker-compose.yml', () => {
   const { images } = parse(read('ops/kubernetes/values.yaml')) as { images: Record<string, string> };
   for (const image of Object.values(images).filter(Boolean))

@@ -1,3 +1,27 @@
+{{- define "backup-pod" }}
+{{- include "pod" (list . "backup" 999) }}
+restartPolicy: Never
+affinity:
+  podAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector: { matchLabels: { statefulset.kubernetes.io/pod-name: {{ include "name" (list . "redis-2") }} } }
+{{- end }}
+
+{{- define "backup-volume-pod" -}}
+metadata: { {{ include "pod-labels" (list . "backup") }} }
+spec:
+  {{- include "backup-pod" . | nindent 2 }}
+  containers:
+    - name: check
+      image: {{ .Values.images.redis }}
+      command: [test, -w, /backups]
+      {{- include "container" (list . "backup") | nindent 6 }}
+      volumeMounts: [{ name: backups, mountPath: /backups }]
+  volumes:
+    - { name: backups, persistentVolumeClaim: { claimName: {{ include "name" (list . "backup") }} } }
+{{- end }}
+
 {{- if .Values.backups.enabled }}
 {{- if include "is-managed" . }}{{ fail "backups cannot copy a managed Redis: turn them off, and use the snapshots of your provider" }}{{ end }}
 # Copies the files of a replica to a volume of their own. Runs on its node, because both need its volume.
@@ -29,13 +53,7 @@ spec:
       template:
         metadata: { {{ include "pod-labels" (list . "backup") }} }
         spec:
-          {{- include "pod" (list . "backup" 999) | nindent 10 }}
-          restartPolicy: Never
-          affinity:
-            podAffinity:
-              requiredDuringSchedulingIgnoredDuringExecution:
-                - topologyKey: kubernetes.io/hostname
-                  labelSelector: { matchLabels: { statefulset.kubernetes.io/pod-name: {{ $node }} } }
+          {{- include "backup-pod" . | nindent 10 }}
           containers:
             - name: backup
               image: {{ .Values.images.redis }}
@@ -63,4 +81,15 @@ spec:
             - { name: scripts, configMap: { name: {{ include "name" (list . "redis") }} } }
             - {{ include "secret" (list $ "secrets" "redis-replication") }}
             - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
+---
+# Many storage classes create a volume only for its first pod, and "helm --wait" would wait for the first backup.
+{{- $template := include "backup-volume-pod" . }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # The pod of a Job cannot be changed, so another pod gets another name.
+  {{- include "metadata" (list . (printf "backup-%s" (sha256sum $template | trunc 8))) | nindent 2 }}
+spec:
+  template:
+    {{- $template | nindent 4 }}
 {{- end }}
