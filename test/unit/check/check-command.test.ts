@@ -1,9 +1,11 @@
 // `npm run check-files`: every mistake and warning at once.
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runKeyCommand } from '../../../src/access/key-command.ts';
 import { runCheckCommand } from '../../../src/check/check-command.ts';
+import { ROOT } from '../../../stack/root.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const SECRET = 'bWFkZS11cC1zZWNyZXQtZm9yLXRoZXNlLXRlc3Rz';
@@ -88,7 +90,7 @@ test('what is doubtful gets a warning, which fails only a strict check', () => {
 test('the files can name each other, and their schemas', () => {
   const { shell, folder, check } = project({
     'sources.json': '{ "$schema": "./sources.schema.json", "sources": { "shop": {} } }',
-    'subscriptions.json': '{ "subscriptions": { "billing": { "sources": ["shop", "acme"] } } }',
+    'subscriptions.json': '{ "subscriptions": { "billing": { "sources": ["shop", "acme", "anonymous"] } } }',
   });
   runKeyCommand(['create', '--client', 'acme', '--subscriptions', 'billing'], new Date(), shell);
   expect(check('--schemas').lines).toContain('  sources.json        "$schema": "./sources.schema.json",');
@@ -120,3 +122,17 @@ test('a filter that cannot match gets the warning of the service', () => {
   const { lines } = project({ 'subscriptions.json': subscriptions }).check();
   expect(lines[0]).toMatch(/^subscriptions\.json:2: .*billing: where "\/type": the \* in "invoice\.\*" stands only/);
 });
+
+test.each(['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])(
+  'the command checks the file in %s and fails for its mistake, unless it is given a folder',
+  (setting) => {
+    const { shell } = project({ 'sources.json': '{ "sources": {} }', 'other.json': '{' });
+    const options = { cwd: shell.cwd, env: { [setting]: 'keys/other.json' }, encoding: 'utf8' } as const;
+    const run = (...args: string[]) => spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], options);
+    expect(run()).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining('other.json:1: it is not valid') as string,
+    });
+    expect(run('keys').status).toBe(0);
+  },
+);

@@ -60,6 +60,16 @@ test('the result is bounded for two different events, and for deep nesting', () 
   ]);
 });
 
+test('a full list of changes claims more only if there are more', () => {
+  const hasMore = [MAX_CHANGES, MAX_CHANGES + 1].map((length) => {
+    const [saved, repeated] = [1, 2].map((value) =>
+      itemOf(JSON.stringify(Object.fromEntries(Array.from({ length }, (_, n) => [`m${n}`, value])))),
+    );
+    return differences(saved!, repeated!).hasMoreChanges;
+  });
+  expect(hasMore).toEqual([false, true]);
+});
+
 test('changes are found exactly if the contents differ, and each has two different sides', () => {
   const json = fc.json({ maxDepth: 3 });
   fc.assert(

@@ -1,6 +1,6 @@
 // Metrics of certificates, backups and the disk; and all metrics on one page.
 import { X509Certificate } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
@@ -28,6 +28,15 @@ test('shows when each certificate expires, and leaves out what is none', async (
   expect([...series].filter(([name]) => name.startsWith('certificate'))).toEqual([
     ['certificate_expiry_timestamp_seconds{certificate="nginx.crt"}', expiry],
   ]);
+});
+
+test('a removed certificate leaves the metrics, so that its alert ends', async () => {
+  const [set, certificates] = [new MetricSet(), temporaryFolder('removed')];
+  addUpkeepMetrics(set, { certificates, lastBackup: () => 0 });
+  writeFileSync(join(certificates, 'old.crt'), rootCertificates[0]!);
+  expect(await set.registry.metrics()).toContain('old.crt');
+  rmSync(join(certificates, 'old.crt'));
+  expect(await set.registry.metrics()).not.toContain('old.crt');
 });
 
 test.each([undefined, '/missing'])('has the other metrics with the folder %s', async (certificates) => {

@@ -11,6 +11,12 @@ test('a token in the path or the query is a credential, also as it is written, a
   ]);
 });
 
+test('the token of a header is a credential also without the name of its scheme', () => {
+  const headers = { authorization: 'Bearer a-long-token' };
+  const destination = { url: new URL('https://hooks.example/'), keys: [], headers, signerOf: () => null };
+  expect(credentialsIn(destination, [])).toEqual(['Bearer a-long-token', 'a-long-token']);
+});
+
 test('a request that is not signed anew has our id and time, because a receiver rejects the old time of its sender', () => {
   const headers = { 'webhook-id': 'msg_1', 'webhook-timestamp': '1000', 'webhook-signature': 'v1,old' };
   const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };

@@ -190,6 +190,18 @@ describe('a receiver that is down', () => {
     await expect.poll(problem).toBe('');
   });
 
+  test('can still ask for a later attempt', async () => {
+    saveAll(30, 'good');
+    using settles = vi.spyOn(deliveries, 'settle');
+    using to = await startReceiver((response) => response.writeHead(503, { 'retry-after': '3600' }).end());
+    await using _ = start({ url: to.url });
+    const postponed = () =>
+      settles.mock.calls
+        .flatMap(([subscription, all]) => (subscription.name === name ? all : []))
+        .find(({ verdict }) => verdict === 'release');
+    await expect.poll(postponed).toMatchObject({ afterMs: 3_600_000 });
+  });
+
   test('and cannot be reached leaves the items unread', async () => {
     saveAll(100, 'good');
     using to = await startReceiver();

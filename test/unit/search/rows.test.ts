@@ -16,7 +16,11 @@ function rowOf(text: string, headers: Record<string, string> = {}) {
 
 test.each([
   ['checkout.session.completed', '{"object":"event","type":"checkout.session.completed"}', {}],
-  ['orders/paid', '{"type":"other"}', { 'content-type': 'application/json', 'x-shopify-topic': 'orders/paid' }],
+  [
+    'orders/paid',
+    '{"type":"other","action":"sync"}',
+    { 'content-type': 'application/json', 'x-shopify-topic': 'orders/paid' },
+  ],
   ['pull_request.opened', '{"action":"opened"}', { 'x-github-event': 'pull_request' }],
   ['Push Hook', '{}', { 'x-gitlab-event-uuid': 'abc', 'x-gitlab-event': 'Push Hook' }],
   ['app_mention', '{"type":"event_callback","event":{"type":"app_mention"}}', {}],
@@ -40,6 +44,7 @@ test.each([
   ['{"type":"a","x":null,"y":"","big":12345678901234567890,"z":[{"p":1.50}]}', 'big: 12345678901234567890 · p: 1.50'],
   ['name=J%C3%BCrgen+M&n=2', 'name: Jürgen M · n: 2'],
   ['{"lines":[{"title":"VAT"}],"a":1,"b":2,"total":5}', 'total: 5 · a: 1 · b: 2'],
+  ['{"lines":[{"tax":{"title":"VAT"}}],"a":1,"b":2,"total":5}', 'total: 5 · a: 1 · b: 2'],
   ['two\n  lines', 'two lines'],
   ['[1,2]', '[1,2]'],
   ['x '.repeat(500), `${'x '.repeat(79)}x…`],

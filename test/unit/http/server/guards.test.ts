@@ -40,7 +40,10 @@ test('while unread responses fill their share, no page is read and no large resp
   service.items.onRead = async () => void reads++;
   problemOf(await service.get('/v1/items'), 503, 'overloaded');
   expect(reads).toBe(0);
-  problemOf(await service.get(`/v1/items/${id}`), 503, 'overloaded');
+  const refused = await service.get(`/v1/items/${id}`);
+  problemOf(refused, 503, 'overloaded');
+  // With the ETag of the item, a client would get 304 later, and keep the problem.
+  expect(refused.headers).not.toHaveProperty('etag');
   expect((await service.get('/v1/stats')).statusCode).toBe(200);
   unread.emit('close');
   expect((await service.get(`/v1/items/${id}`)).statusCode).toBe(200);

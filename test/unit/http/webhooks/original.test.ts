@@ -130,6 +130,12 @@ test('the item of a client has its content, and says that this is all', async ()
   expect(await requestOf(json)).toMatchObject({ headers: typed('application/json'), isReconstructed: true });
 });
 
+test('an imported event is not verified, although its source checks signatures', async () => {
+  const answer = await service.post('{"items":[{"content":{"id":"imported"}}]}', {}, '/v1/items/batch?source=signed');
+  const [result] = answer.json<{ results: { item: Answer }[] }>().results;
+  expect(await requestOf(result!.item)).toMatchObject({ isVerified: false, isReconstructed: true });
+});
+
 test('an event of an earlier release, which kept no request, has the headers that were stored with it', async () => {
   const item = { ...newItem('paid'), details: { headers: { 'x-topic': 'orders' } } };
   const identity = identityOfEvent(item, 'open');
