@@ -95,8 +95,10 @@ async function savesBesideSlowOnes(): Promise<number> {
 test('the 4,001st concurrent request of one address gets 429, and another address is served', async () => {
   const held = () => sockets.filter(({ destroyed }) => !destroyed);
   trickle(sockets);
-  // Replaces clients that nginx has disconnected, because a busy machine can be silent for 10 s.
+  // Replaces clients that nginx has disconnected, because a busy machine can be silent for 10 s. And those that it has
+  // answered, because the save can overtake one, which then gets the 429 in its place.
   const oneMore = async () => {
+    for (const socket of held()) if (socket.readableLength > 0) socket.destroy();
     await open(4_000 - held().length, `${head('/v1/items', 100)}{`);
     return save('one more');
   };
