@@ -104,6 +104,14 @@ test('the commands for finding faults work, also those under the alerts', SLOW, 
   await run('docker compose up --wait');
 });
 
+test('a repair of the layout finds the master, and refuses data that is not of the first release', SLOW, async () => {
+  const { item } = await client.save('saved before the repair');
+  await expect(follow('Repair the layout')).rejects.toThrow(/repair: redis-\d:6379 has no data of the first release/);
+  await run('docker compose up --wait');
+  await answers(200);
+  expect(await client.save('saved before the repair')).toMatchObject({ kind: 'duplicate', item });
+});
+
 test('keys can be turned off and on again, and a revoked one stops working', SLOW, async () => {
   const [key = ''] = (await run(`${KEY_COMMAND} create --client acme`)).split('\n');
   const authorization = { authorization: `Bearer ${key}` };
