@@ -1,4 +1,4 @@
-// The memory use of a Redis node.
+// The memory and disk that a Redis node uses.
 import { Redis } from 'ioredis';
 import { clientOptions } from '../stack/ask-redis.ts';
 import { loginAs } from '../stack/secrets.ts';
@@ -29,6 +29,15 @@ export async function memoryWithoutLogs(node: RedisNode): Promise<number> {
       }
     }
     return bytes;
+  } finally {
+    redis.disconnect();
+  }
+}
+
+export async function appendOnlyBytes(node: RedisNode): Promise<number> {
+  const redis = new Redis({ ...clientOptions(node), maxRetriesPerRequest: 0 });
+  try {
+    return Number(/^aof_current_size:(\d+)/m.exec(await redis.info('persistence'))?.[1]);
   } finally {
     redis.disconnect();
   }

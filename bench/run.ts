@@ -10,11 +10,12 @@ import { failover } from './scenarios/failover.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
 import { shards } from './scenarios/shards.ts';
+import { sizes } from './scenarios/sizes.ts';
 import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, stored, archive, rebuild, failover];
+const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, sizes, stored, archive, rebuild, failover];
 
 const HELP = `npm run bench -- [options]
 
