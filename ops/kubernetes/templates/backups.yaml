@@ -13,9 +13,9 @@ metadata: { {{ include "pod-labels" (list . "backup") }} }
 spec:
   {{- include "backup-pod" . | nindent 2 }}
   containers:
-    - name: check
+    - name: list
       image: {{ .Values.images.redis }}
-      command: [test, -w, /backups]
+      command: [ls, -l, /backups]
       {{- include "container" (list . "backup") | nindent 6 }}
       volumeMounts: [{ name: backups, mountPath: /backups }]
   volumes:
@@ -24,6 +24,7 @@ spec:
 
 {{- if .Values.backups.enabled }}
 {{- if include "is-managed" . }}{{ fail "backups cannot copy a managed Redis: turn them off, and use the snapshots of your provider" }}{{ end }}
+{{- if not .Values.redis.enabled }}{{ fail "backups can copy only the Redis of this chart: turn them off" }}{{ end }}
 # Copies the files of a replica to a volume of their own. Runs on its node, because both need its volume.
 {{- $node := include "name" (list . "redis-2") }}
 apiVersion: v1
@@ -90,6 +91,8 @@ metadata:
   # The pod of a Job cannot be changed, so another pod gets another name.
   {{- include "metadata" (list . (printf "backup-%s" (sha256sum $template | trunc 8))) | nindent 2 }}
 spec:
+  backoffLimit: 3
+  activeDeadlineSeconds: 7200
   template:
     {{- $template | nindent 4 }}
 {{- end }}
