@@ -168,3 +168,16 @@ test('wrong keys are limited for their own address only', async () => {
   for (let n = 0; n < 50; n++) await statusFrom('198.51.100.1');
   expect([await statusFrom('198.51.100.1'), await statusFrom('203.0.113.1')]).toEqual([429, 401]);
 });
+
+test.each([
+  ['items:write', 'save'],
+  ['items:read', 'read'],
+  ['items:delete', 'erase'],
+  ['items:deliver', 'deliver'],
+] as const)('a key with %s learns that it may only %s', async (scope, allowed) => {
+  await using own = await createTestApp({ keys: keysFor({ key: [scope] }) });
+
+  const { may } = (await own.get('/v1/access', { authorization: 'key' })).json<{ may: Record<string, boolean> }>();
+
+  expect(Object.keys(may).filter((name) => may[name])).toEqual([allowed]);
+});

@@ -142,3 +142,32 @@ test('too many wrong keys get 429, for their address only; valid keys still work
   nowMs += 1_000;
   expect((await wrong('192.0.2.1')).statusCode).toBe(401);
 });
+
+test('with keys, a client has one limit for all its addresses', async () => {
+  const rateLimit = new RateLimit({ perSecond: 1, burst: 1, maxConcurrent: null, nowMs: () => nowMs });
+  service = await createTestApp({ rateLimit, keys: keysFor({ right: ['items:read'] }) });
+
+  expect((await from('192.0.2.1', { authorization: 'right' })).statusCode).toBe(200);
+  problemOf(await from('192.0.2.2', { authorization: 'right' }), 429, 'rate-limited');
+});
+
+test('an IPv6 network gets no further requests, and no further wrong keys, from further addresses', async () => {
+  const rateLimit = new RateLimit({ perSecond: 1, burst: 1, maxConcurrent: null, nowMs: () => nowMs });
+  service = await createTestApp({ rateLimit, keys: keysFor({}), nowMs: () => nowMs });
+
+  for (let n = 1; n <= 50; n++) await from(`2001:db8::${n}`, { authorization: 'wrong' });
+  problemOf(await from('2001:db8::51', { authorization: 'wrong' }), 429, 'rate-limited');
+
+  const page = async (remoteAddress: string) =>
+    (await service.app.inject({ url: '/problems', remoteAddress })).statusCode;
+  expect([await page('2001:db8::1'), await page('2001:db8::2')]).toEqual([200, 429]);
+});
+
+test('a shutdown ends the waiting of lines that are over the limit', async () => {
+  const rateLimit = await limit(1, 1);
+  const release = vi.spyOn(rateLimit, 'release');
+
+  await service.app.close();
+
+  expect(release).toHaveBeenCalled();
+});

@@ -1,6 +1,11 @@
 // The pages below /item, which show items and subscriptions without JavaScript.
 import { describe, expect, test } from 'vitest';
+import { itemAt, parseItemId } from '../../../../src/items/item.ts';
+import { event } from '../../../../stack/events.ts';
+import { newItem } from '../../../support/new-item.ts';
+import { sourcesIn } from '../../../support/sources.ts';
 import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
+import { createTestApp } from '../../../support/test-app.ts';
 
 const { service, deliveries, take, settle, keyWith } = await sharedSubscriptionApp();
 
@@ -87,4 +92,31 @@ describe('the pages for items of any sender', () => {
     expect((await service.get('/item', headers)).statusCode).toBe(200);
     expect((await service.get('/v1/items', basic)).statusCode).toBe(401);
   });
+});
+
+test('what workers and receivers report is shown as text on every page', async () => {
+  const id = await saved({ content: 1 });
+  deliveries.add(itemAt(parseItemId(id)!, newItem('1'), 'shop'));
+  await settle('shop', { retry: [{ receipt: (await take('shop')).receipt, error: '<i>failed' }] });
+  await deliveries.create({ name: 'pushed', from: 'now' });
+  await deliveries.reportReceiver('pushed', '<i>down');
+
+  const [overview, page] = [(await service.get('/item')).body, (await service.get(`/item/${id}`)).body];
+
+  expect(overview).toMatch(/&lt;i&gt;down[^]*&lt;i&gt;failed/);
+  expect(page).toContain('&lt;i&gt;failed');
+  expect(overview + page).not.toContain('<i>');
+});
+
+test('a search finds the same content of each sender, and a pasted id with spaces around it', async () => {
+  await using own = await createTestApp({ sources: sourcesIn('{"sources":{"shop":{"verify":"none"}}}') });
+  const { body } = event(1, 'small');
+  const ids = [await own.post(`{"content":${body}}`), await own.post(body, {}, '/v1/sources/shop')].map((answer) => ({
+    id: answer.json<{ id: string }>().id,
+  }));
+  const search = async (text: string) =>
+    (await own.post(JSON.stringify({ text }), {}, '/v1/items/search')).json<{ items: object[] }>().items;
+
+  expect(await search(body)).toMatchObject(ids);
+  expect(await search(` ${ids[1]?.id}\n`)).toMatchObject([ids[1]]);
 });

@@ -39,6 +39,7 @@ const find: ItemStore['find'] = async (position, space) =>
   ) ?? null;
 const log = memoryEventLog(PARTITIONS, async () => deliveries.items);
 let unreadable: Unreadable | undefined;
+let expiredUntilMs: number | null = null;
 const scan: Scan = async function* (range, options) {
   for await (const slice of log.scan(range, options)) yield { ...slice, ...(unreadable && { unreadable }) };
 };
@@ -47,7 +48,11 @@ const notesOf = vi.fn<EvidenceStore['notesOf']>((position) => NO_EVIDENCE.notesO
 const service = await sharedTestApp({
   keys: KEYS,
   store: { ...new MemoryItems().store, find },
-  events: new EventFinder({ ...log, scan }, { find }, { times: { emptyMs: Infinity, startedMs: Infinity } }),
+  events: new EventFinder(
+    { ...log, scan, expiredUntilMs: async () => expiredUntilMs },
+    { find },
+    { times: { emptyMs: Infinity, startedMs: Infinity } },
+  ),
   subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
   sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }), {}),
   evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, notesOf } },
@@ -56,6 +61,7 @@ beforeEach(() => {
   deliveries.reset();
   read.mockClear();
   unreadable = undefined;
+  expiredUntilMs = null;
 });
 
 /** Each item is saved a second after the one before. */
@@ -216,4 +222,60 @@ describe('a space', () => {
     await get('sources/shop/traffic', 'acme');
     expect(read.mock.calls.map(([{ name }]) => name)).toEqual(['acme/theirs', 'acme/shop']);
   });
+});
+
+test('a search for the id of an item finds it once, on the first page, if the filter lets it pass', async () => {
+  const { id } = save('shop');
+  const mentions = [save('code', `about ${id}`), save('code', `also about ${id}`)];
+  const found: string[] = [];
+
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: SearchPage = (await search({ text: ` ${id} `, limit: 2, cursor })).json();
+    expect(page.events.length).toBeLessThanOrEqual(2);
+    found.push(...page.events.map((one) => one.id));
+    cursor = page.nextCursor;
+  }
+
+  expect(found).toEqual([id, mentions[1]?.id, mentions[0]?.id]);
+  expect((await search({ text: id, source: 'none' })).json()).toMatchObject({ events: [] });
+});
+
+test('the cursors for older and for newer events cannot be taken for each other', async () => {
+  for (let n = 0; n < 2; n++) save('shop');
+  const { nextCursor, newerCursor } = (await get('events?limit=1')).json<EventPage>();
+
+  for (const query of [`after=${nextCursor}`, `cursor=${newerCursor}`]) {
+    expect((await get(`events?${query}`)).statusCode, query).toBe(422);
+  }
+  expect((await get(`events?cursor=${nextCursor}`)).json()).toMatchObject({ newerCursor: null });
+});
+
+const expiredUntil = async (since: string, key?: string) =>
+  (await search({ text: 'order', match: 'anywhere', since }, key)).json<SearchPage>().expiredUntil;
+
+test('a search says that contents have expired only if it reaches back to them, and to a space in whole hours', async () => {
+  expiredUntilMs = SAVED_MS;
+
+  expect(await expiredUntil('2026-01-01T10:20:30Z')).toBe('2026-01-01T10:20:30.000Z');
+  expect(await expiredUntil('2026-01-01T10:20:31Z')).toBeNull();
+  expect(await expiredUntil('2026-01-01T10:00:00Z', 'acme')).toBe('2026-01-01T11:00:00.000Z');
+});
+
+test('a group of errors counts all its items, and lists the newest hundred', async () => {
+  const ids = Array.from({ length: 101 }, () => save('shop').id);
+  await parkAll('billing');
+
+  const items = ids
+    .slice(1)
+    .toReversed()
+    .map((id) => ({ id, state: 'parked' }));
+  expect((await get('subscriptions/billing/errors')).json()).toMatchObject({
+    groups: [{ parked: 101, failing: 0, items }],
+  });
+});
+
+test('the traffic of a subscription is that of the range that was asked for', async () => {
+  await get('subscriptions/billing/traffic?range=week');
+
+  expect(read.mock.lastCall?.[1]).toBe('week');
 });

@@ -241,3 +241,30 @@ test('revoking a key ends its feed before the next item', async () => {
   await push(eventAt(1));
   expect(await stream.next()).toBeNull();
 });
+
+test('many items that are read together are each sent once, in order', async () => {
+  await using stream = await EventStream.open(url);
+  await stream.next();
+  const events = Array.from({ length: 9 }, (_, n) => eventAt(n, 'x'.repeat(20_000)));
+
+  await push(...events);
+  await push(eventAt(9));
+
+  for (let n = 0; n <= 9; n++) expect(await stream.nextItem()).toMatchObject({ id: eventAt(n).item.id });
+});
+
+test('a consumer that loses its place to another client is disconnected', async () => {
+  await restart({ maxFeedConsumers: 4, isTrustedProxy: () => true });
+  await using streams = new AsyncDisposableStack();
+  const open = async (address: string) => {
+    const stream = streams.use(await EventStream.open(url, { 'x-forwarded-for': address }));
+    await stream.next();
+  };
+  for (let n = 0; n < 4; n++) await open('192.0.2.1');
+  const newest = [...feed.readers][3];
+
+  await open('192.0.2.2');
+
+  await becomes(() => newest !== undefined && !feed.readers.has(newest), 'it was not disconnected');
+  expect(feed.readers.size).toBe(4);
+});

@@ -189,3 +189,35 @@ test('a subscription belongs to the space of its items, whatever the file says n
   const responses = await Promise.all([acme, common].map((key) => service.get('/v1/subscriptions/moved/parked', key)));
   expect(responses.map(({ statusCode }) => statusCode)).toEqual([404, 200]);
 });
+
+test('the feed of one source has its items of this space only', async () => {
+  const earlier = new Set(feed.readers);
+  await using stream = await EventStream.open(`${url}/v1/items/feed?source=shop`, acme);
+  await stream.next();
+  const [reader] = feed.readers.difference(earlier);
+
+  reader?.push(...['shop', 'other/shop', 'acme/hook', 'acme/shop'].map((source, seq) => eventOf(seq, source)));
+
+  expect(await stream.nextItem()).toMatchObject({ content: 'acme/shop' });
+});
+
+test('the cursor that skips expired items is one of the space, too', async () => {
+  for (const content of [1, 2]) await service.save(content, acme);
+  const { nextCursor } = await list(acme, '?limit=1');
+  using _ = vi.spyOn(feed, 'skipExpired').mockResolvedValue(eventOf(1, 'shop').cursor);
+
+  const { cursor } = problemOf(await service.get(`/v1/items/feed?after=${nextCursor}`, acme), 410, 'cursor-expired');
+
+  const statusFor = async (client: Headers) => (await service.get(`/v1/items?cursor=${cursor}`, client)).statusCode;
+  expect([await statusFor(acme), await statusFor(common)]).toEqual([200, 422]);
+});
+
+test('one event is found in its space only, and is a 410 once its content has expired', async () => {
+  const { id } = (await service.save('secret', acme)).json<{ id: string }>();
+  const statusFor = async (client: Headers) => (await service.get(`/v1/events/${id}`, client)).statusCode;
+  expect(await Promise.all([acme, other, common].map(statusFor))).toEqual([200, 404, 404]);
+
+  service.items.isExpired = true;
+
+  expect(await statusFor(acme)).toBe(410);
+});

@@ -1,9 +1,11 @@
 // POST /v1/items/batch as one JSON body: each item has its own result, in order, and is counted.
 import { describe, expect, test } from 'vitest';
 import { SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
+import { BatchAdmission } from '../../../../src/http/save/batch-admission.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { itemTokens } from '../../../../src/items/request-token.ts';
 import { problemOf } from '../../../support/problem-of.ts';
-import { type Headers, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, type Headers, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
 
 const service = await sharedTestApp();
 
@@ -179,4 +181,46 @@ test('counts every item under mode batch, and in the log line', async () => {
   expect(service.lines()).toEqual([
     expect.objectContaining({ status: 207, mode: 'batch', saved: 1, replayed: 0, duplicates: 1, failed: 1 }) as unknown,
   ]);
+});
+
+test('a batch also brings the tokens that an earlier release gave its items by their numbers', async () => {
+  const key = { 'idempotency-key': 'k' };
+
+  await batch(['a', 'b'], key, '/v1/items/batch?first=5');
+
+  const tokenOf = itemTokens({ source: 'anonymous', idempotencyKey: 'k' });
+  expect(service.items.saves.map(({ formerToken }) => formerToken)).toEqual([5, 6].map((n) => tokenOf(n).token));
+});
+
+test('a batch takes an eighth of the queue at a time, and each item is saved once, in order', async () => {
+  await using small = await createTestApp({ admission: new BatchAdmission(16) });
+  const items = [1, 2, 3, 4, 5].map((content) => ({ content }));
+  const release = small.items.hold();
+
+  const answer = small.post(JSON.stringify({ items }), {}, '/v1/items/batch');
+  await expect.poll(() => small.items.saves.length).toBeGreaterThan(0);
+  const begun = small.items.saves.length;
+  release();
+
+  expect((await answer).json()).toMatchObject({ results: items.map((one) => ({ status: 201, item: one })), saved: 5 });
+  expect(begun).toBe(2);
+});
+
+test('a duplicate says whether its content differs, also with its id only', async () => {
+  const items = ['a', 'a', 'b'].map((content) => ({ content, dedupKey: 'k' }));
+
+  const answer = await send(JSON.stringify({ items }), { prefer: 'return=minimal' });
+
+  expect(answer.json()).toMatchObject({ results: [{}, { contentDiffers: false }, { contentDiffers: true }] });
+});
+
+test('a batch that fails as a whole claims no preference, and its items are not counted as invalid', async () => {
+  await using own = await createTestApp();
+  own.items.onSave = () => Promise.reject(new ServiceFailure('not-replicated', 'x'));
+
+  const answer = await own.post('{"items":[{"content":1}]}', { prefer: 'return=minimal' }, '/v1/items/batch');
+
+  expect([answer.statusCode, answer.headers['preference-applied']]).toEqual([503, undefined]);
+  const counted = (await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0);
+  expect(counted).toMatchObject([{ labels: { outcome: 'failed', mode: 'batch' }, value: 1 }]);
 });

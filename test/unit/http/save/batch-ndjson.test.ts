@@ -2,6 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../../src/http/app.ts';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { LineClient } from '../../../support/line-client.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
@@ -203,4 +204,39 @@ describe('lines as others send them', () => {
       detail: expect.stringContaining('gzip') as string,
     });
   });
+});
+
+test('a browser, which also sends a language, gets totals with return=minimal', async () => {
+  const answer = await send('{"content":"a"}\n', { prefer: 'return=minimal', 'accept-language': 'en' });
+
+  expect(results(answer.body)).toEqual([{ saved: 1, replayed: 0, duplicates: 0, failed: 0 }]);
+});
+
+test('a line that fails in the store is listed with return=minimal, also while another instance saves it', async () => {
+  service.items.onSave = async ({ item }) => {
+    if (item.content.text === 'a') return { kind: 'busy' };
+    throw new ServiceFailure('not-replicated', 'x');
+  };
+
+  const answer = await send('{"content":"a"}\n{"content":"b"}\n', { prefer: 'return=minimal' });
+
+  expect(results(answer.body)).toMatchObject([
+    { number: 1, code: 'save-in-progress' },
+    { number: 2, code: 'not-replicated' },
+    { failed: 2 },
+  ]);
+});
+
+test('a result is one line, also if the original was saved with line breaks', async () => {
+  await service.post('{"content":{\n"a":1\n}}');
+
+  expect(results((await send('{"content":{"a":1}}\n')).body)).toMatchObject([{ item: { content: { a: 1 } } }]);
+});
+
+test('an error in one line is logged with its stack, in the only log line of the stream', async () => {
+  service.items.onSave = () => Promise.reject(new TypeError('oops'));
+
+  await send('{"content":"a"}\n');
+
+  expect(service.lines()).toMatchObject([{ level: 'error', failed: 1, err: { message: 'oops' } }]);
 });

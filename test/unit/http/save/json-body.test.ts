@@ -96,3 +96,9 @@ describe('a deduplication key', () => {
     expect(errors?.[0]?.pointer).toBe('/dedupKey');
   });
 });
+
+test('a deduplication key can have 255 characters of any kind', async () => {
+  for (const dedupKey of ['😀'.repeat(255), 'two\nlines']) {
+    expect((await post('a', dedupKey)).json()).toMatchObject({ dedupKey });
+  }
+});

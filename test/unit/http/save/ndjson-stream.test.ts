@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
+import { BatchAdmission, MIN_LINE_BYTES } from '../../../../src/http/save/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/save/batch-result.ts';
 import { NdjsonLines, TOO_LONG } from '../../../../src/http/save/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/save/ndjson-results.ts';
@@ -111,4 +112,16 @@ test('a line that is too long is not kept in memory, and the next one is read', 
   const piece = Buffer.alloc(MAX_BODY_BYTES / 8, 'x');
   for (let i = 0; i < 9; i++) expect(lines.push(piece)).toEqual([]);
   expect(lines.push(Buffer.from('x\n"next"\n'))).toEqual([TOO_LONG, Buffer.from('"next"')]);
+});
+
+test('all streams together take half of the save queue', () => {
+  const admission = new BatchAdmission(100);
+  const lines = (): number => admission.windowBytes / MIN_LINE_BYTES;
+
+  admission.admitStream('shop');
+  expect(lines()).toBe(50);
+  const leave = admission.admitStream('desk');
+  expect(lines()).toBe(25);
+  leave();
+  expect(lines()).toBe(50);
 });

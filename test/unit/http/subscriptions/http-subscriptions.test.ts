@@ -1,9 +1,11 @@
 // Subscriptions over HTTP: workers take and settle items, operators look after what failed.
 import { EventEmitter, once } from 'node:events';
+import { request as httpRequest, type ServerResponse } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
 import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
+import type { SubscriptionState } from '../../../../src/subscriptions/deliveries.ts';
 import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
 const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =
@@ -299,6 +301,128 @@ test('of the parked items, only those that are named come again', async () => {
   expect(await read('subscriptions/shop')).toMatchObject({ parked: 2 });
   expect((await post('shop/parked/retry', { ids: [id] })).json()).toEqual({ retried: 1 });
   expect(await pull('shop', { max: 2 })).toMatchObject([{ item: { id } }]);
+});
+
+test('a worker learns when its lease ends, and gets the request of an item only if it asks', async () => {
+  for (const text of ['1', '2']) deliveries.save(text);
+
+  const plain = (await post('shop/pull', { leaseSeconds: 7 })).json<{ deliveries: object[] }>();
+
+  expect(plain).toMatchObject({ leaseSeconds: 7, deliveries: [{ leasedUntil: '2027-01-01T00:00:07.000Z' }] });
+  expect(plain.deliveries[0]).not.toHaveProperty('original');
+  expect(await take('shop', { original: true })).toMatchObject({ original: { bodyBase64: btoa('2') } });
+});
+
+test('a pull keeps the limits of the receiver, and waits less long than a proxy', async () => {
+  changeFile({ pushed: { push: { url: 'https://a.example/', secretFile: 'a.secret', concurrency: 3, perSecond: 2 } } });
+  using taking = vi.spyOn(deliveries, 'take').mockResolvedValue([]);
+
+  await pull('pushed', { waitSeconds: 20 });
+
+  const options = taking.mock.lastCall?.[1];
+  expect(options?.limits).toEqual({ leased: 3, perSecond: 2 });
+  expect(options?.waitMs).toBeLessThanOrEqual(15_000);
+});
+
+test('a pull whose acknowledgements fail does not wait for an item', async () => {
+  deliveries.save('1');
+  const { receipt } = await take('shop');
+  using _ = vi.spyOn(deliveries, 'settle').mockRejectedValue(new ServiceFailure('not-replicated', 'no replica'));
+  using taking = vi.spyOn(deliveries, 'take');
+
+  expect((await post('shop/pull', { done: [receipt], waitSeconds: 20 })).statusCode).toBe(503);
+
+  expect(taking.mock.lastCall?.[1].signal?.aborted).toBe(true);
+});
+
+test('items that were taken for a worker that has left are given back at once', async () => {
+  const { id } = deliveries.save('1');
+  const takeNow = deliveries.take.bind(deliveries);
+  const left = Promise.withResolvers<void>();
+  using _ = vi.spyOn(deliveries, 'take').mockImplementationOnce(async (...asked) => {
+    const taken = await takeNow(...asked);
+    await left.promise;
+    return taken;
+  });
+  const url = await service.app.listen({ host: '127.0.0.1', port: 0 });
+  service.app.server.once('request', (_request, response: ServerResponse) => response.once('close', left.resolve));
+  const headers = { 'content-type': 'application/json' };
+  const worker = httpRequest(`${url}/v1/subscriptions/shop/pull`, { method: 'POST', headers }).on('error', () => {});
+  worker.end('{}');
+  await expect.poll(() => deliveries.takes).toBe(1);
+
+  worker.destroy();
+
+  await expect.poll(() => pull('shop')).toMatchObject([{ attempt: 1, item: { id } }]);
+});
+
+test('a pause begins before items are given back, so that no other worker gets them', async () => {
+  deliveries.save('1');
+  const { receipt } = await take('shop');
+  using pausing = vi.spyOn(deliveries, 'pause');
+  using settling = vi.spyOn(deliveries, 'settle');
+
+  await settle('shop', { release: [receipt], pauseSeconds: 60 });
+
+  expect(pausing).toHaveBeenCalledBefore(settling);
+});
+
+test('no item is taken, and no parked one read, while slow clients hold the memory for responses', async () => {
+  deliveries.save('1');
+  using _ = vi.spyOn(service.app.responseShare, 'rejectWhenFull').mockImplementation(() => {
+    throw new ServiceFailure('overloaded', 'slow clients hold too much memory');
+  });
+
+  expect([(await post('shop/pull')).statusCode, deliveries.takes]).toEqual([503, 0]);
+  expect(await read('subscriptions/shop/parked')).toMatchObject({ code: 'overloaded' });
+});
+
+test('a long error is cut after 500 characters, without leaving half of one', async () => {
+  deliveries.save('1');
+  const start = 'x'.repeat(499);
+
+  await settle('shop', { park: [{ receipt: (await take('shop')).receipt, error: `${start}😀 and more` }] });
+
+  expect(await read('subscriptions/shop')).toMatchObject({ lastFailure: { error: `${start}\ufffd` } });
+});
+
+test('the state says what kind a subscription is, and names its sources without their space', async () => {
+  changeFile({ tenant: { space: 'acme', sources: ['shop'] } });
+
+  expect(await read('subscriptions/pushed')).toMatchObject({ kind: 'push', sources: null });
+  const { headers } = keyWith(['items:deliver'], { space: 'acme' });
+  expect(await read('subscriptions/tenant', headers)).toMatchObject({ kind: 'pull', sources: ['shop'] });
+});
+
+test.each<[string, Partial<SubscriptionState>, object]>([
+  ['shop', { keyless: 2, missed: 3, filtered: 4 }, { withoutOrderKey: 2, missed: 3, filtered: 4, estimates: [] }],
+  // Other spaces have senders, too.
+  ['shop', { unread: 5 }, { estimates: ['unread'] }],
+  ['shop', { isUnreadGuessed: true }, { estimates: ['unread'] }],
+  ['shop', { hasFormerDone: true }, { estimates: [] }],
+  ['billing', { hasFormerDone: true }, { estimates: ['done'] }],
+])('the state of %s with %j has %j', async (name, figures, expected) => {
+  await pull(name);
+  const state = (await deliveries.state(name))!;
+  using _ = vi.spyOn(deliveries, 'state').mockResolvedValue({ ...state, ...figures });
+
+  expect(await read(`subscriptions/${name}`)).toMatchObject(expected);
+});
+
+test('a client of a space does not learn from the estimates that others have saved', async () => {
+  const { headers } = keyWith(['items:deliver'], { space: 'acme' });
+  await pull('tenant', {}, headers);
+  deliveries.save('1');
+
+  expect(await read('subscriptions/tenant', headers)).toMatchObject({ estimates: [] });
+});
+
+test('past items are counted in the space of the subscription', async () => {
+  for (const content of [1, 2]) await service.save(content);
+  const { headers } = keyWith(['items:write', 'items:read'], { space: 'acme' });
+  await service.save(3, headers);
+
+  expect(await read('subscriptions/tenant/matches', headers)).toEqual({ matching: 1, countedUntil: null });
 });
 
 // The last one, because the application stays so.

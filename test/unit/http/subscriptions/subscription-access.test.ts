@@ -52,3 +52,25 @@ describe('with API keys', () => {
     expect(await seenBy('acme')).toMatch(/"name":"former","state":"paused".*"error":"broken"/);
   });
 });
+
+test.each([
+  ['is for other subscriptions', { subscriptions: ['audit'] }],
+  ['is of another space', { space: 'acme' }],
+])('a key that %s can neither look into a subscription nor change it', async (_name, limits) => {
+  const { id } = deliveries.save('1');
+  await pull('shop');
+  const { headers } = keyWith(['items:read', 'items:deliver', 'subscriptions:manage'], limits);
+
+  const answers = await Promise.all([
+    ...['matches', 'errors', 'traffic'].map((part) => service.get(`/v1/subscriptions/shop/${part}`, headers)),
+    post('shop/settle', { pauseSeconds: 60 }, headers),
+    post('shop/resend', { all: true }, headers),
+    post('shop/parked/retry', { all: true }, headers),
+    post('shop/seek', { to: 'now' }, headers),
+    ...['shop', `shop/parked/${id}`].map((path) =>
+      service.app.inject({ method: 'DELETE', url: `/v1/subscriptions/${path}`, headers }),
+    ),
+  ]);
+
+  expect(answers.map((answer) => answer.json<{ code?: string }>().code)).toEqual(answers.map(() => 'not-found'));
+});

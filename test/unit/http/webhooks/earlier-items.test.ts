@@ -1,8 +1,11 @@
 // An event that an earlier release has saved stays a duplicate, also where it would get another identity today.
 import { createHmac } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, test, vi } from 'vitest';
 import { identityOf, identityOfEvent, type NewItem } from '../../../../src/items/content.ts';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { keyOfRest } from '../../../../src/sources/dedup-key.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -91,4 +94,40 @@ test('the same content of another source does not count', async () => {
   await storeEarlier(stored('json', PAYMENT), 'open', identityOf);
   await service.post(PAYMENT, { authorization: `Basic ${btoa('a:b')}` }, '/v1/sources/adyen');
   expect(service.items.saves.at(-1)?.item.details.dedupKey).toBe('["CAPTURE","7","true"]');
+});
+
+const deliverPayment = () => service.post(PAYMENT, { authorization: `Basic ${btoa('a:b')}` }, '/v1/sources/adyen');
+
+test('the same content counts if it has expired, because nobody knows its source any more', async () => {
+  await storeEarlier(stored('json', PAYMENT), 'adyen', identityOf);
+  service.items.isExpired = true;
+
+  await deliverPayment();
+
+  expect(service.items.saves.at(-1)?.item.details).not.toHaveProperty('dedupKey');
+});
+
+test('the store is asked again if it is away for a moment', async () => {
+  const id = await storeEarlier(stored('json', PAYMENT), 'adyen');
+  service.items.onRead = async () => {
+    service.items.onRead = async () => {};
+    throw new ServiceFailure('store-unavailable', 'no master');
+  };
+  useFakeTime();
+
+  const answer = deliverPayment();
+  while (service.items.saves.length === 1 && service.lines().length === 0) {
+    await setImmediate();
+    await vi.advanceTimersByTimeAsync(1);
+  }
+
+  expect((await answer).headers['location']).toBe(`/v1/items/${id}`);
+});
+
+test('an imported event fails, and is not saved as a new one, if the store cannot say whether it is known', async () => {
+  service.items.onRead = () => Promise.reject(new Error('the index is damaged'));
+
+  const answer = await service.post(`{"items":[{"content":${PAYMENT}}]}`, {}, '/v1/items/batch?source=adyen');
+
+  expect([answer.json(), service.items.saves]).toMatchObject([{ results: [{ status: 500 }] }, []]);
 });

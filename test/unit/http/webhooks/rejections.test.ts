@@ -1,12 +1,15 @@
 // What is kept of a rejected webhook.
+import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/evidence/recorder.ts';
 import type { EvidenceStore } from '../../../../src/evidence/store.ts';
+import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { SourceWatch } from '../../../../src/sources/source-watch.ts';
 import { readSeries } from '../../../support/metrics-text.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith } from '../../../support/sources.ts';
-import { createTestApp } from '../../../support/test-app.ts';
+import { createTestApp, type Headers, MAX_CONTENT_BYTES } from '../../../support/test-app.ts';
 
 test('a rejection is kept for the space of its source, without a secret that was sent in the wrong place', async () => {
   const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
@@ -71,4 +74,54 @@ test('each webhook is counted once, by its outcome', async () => {
     'invalid 1',
     'saved 1',
   ]);
+});
+
+/** What is kept of a request to a source with this entry. */
+async function keptOf(entry: object, body: string, headers: Headers) {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const sources = new Map([['one', sourceWith(entry, 'our-secret')]]);
+  await using service = await createTestApp({ sources, evidence: { recorder, store: NO_EVIDENCE } });
+  await service.post(body, headers, '/v1/sources/one');
+  await recorder.flush();
+  return addTallies.mock.lastCall?.[0].rejections[0]?.rejection;
+}
+const STRIPE = { verify: { scheme: 'stripe', secretFile: 'secret' } };
+
+test('a secret is not kept as the id of a request, nor the beginning of one at the end of a long header', async () => {
+  const headers = { 'x-request-id': 'our-secret', 'user-agent': `${'x'.repeat(112)}our-secret` };
+
+  expect(await keptOf(STRIPE, '{}', headers)).toMatchObject({ requestId: '(withheld)', userAgent: '(withheld)' });
+});
+
+test('a webhook that is too large is kept with that reason and status', async () => {
+  expect(await keptOf({ verify: 'none' }, 'x'.repeat(MAX_CONTENT_BYTES + 1), {})).toMatchObject({
+    reason: 'payload-too-large',
+    status: 413,
+    detail: expect.stringContaining(`${MAX_CONTENT_BYTES} bytes`) as string,
+  });
+});
+
+test('the reason says if the clock of the sender is ahead', async () => {
+  const time = Math.floor(Date.now() / 1_000) + 86_400;
+  const signature = createHmac('sha256', 'our-secret').update(`${time}.{}`).digest('hex');
+
+  const kept = await keptOf(STRIPE, '{}', { 'stripe-signature': `t=${time},v1=${signature}` });
+
+  expect(kept?.detail).toMatch(/but \d+ s in the future, and 300 s are allowed/);
+});
+
+test('the watch of a source hears of rejected webhooks, but not of those that this instance has no room for', async () => {
+  const sourceWatch = new SourceWatch({ repeated() {}, accepted() {}, warn() {}, dateMs: Date.now });
+  const rejected = vi.spyOn(sourceWatch, 'rejected');
+  await using service = await createTestApp({ sources: new Map([['one', sourceWith(STRIPE)]]), sourceWatch });
+  const post = async (body: string) => (await service.post(body, {}, '/v1/sources/one')).statusCode;
+
+  expect(await post('{}')).toBe(401);
+  using _ = vi.spyOn(MemoryShare.prototype, 'hold').mockImplementation(() => {
+    throw new ServiceFailure('overloaded', 'slow clients hold too much memory');
+  });
+  expect(await post('x'.repeat(SMALL_BODY_BYTES + 1))).toBe(503);
+
+  expect(rejected.mock.calls).toEqual([['one']]);
 });

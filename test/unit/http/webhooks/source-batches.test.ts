@@ -1,11 +1,14 @@
 // /v1/sources/{source}: deliveries with several items, and events that are imported because the webhooks missed them.
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { BatchAdmission } from '../../../../src/http/save/batch-admission.ts';
+import { MAX_BATCH_VALUES } from '../../../../src/http/save/item-body.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, sources } from '../../../support/source-app.ts';
 import { sourcesIn } from '../../../support/sources.ts';
-import { createTestApp, keysFor, PROXY_ADDRESS } from '../../../support/test-app.ts';
+import { createTestApp, keysFor, MAX_CONTENT_BYTES, PROXY_ADDRESS } from '../../../support/test-app.ts';
 
 const { service, deliver, saved } = await createSourceApp();
 
@@ -173,4 +176,46 @@ test('the events of a source with a space are saved in that space', async () => 
 test('keys with different halves of a character are different', async () => {
   const body = String.raw`[{"event_id":"\ud800"},{"event_id":"\ud801"}]`;
   expect(await deliverAll('batches', body)).toEqual([201, [false, false]]);
+});
+
+test('a delivery can be larger than an item, but can have no more values than a batch', async () => {
+  const events = [1, 2].map((n) => ({ ...event(n), note: 'x'.repeat(MAX_CONTENT_BYTES - 100) }));
+  expect(await deliverAll('batches', events)).toEqual([201, [false, false]]);
+
+  const lists = Array.from({ length: 20 }, () =>
+    Array<number>(MAX_BATCH_VALUES / 16)
+      .fill(1)
+      .slice(10),
+  );
+  problemOf(await deliver('batches', JSON.stringify(lists)), 413, 'payload-too-large');
+});
+
+test('a delivery whose first item fails begins no further ones', async () => {
+  await using own = await createTestApp({ sources, admission: new BatchAdmission(16) });
+  const release = own.items.hold();
+  const { onSave } = own.items;
+  own.items.onSave = (request) =>
+    own.items.saves.length === 1 ? Promise.reject(new ServiceFailure('overloaded', 'x')) : onSave(request);
+
+  problemOf(await own.post(JSON.stringify([1, 2, 3, 4].map(event)), {}, '/v1/sources/batches'), 503, 'overloaded');
+  release();
+  await setImmediate();
+
+  expect(own.items.saves).toHaveLength(2);
+});
+
+test('a delivery with one new event counts as saved, and its log line has both numbers', async () => {
+  await using own = await createTestApp({ sources });
+
+  const answer = await own.post(JSON.stringify([1, 1, 1].map(event)), {}, '/v1/sources/batches');
+
+  expect(answer.headers).not.toHaveProperty('location');
+  expect(own.lines().at(-1)).toMatchObject({ mode: 'source', source: 'batches', saved: 1, duplicates: 2 });
+  expect(await own.metrics.registry.metrics()).toContain('source_deliveries_total{source="batches",outcome="saved"} 1');
+});
+
+test('an imported event has the same limit of levels as any posted item', async () => {
+  const deep: unknown = JSON.parse('['.repeat(96) + ']'.repeat(96));
+
+  expect(await importInto('orders', { content: { id: 1, deep } })).toMatchObject({ results: [{ status: 422 }] });
 });

@@ -2,10 +2,13 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test, vi } from 'vitest';
+import { PUSH_HEADER } from '../../../../src/access/keyring.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
+import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, outcomeOf, sign, sources } from '../../../support/source-app.ts';
+import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp, type Headers, keysFor, PROXY_ADDRESS } from '../../../support/test-app.ts';
 
 const { service, deliver, saved } = await createSourceApp();
@@ -244,4 +247,43 @@ describe('a failed save', () => {
     expect(open).toBeGreaterThan(4_000);
     expect(doors).toBeLessThanOrEqual(4_000);
   });
+});
+
+test('a push of this service to itself is rejected, and that of another one is saved', async () => {
+  const subscriptions = { consumers: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: 'own' };
+  await using pushing = await createTestApp({ sources, subscriptions });
+  const push = (mark: string) => pushing.post('{}', { [PUSH_HEADER]: mark }, '/v1/sources/open');
+
+  problemOf(await push('own'), 400, 'bad-request');
+  expect(outcomeOf(await push('other'))).toBe('saved');
+});
+
+test('another website may deliver with a signature or a key, or if CORS_ORIGINS is *', async () => {
+  const foreign = { 'sec-fetch-site': 'cross-site', origin: 'https://app.example' };
+  await using guarded = await createTestApp({ sources, keys: keysFor({ right: ['items:write'] }) });
+  await using allowing = await createTestApp({ sources, corsOrigins: '*' });
+
+  const answers = [
+    await deliver('code', '{}', { ...foreign, ...SIGNED }),
+    await guarded.post('{}', { ...foreign, authorization: 'right' }, '/v1/sources/keyed'),
+    await allowing.post('{}', foreign, '/v1/sources/open'),
+  ];
+
+  expect(answers.map(outcomeOf)).toEqual(['saved', 'saved', 'saved']);
+  problemOf(await guarded.post('{}', foreign, '/v1/sources/open'), 400, 'bad-request');
+});
+
+test('a sender of CloudEvents gets consent under a public name', async () => {
+  const headers = { host: 'hooks.example.com', 'webhook-request-origin': 'eventgrid.azure.net' };
+
+  expect(await ask('sensors', headers)).toHaveProperty('webhook-allowed-origin');
+});
+
+test('200 for a new event if each webhook is one, because a sender that wants 200 would send it again', async () => {
+  const each = sourceWith({ verify: 'none', dedupKey: 'delivery' });
+  await using own = await createTestApp({ sources: new Map([['one', each]]) });
+
+  const answer = await own.post('{}', {}, '/v1/sources/one');
+
+  expect([answer.statusCode, outcomeOf(answer)]).toEqual([200, 'saved']);
 });

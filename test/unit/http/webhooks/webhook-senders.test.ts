@@ -229,3 +229,12 @@ test('zoom: while a secret is replaced, a check is answered with the one that si
   const answer = await post('zoom', { body, headers, query: '' });
   expect(answer.json()).toEqual({ plainToken: 't1', encryptedToken: withNextSecret('t1') });
 });
+
+test.each([
+  ['https', { host: 'api:3000', 'x-forwarded-host': `${HOST}, proxy.internal` }],
+  ['http', {}],
+])('a sender can sign the %s address that it knows, behind a proxy that sends %j', async (scheme, headers) => {
+  const sent = sentBy('hubspot', undefined, `${scheme}://${HOST}/v1/sources/hubspot`);
+
+  expect((await post('hubspot', { ...sent, headers: { ...sent.headers, ...headers } })).statusCode).toBe(201);
+});

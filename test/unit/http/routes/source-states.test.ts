@@ -1,0 +1,79 @@
+// GET /v1/sources, and the traffic of a source.
+import { expect, test, vi } from 'vitest';
+import { Recorder } from '../../../../src/evidence/recorder.ts';
+import type { EvidenceStore, Rejection } from '../../../../src/evidence/store.ts';
+import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { sourcesIn } from '../../../support/sources.ts';
+import { sharedTestApp } from '../../../support/test-app.ts';
+
+const NOW_MS = Date.parse('2026-01-01T10:00:00Z');
+const rejection = (atMs: number, reason: string): Rejection => ({
+  atMs,
+  reason,
+  detail: 'the sender has another secret',
+  status: 401,
+  count: 1,
+  requestId: 'r1',
+  method: 'POST',
+  address: '192.0.2.1',
+  userAgent: null,
+  contentType: null,
+  bodyBytes: null,
+  headerNames: [],
+});
+const read = vi.fn<EvidenceStore['read']>(async () => ({
+  points: [
+    { atMs: NOW_MS - 60_000, counts: [1, 2, 3] },
+    { atMs: NOW_MS, counts: [10, 20] },
+  ],
+  lastEventMs: NOW_MS,
+}));
+const rejectionsOf = async () => [rejection(NOW_MS, 'signature-wrong'), rejection(NOW_MS - 1, 'signature-stale')];
+const entries = {
+  shop: { verify: { scheme: 'token', in: 'query:token', secretFile: 'secret' }, expectEvery: '1h' },
+  code: { verify: 'none' },
+};
+const service = await sharedTestApp({
+  sources: sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': 'our-secret' }),
+  // A client of another space has the name of a source.
+  senders: () => ['shop', 'anonymous', 'code', 'acme/shop'],
+  evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, rejectionsOf } },
+});
+
+test('each source is listed once, with what it asks for, its last hour and its newest rejection', async () => {
+  read.mockClear();
+
+  expect((await service.get('/v1/sources')).json()).toMatchObject({
+    sources: [
+      { name: 'code', asksFor: 'nothing', checks: [], expectEverySeconds: null },
+      {
+        name: 'shop',
+        asksFor: 'signature',
+        checks: ['token'],
+        expectEverySeconds: 3_600,
+        lastEventAt: '2026-01-01T10:00:00.000Z',
+        lastHour: { saved: 11, duplicate: 22, rejected: 3 },
+        lastRejection: { reason: 'signature-wrong', at: '2026-01-01T10:00:00.000Z' },
+      },
+    ],
+  });
+  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'hour']);
+});
+
+test.each([
+  ['', 'hour', 60],
+  ['?range=day', 'day', 900],
+  ['?range=week', 'week', 7_200],
+])('traffic%s is that of the last %s, in steps of %i s', async (query, range, stepSeconds) => {
+  const { headers, body } = await service.get(`/v1/sources/shop/traffic${query}`);
+
+  expect(read.mock.lastCall?.[1]).toBe(range);
+  expect(headers).toMatchObject({ 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' });
+  expect(JSON.parse(body)).toEqual({
+    stepSeconds,
+    points: [
+      { at: '2026-01-01T09:59:00.000Z', saved: 1, duplicate: 2, rejected: 3 },
+      { at: '2026-01-01T10:00:00.000Z', saved: 10, duplicate: 20, rejected: 0 },
+    ],
+  });
+});
