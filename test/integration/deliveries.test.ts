@@ -3,7 +3,14 @@
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import { ServiceFailure } from '../../src/items/errors.ts';
-import { itemsKey, keysOfSubscription, partitionLockKey, subscriptionsKey } from '../../src/redis/data/keys.ts';
+import { itemAt } from '../../src/items/item.ts';
+import {
+  countsKey,
+  itemsKey,
+  keysOfSubscription,
+  partitionLockKey,
+  subscriptionsKey,
+} from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import {
   AT_ONCE,
@@ -224,6 +231,9 @@ describe('outcomes', () => {
       await deliveries.dropParked(name, 'all');
     }
     expect(await outcomes(ids)).toEqual([null, 'done', 'dropped', 'dropped']);
+    await deliveries.seek(name, 'beginning');
+    await settle(await take(), DONE);
+    expect(await outcomes(ids)).toEqual(['done', 'done', 'done', 'done']);
   });
 });
 
@@ -338,6 +348,55 @@ test('a start at a time has the items of that millisecond, and none before', asy
     await redis.xadd(itemsKey(keyspace, 0), id, 'c', '{}', 'm', 'j anonymous token');
   const { take } = await subscribe({ deliveries }, { from: { timeMs: 1_000 } });
   expect(idsOf(await take())).toEqual(['1000-0-0']);
+});
+
+test('a start at a time counts only later items as unread, in each partition', async () => {
+  const { redis, keyspace, deliveries } = await openRedisStore(2);
+  for (const [partition, ids] of [
+    ['1-0', '2-0', '1000-0'],
+    ['1000-0', '1001-0'],
+  ].entries()) {
+    for (const id of ids) await redis.xadd(itemsKey(keyspace, partition), id, 'c', '{}', 'm', 'j anonymous token');
+    await redis.hset(countsKey(keyspace, partition), 'saved', ids.length);
+  }
+  const { state } = await subscribe({ deliveries }, { from: { timeMs: 1_000 } });
+  expect(await state()).toMatchObject({ unread: 3 });
+});
+
+test('an item with the same time in another partition stays parked', async () => {
+  const { redis, keyspace, deliveries } = await openRedisStore(2);
+  const { name, take, settle } = await subscribe({ deliveries });
+  for (const partition of [0, 1])
+    await redis.xadd(itemsKey(keyspace, partition), '1000-0', 'c', '{}', 'm', 'j anonymous token');
+  await settle(await take(), PARK);
+  expect(await deliveries.dropParked(name, [positionAt('1000-0-1')])).toBe(1);
+  expect((await deliveries.parked(name, null, 9)).items).toMatchObject([{ position: positionAt('1000-0-0') }]);
+});
+
+test('an item that an operator parks lets the next one with its key go, on request', async () => {
+  const continuing = { ...ORDERED, whenParked: 'continue' } as const;
+  const { here, ids, deliveries } = await twoInstances(numbered(2, { order: 1 }), continuing);
+  await here.settle(await here.take(), LATER);
+  expect(await deliveries.park({ ...continuing, name: here.name }, positionAt(ids[0]))).toBe('parked');
+  expect(idsOf(await here.take())).toEqual([ids[1]]);
+});
+
+test('the states of several items are in their order, for the subscriptions that the store knows', async () => {
+  const contents = [{ type: 'paid', order: 1 }, { type: 'paid', order: 1, n: 2 }, { type: 'paid' }, { type: 'draft' }];
+  const { here, ids, deliveries } = await twoInstances(contents, { ...ORDERED, ...ofType('paid') });
+  const [failed, done] = await here.take();
+  await here.settle([failed], LATER);
+  await here.settle([done], DONE);
+  const items = ids.map((id, n) =>
+    itemAt(positionAt(id), { content: { kind: 'json', text: JSON.stringify(contents[n]) }, details: {} }, 'anonymous'),
+  );
+  const plain = { subscription: here.name, outcome: null, dueMs: null, isFailing: false, isQueued: false };
+  expect(await deliveries.statesOf(['unknown', here.name], items)).toEqual([
+    [{ ...plain, state: 'waiting', dueMs: expect.any(Number), isFailing: true }],
+    [{ ...plain, state: 'waiting', isQueued: true }],
+    [{ ...plain, state: 'finished', outcome: 'done' }],
+    [{ ...plain, state: 'finished', outcome: 'filtered' }],
+  ]);
 });
 
 test('a long reason is cut, also in the middle of a character', async () => {

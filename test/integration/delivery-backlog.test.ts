@@ -30,6 +30,27 @@ test('all parked items are listed, retried and dropped', async () => {
   expect(await state()).toMatchObject({ parked: 0, waiting: 0 });
 });
 
+test('many named items are all retried, and each is named once', async () => {
+  const { name, deliveries, ids, taken, takeAll, settle } = await backlog();
+  await settle(taken, PARK);
+  const positions = ids.slice(1).map(positionAt);
+  const retried: unknown[] = [];
+  expect(await deliveries.retryParked(name, positions, (some) => retried.push(...some))).toBe(COUNT - 1);
+  expect(retried).toEqual(positions);
+  await settle(await takeAll(), LATER);
+  expect(await deliveries.resendUnfinished(name, positions)).toEqual(positions);
+});
+
+test('each of many items has its state', async () => {
+  const { name, deliveries, taken, settle } = await backlog();
+  await settle(taken.slice(-1), PARK);
+  const states = await deliveries.statesOf(
+    [name],
+    taken.map(({ item }) => item),
+  );
+  expect(states.map(([one]) => one?.state)).toEqual([...taken.slice(1).map(() => 'leased'), 'parked']);
+});
+
 test('a page of parked items ends after 8 MiB, and the next one continues there', async () => {
   const { name, deliveries, ids, taken, settle } = await backlog(numbered(12, { text: 'x'.repeat(1_000_000) }));
   await settle(taken, PARK);

@@ -29,6 +29,7 @@ describe('in a Sentinel set', async () => {
     await store.evidence.addNotes([noteFor(old, 'about the old'), noteFor(recent, 'about the recent')]);
     expect(await textOf(store)).toContain('about the old');
     await expire(redis, store.keyspace, 3_600_000);
+    expect(await store.evidence.lastFailures('billing', [old, recent])).toMatchObject([null, { status: 500 }]);
     expect((await store.evidence.notesOf(old)).notes).toEqual([]);
     await expect.poll(() => textOf(store)).not.toContain('about the old');
     await store.evidence.addNotes([noteFor(old, 'about the old')]);

@@ -23,6 +23,8 @@ test.each([
       ['/c', null, 'null'],
     ],
   ],
+  ['a name with a tilde', '{"~1":1}', '{"~1":2}', [['/~01', '1', '2']]],
+  ['a list that became an object', '{"a":[]}', '{"a":{}}', [['/a', '[]', '{}']]],
   ['an inserted element', '[1,2,3]', '[1,9,2,3]', [['/1', null, '9']]],
   [
     'the last digit of a long id',
@@ -81,4 +83,26 @@ test('changes are found exactly if the contents differ, and each has two differe
     }),
     { seed: 1, numRuns: 300 },
   );
+});
+
+test('a difference is shown for the same fields in another order, and for a text that only became longer', () => {
+  expect(between('a=1&b=2', 'b=2&a=1', 'string')).toEqual([['', 'a=1&b=2', 'b=2&a=1']]);
+  expect(between('x'.repeat(40), 'x'.repeat(80), 'string')).toEqual([['', 'x'.repeat(20), 'x'.repeat(60)]]);
+});
+
+const withQuery = (query: string): NewItem => ({
+  ...itemOf('the order is paid', 'string'),
+  original: { method: 'POST', query, headers: {} },
+});
+
+test('a repeat with another query shows its fields, and nothing of the same body', () => {
+  expect(differences(withQuery('shop=a&try=1'), withQuery('shop=a&late=yes')).changes).toEqual([
+    { in: 'query', path: 'try', saved: '1', repeated: null },
+    { in: 'query', path: 'late', saved: null, repeated: 'yes' },
+  ]);
+});
+
+test('large bodies are compared as text', () => {
+  const [saved = '', repeated = ''] = [1, 2].map((n) => JSON.stringify({ file: 'x'.repeat(262_144), n }));
+  expect(between(saved, repeated)).toEqual([['', expect.stringMatching(/1}$/), expect.stringMatching(/2}$/)]]);
 });

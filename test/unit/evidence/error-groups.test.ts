@@ -54,3 +54,22 @@ test('the largest group comes first, with its latest failure and its newest item
   expect(groups).toMatchObject([{ latest: { error: 'frequent', atMs: 9_000 } }, { latest: { error: 'rare' } }]);
   expect(groups[0]?.members.map(({ position }) => position.ms)).toEqual([3, 2, 1]);
 });
+
+test('an item without a counted failure has its note, or says that the error is not known', async () => {
+  const notes = [{ atMs: 1_000, error: 'status 503' } as AttemptNote, null];
+  const troubles = [1, 2].map((ms) => ({ ...troubleAt(ms), failure: null }));
+  expect(await failuresOf({ lastFailures: async () => notes }, 'billing', troubles)).toMatchObject([
+    { error: 'status 503' },
+    { error: expect.stringContaining('no longer kept') as string, atMs: null },
+  ]);
+});
+
+test('each of many items is in the group of its own error', async () => {
+  const parked = Array.from({ length: 250 }, (_, n) => ({
+    ...troubleAt(n),
+    failure: { atMs: 5_000, reason: n === 249 ? 'rare' : 'frequent' },
+  }));
+  const newestIn: Deliveries['newestIn'] = async (_name, state) => (state === 'parked' ? parked : []);
+  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_EVIDENCE, partitions: 1 }, 'billing');
+  expect(groups).toMatchObject([{ members: { length: 249 } }, { members: [{ position: { ms: 249 } }] }]);
+});

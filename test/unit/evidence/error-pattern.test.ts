@@ -19,6 +19,10 @@ test.each([
   ['Key (email)=(erika@example.com) already exists.', 'Key (email)=(max.m+shop@example.org) already exists.'],
   ['locked since Mon, 01 Feb 2027 09:00:00 GMT', 'locked since Sun, 31 Jan 2027 23:59:59 GMT'],
   ['timeout after 950ms at 10.0.0.7:5432', 'timeout after 1.2s at 10.0.12.1:5432'],
+  ['no commit deadbeef', 'no commit 3f2504e0'],
+  ['no account for erika@example.com', 'no account for max@example.org'],
+  ['unknown skus ["a1", "b2"]', 'unknown skus ["c3"]'],
+  ['order 7\n  is locked ', 'order 8 is locked'],
   ['missing lines [1, 2, 3]', 'missing lines [7]'],
   ['Cannot POST /orders/17/pay', 'Cannot POST /orders/4711/pay'],
   [`order 1 ${'is wrong '.repeat(200)}`.slice(0, 999), `order 123456 ${'is wrong '.repeat(200)}`.slice(0, 999)],
@@ -29,12 +33,20 @@ test.each([
 test.each([
   ['order 7 has no currency', 'order 7 has no customer'],
   ['{"code":"card_declined"}', '{"code":"card_expired"}'],
+  ['AUTHENTICATION failed', 'AUTHORIZATION failed'],
+  ['amount < limit: currency is missing', 'amount < limit: customer is missing'],
   ['NullPointerException', 'IllegalStateException'],
   ['Cannot POST /orders/17', 'Cannot POST /refunds/17'],
   ['{"error":"order_17:missing_currency"}', '{"error":"order_17:missing_customer"}'],
   [page('currency is missing'), page('the database is down')],
 ])('two groups %#', (a, b) => {
   expect(idOf(a)).not.toBe(idOf(b));
+});
+
+test('errors with the same answer stay apart, and so do statuses with the same error', () => {
+  const failure = { error: 'rejected', status: 500, answer: 'sorry' };
+  const ids = [failure, { ...failure, error: 'timed out' }, { ...failure, status: 404 }].map(groupIdOf);
+  expect(new Set(ids).size).toBe(3);
 });
 
 test('statuses stay apart, also when their answers are no longer kept', () => {

@@ -102,3 +102,69 @@ test('counts and rejections are written by themselves, and only once', async () 
   const once = [{ counts: [{ counts: [0, 0, 1] }], rejections: [{ rejection: { count: 1 } }] }];
   expect(addTallies.mock.calls).toMatchObject([once, once]);
 });
+
+test('a failure is written at once, also behind a success, and a success a little later', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const writtenAfter = async (ms: number, ...results: string[]): Promise<number> => {
+    for (const result of results) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
+    await vi.advanceTimersByTimeAsync(ms);
+    return addNotes.mock.calls.flat(2).length;
+  };
+  expect(await writtenAfter(1, 'delivered', 'failed', 'delivered')).toBe(3);
+  expect([await writtenAfter(400, 'delivered'), await writtenAfter(100, 'delivered')]).toEqual([3, 5]);
+});
+
+test('a second after a flood, repeats are compared again, and each is written once', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  for (const count of [60, 1]) {
+    for (let n = 0; n < count; n++) recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
+    await vi.advanceTimersByTimeAsync(1_001);
+  }
+  expect(addNotes.mock.calls.map(([notes]) => notes.length)).toEqual([50, 1]);
+});
+
+test('tallies of different kinds, sources and reasons stay apart, and one event among them is enough', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  for (const isEvent of [false, true, false]) recorder.count({ kind: 'source', name: 'shop' }, [1, 0, 0], isEvent);
+  recorder.count({ kind: 'subscription', name: 'shop' }, [0, 1]);
+  const rejections = [
+    { source: 'shop', rejection: { reason: 'too-large' } },
+    { source: 'shop', rejection: { reason: 'signature-wrong' } },
+    { source: 'acme/shop', rejection: { reason: 'too-large' } },
+  ];
+  for (const { source, rejection } of rejections) recorder.rejected(source, rejection.reason, () => ({}) as Rejection);
+  await recorder.flush();
+  const counts = [
+    { counts: [3, 0, 0], isEvent: true },
+    { counts: [0, 1], isEvent: false },
+  ];
+  expect(addTallies.mock.calls).toMatchObject([[{ counts, rejections }]]);
+});
+
+test('less is kept of the answer to a success than to a failure, and no half of a character', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null };
+  recordAttempts(recorder, { name: 'billing' }, [
+    { ...attempt, result: 'delivered', details: { answer: '😀'.repeat(500) } },
+    { ...attempt, result: 'failed', details: { answer: '😀'.repeat(500) } },
+  ]);
+  await recorder.flush();
+  expect(addNotes.mock.calls.flat(2)).toMatchObject([
+    { note: { answer: `${'😀'.repeat(99)}\uFFFD…` } },
+    { note: { answer: '😀'.repeat(500) } },
+  ]);
+});
+
+test('a source whose totals begin again takes nothing away from its counts', async () => {
+  const count = vi.fn<Recorder['count']>();
+  let total = { name: 'shop', saved: 9, duplicate: 0, rejected: 0 };
+  const stop = countSourceTraffic(async () => [total], { count });
+  await vi.advanceTimersByTimeAsync(1);
+  total = { ...total, saved: 0, rejected: 1 };
+  await stop();
+  expect(count.mock.lastCall?.[1]).toEqual([0, 0, 1]);
+});

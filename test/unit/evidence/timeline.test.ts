@@ -104,3 +104,34 @@ test('each repeat is shown once: with its note of the same minute, or only count
   ]);
   expect(gap).toContain('the room for them is limited');
 });
+
+test('a success is shown beside a failure with the same receipt, and a correction replaces its attempt', () => {
+  const { entries } = timelineWith(delivered(3_000), failed(2_500), { ...failed(2_000), result: 'parked' });
+  expect(entries.slice(1)).toMatchObject([
+    { atMs: 2_000, result: 'failed' },
+    { atMs: 3_000, result: 'delivered' },
+  ]);
+});
+
+test('an attempt that was put off does not stand for a counted one', () => {
+  const attempts = [{ atMs: 3_000, attemptNumber: 1, outcome: 'status 500' }];
+  const notes = [{ ...failed(2_000), result: 'postponed' } as const];
+  const { entries } = timelineOf({ ...KNOWN, deliveries: [{ ...DONE, attempts }], kept: { ...kept, notes } });
+  expect(entries.slice(1)).toMatchObject([{ result: 'postponed' }, { result: 'failed' }]);
+});
+
+test('of two equal attempts, the only note stands for the later one', () => {
+  const attempts = [2_000, 4_000].map((atMs) => ({ atMs, attemptNumber: 1, outcome: 'status 500' }));
+  const notes = [failed(4_000)];
+  const { entries } = timelineOf({ ...KNOWN, deliveries: [{ ...DONE, attempts }], kept: { ...kept, notes } });
+  expect(entries.slice(1)).toMatchObject([
+    { atMs: 2_000, status: null },
+    { atMs: 4_000, status: 500 },
+  ]);
+});
+
+test('the success of another subscription does not close the gap', () => {
+  const deliveries = [DONE, { ...DONE, subscription: 'shop' }];
+  const { gap } = timelineOf({ ...KNOWN, deliveries, kept: { ...kept, notes: [delivered(2_000)] } });
+  expect(gap).toEqual(expect.stringContaining('a successful attempt'));
+});

@@ -1,7 +1,8 @@
 // The dispatcher reads the secret of receipts again after a failure, and turns reports of workers into outcomes.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Dispatcher, type EndedAttempt } from '../../../src/subscriptions/dispatcher.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 
 test('an instance whose first pull met a store that was down delivers once it is back', async () => {
@@ -23,7 +24,7 @@ async function afterTaking(count: number) {
   const onEnded = (_consumer: unknown, some: readonly EndedAttempt[]) => void ended.push(...some);
   const dispatcher = new Dispatcher({ deliveries, onEnded, nowMs: () => deliveries.nowMs, random: () => 0 });
   const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":2}}}').get('shop')!;
-  const take = () => dispatcher.take(consumer, { max: count, leaseMs: 1_000, waitMs: 0 });
+  const take = (waitMs = 0) => dispatcher.take(consumer, { max: count, leaseMs: 1_000, waitMs });
   for (let n = 0; n < count; n++) deliveries.save(`${n}`);
   const receipts = (await take()).map(({ receipt }) => receipt);
   return { deliveries, take, receipts, ended, report: dispatcher.report.bind(dispatcher, consumer) };
@@ -50,4 +51,49 @@ test('each report has its own outcome, also beside an invalid one', async () => 
   const { receipts, report } = await afterTaking(2);
   const outcomes = await report(['wrong', ...receipts].map((receipt) => ({ receipt, verdict: 'done' })));
   expect(outcomes).toEqual(['invalid', 'settled', 'settled']);
+});
+
+test('an attempt is noted as failed instead of parked if too many are parked', async () => {
+  const { deliveries, receipts, report, ended } = await afterTaking(2);
+  deliveries.maxWaiting = 1;
+  await report(['wrong', ...receipts].map((receipt) => ({ receipt, verdict: 'park', reason: 'broken' })));
+  expect(ended.map(({ receipt, result, isCorrection }) => [receipt, result, isCorrection])).toEqual([
+    [receipts[0], 'parked', undefined],
+    [receipts[1], 'parked', undefined],
+    [receipts[1], 'failed', true],
+  ]);
+});
+
+test('an attempt is noted, even if its report cannot be stored', async () => {
+  const { deliveries, receipts, report, ended } = await afterTaking(1);
+  deliveries.isDown = true;
+  await expect(report([{ receipt: receipts[0]!, verdict: 'retry', reason: 'broken' }])).rejects.toThrow('is down');
+  expect(ended).toMatchObject([{ result: 'failed', error: 'broken' }]);
+});
+
+/** Its item has had two attempts without a response. */
+async function afterSilence() {
+  const started = await afterTaking(1);
+  started.deliveries.nowMs += 2_000;
+  await started.take();
+  started.deliveries.nowMs += 2_000;
+  return started;
+}
+
+test('a pull parks an item whose workers never respond, with the attempts that were made, and takes the next', async () => {
+  useFakeTime();
+  const { deliveries, take } = await afterSilence();
+  const waiting = take(600_000);
+  const parked = async () => (await deliveries.parked('shop', null, 9)).items;
+  await vi.advanceTimersByTimeAsync(1);
+  const item = deliveries.save('next');
+  expect(await waiting).toMatchObject([{ item }]);
+  expect(await parked()).toMatchObject([{ attempts: 2, reason: 'no response from a worker in 2 attempts' }]);
+});
+
+test('a pull does not fail because such an item cannot be parked', async () => {
+  const { deliveries, take } = await afterSilence();
+  using settle = vi.spyOn(deliveries, 'settle').mockRejectedValue(new Error('no replica'));
+  expect(await take()).toEqual([]);
+  expect(settle).toHaveBeenCalledOnce();
 });

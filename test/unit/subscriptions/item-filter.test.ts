@@ -1,7 +1,7 @@
 // Which items `where` selects, their order keys, and the warnings about both.
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Item } from '../../../src/items/item.ts';
 import type { ItemStore } from '../../../src/items/ports.ts';
 import { spaceOf } from '../../../src/items/space.ts';
@@ -10,6 +10,7 @@ import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/
 import { decide, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 
 const subscriptionWith = (one: object) =>
   readSubscriptions(JSON.stringify({ subscriptions: { one } })).get('one') ?? expect.fail('missing');
@@ -101,6 +102,11 @@ test.each<[object, boolean]>([
   [{ 'header:constructor': { exists: true } }, false],
 ])('%j selects an order: %s', (where, expected) => expect(wants(where, ORDER)).toBe(expected));
 
+test('only a decimal number is compared with a limit', () => {
+  const totals = ['', ' ', '0x1', '1e0', '-2.5'].map((total) => json(JSON.stringify({ total })));
+  expect(totals.map((item) => wants({ '/total': { lt: 5 } }, item))).toEqual([false, false, false, true, true]);
+});
+
 test.each(['/tag', '/tag/*'])('%s finds a field of a form, whether it comes once or twice', (place) => {
   const forms = ['tag=b', 'tag=a&tag=b', 'tag=a'].map((form) => text(form, FORM));
   expect(forms.map((form) => wants({ [place]: 'b' }, form))).toEqual([true, true, false]);
@@ -115,6 +121,8 @@ test('the headers and the query of a webhook are places', () => {
   const item = text('x', 'text/plain', 'shop=a%20b');
   expect(wants({ 'header:Content-Type': 'text/plain', 'query:shop': 'a b' }, item)).toBe(true);
   expect(wants({ 'query:shop': 'a b' }, text('x'))).toBe(false);
+  expect(wants({ 'query:shop': 'b' }, text('x', 'text/plain', 'shop=a&shop=b'))).toBe(true);
+  expect(wants({ 'query:shopId': 'a' }, text('x', 'text/plain', 'shopId=a'))).toBe(true);
   expect(orderKeyOf('query:shop', item)).toBe(orderKeyOf('/shop', json('{"shop":"a b"}')));
 });
 
@@ -139,12 +147,19 @@ describe('an order key', () => {
     expect(['null', '{}', '[]'].map((id) => keyOf(id))).toEqual(['', '', '']);
   });
 
+  test('is the first of several values', () => {
+    expect(keyOf('[17,18]')).toBe(keyOf('17'));
+  });
+
   // The results of string.format('%.17g', …) in the Lua of Redis.
   test.each([
     ['17', '17'],
     ['0', '0'],
     ['1000', '1000'],
     ['-0.1', '-0.10000000000000001'],
+    ['0.0001', '0.0001'],
+    ['1e16', '10000000000000000'],
+    ['1e17', '1e+17'],
     ['0.00001', '1.0000000000000001e-05'],
     ['9007199254740993', '9007199254740992'],
     ['1234567890123456789', '1.2345678901234568e+18'],
@@ -170,7 +185,12 @@ describe('a warning', () => {
     [{ where: { '/type': 'invoice.*' } }, 'where "/type": the * in "invoice.*"'],
     [{ where: { '/type': { not: { prefix: 'a*' } } } }, 'the * in "a*"'],
     [{ where: { '/id': 2 ** 60 } }, 'write it in quotes'],
+    [{ where: { '/id': { gt: -(2 ** 60) } } }, 'write it in quotes'],
     [{ where: { '/n': { gt: 5, lte: 5 } } }, 'no value can meet'],
+    [{ where: { '/n': { gt: 5, lt: 5 } } }, 'no value can meet'],
+    [{ where: { '/n': { gte: 5, lt: 5 } } }, 'no value can meet'],
+    [{ where: { '/n': { gte: 6, lte: 5 } } }, 'no value can meet'],
+    [{ where: { 'query:token': 'x' } }, 'not stored'],
     [{ where: { '/n': { exists: false, prefix: 'a' } } }, 'no value can meet'],
     [{ where: { 'header:Authorization': 'x' } }, 'not stored'],
     [{ orderKey: '/lines/*/n' }, 'only the first one counts'],
@@ -183,6 +203,7 @@ describe('a warning', () => {
     [{ where: { 'header:x-topic': 'a' } }, 'none of the newest 2'],
     [{ where: { '/buyer': 'a' } }, 'have an object there'],
     [{ orderKey: '/order' }, 'orderKey "/order": none of the newest 2 items has a value there. Items without a key'],
+    [{ orderKey: '/buyer' }, 'have an object there'],
     [{ orderKey: '/tags' }, 'only the first one counts'],
   ])('is given for %j once there are items', (entry, expected) => {
     expect(warnings(entry)).toEqual([]);
@@ -199,6 +220,27 @@ describe('a warning', () => {
     const where = { '/a': 1 };
     expect(await all.of(subscriptionWith({ where }))).toEqual([]);
     expect(await all.of(subscriptionWith({ where, space: 'acme' }))).toEqual([expect.stringContaining('where "/a"')]);
+  });
+
+  test('about an order key comes and goes with the newest items, and needs none that can be read', async () => {
+    useFakeTime();
+    const list = vi.fn<ItemStore['list']>().mockRejectedValue(new Error('Redis does not respond'));
+    const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
+    const ordered = subscriptionWith({ orderKey: '/type' });
+    const counts = [(await all.of(ordered)).length];
+    for (const item of [json('{}'), ORDER]) {
+      list.mockResolvedValue({ items: [item], next: null });
+      await vi.advanceTimersByTimeAsync(1_000);
+      counts.push((await all.of(ordered)).length);
+    }
+    expect(counts).toEqual([0, 1, 0]);
+    expect(list.mock.lastCall?.[0]).toBe('desc');
+  });
+
+  test('is not given for a source that only items name, nor for a place that only some items have', () => {
+    expect(warnings({ sources: ['former'] }, json('{}', { source: 'former' }))).toEqual([]);
+    expect(warnings({ where: { '/buyer': 'a' } }, ORDER, json('{}'), json('{"buyer":"b"}'))).toEqual([]);
+    expect(warnings({ where: { '/buyer': { exists: true } } }, ORDER)).toEqual([]);
   });
 
   test('is not given for what can match, nor for items that the subscription does not get', () => {
@@ -244,7 +286,12 @@ describe('a finished item', () => {
       [draft, expired].map((item) => outcomeUnder(filterText(subscriptionWith(one)), item));
     expect(outcomes({})).toEqual(['done', 'done']);
     expect(outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
-    expect(outcomes({ sources: ['payments'] })[0]).toBe('filtered');
+    expect(outcomes({ sources: ['payments'] })).toEqual(['filtered', null]);
+    expect(outcomes({ space: 'acme' })[0]).toBe('filtered');
+  });
+
+  test('has no known outcome under a filter of a later version', () => {
+    expect(outcomeUnder('{"where":{"/type":[{"suffix":"aft"}]}}', draft)).toBeNull();
   });
 });
 

@@ -17,3 +17,8 @@ test.each([
   const rules = { retryAfterMs: [10_000, 30_000], parkAfter: { ms: 60_000 } };
   expect(isHopeless(rules, { attemptNumber, failingSinceMs: 1_000, mayBeParked }, 1_000 + laterMs)).toBe(expected);
 });
+
+test('a pause is up to a tenth longer, so that items that failed together do not come together', () => {
+  const rules = { retryAfterMs: [10_001], parkAfter: { attempts: 100 } };
+  expect([0, 0.5, 1].map((random) => pauseAfter(rules, 1, random))).toEqual([10_001, 10_501, 11_001]);
+});

@@ -89,3 +89,41 @@ test('a filter compares members, form fields and headers as text', () => {
   expect(wants({ 'header:X-Shopify-Topic': 'orders/paid' }, '{}', { 'x-shopify-topic': 'orders/paid' })).toBe(true);
   expect(wants({ 'header:x-shopify-topic': 'orders/paid' }, '{}')).toBe(false);
 });
+
+test.each(['0s', '5', '1.5h', '5ms', '31d', '721h'])('%s is no pause', (pause) => {
+  expect(() => subscriptionWith({ retryAfter: ['30d', pause] })).toThrow(/^subscriptions\.one\.retryAfter\.1: [^\n]*$/);
+});
+
+const withSubscriptions = (length: number) =>
+  subscriptionsIn(Object.fromEntries(Array.from({ length }, (_, n) => [`s${n}`, {}])));
+
+test('a file has at most 100 subscriptions', () => {
+  expect(withSubscriptions(100).size).toBe(100);
+  expect(() => withSubscriptions(101)).toThrow('must be at most 100');
+});
+
+const pushWith = (more: object) =>
+  subscriptionWith({ push: { url: 'https://a.example', secretFile: 'a.secret', ...more } }).push;
+
+test('a single address allows a receiver no other one', () => {
+  expect(pushWith({ allow: ['10.2.3.4', 'fd00::1'] })?.allow).toEqual([
+    ['10.2.3.4', 32],
+    ['fd00::1', 128],
+  ]);
+});
+
+test.each([
+  ':pw@a.example',
+  ...['apiKey', 'client_secret', 'pass', 'password', 'auth', 'Signature'].map((name) => `a.example?id=1&${name}=x`),
+])('the address https://%s belongs into a file', (address) => {
+  expect(() => pushWith({ url: `https://${address}` })).toThrow('name it in urlFile');
+});
+
+test.each(['Host', 'Content-Length', 'Transfer-Encoding', 'Webhook-Signature', 'Item-Integration-Push'])(
+  'the header %s cannot come from a file, but one that only contains its name can',
+  (name) => {
+    expect(() => pushWith({ headerFiles: { [name]: 'a' } })).toThrow('is a header that the service sets');
+    const headerFiles = { [`X-${name}`]: 'a', [`${name}-Id`]: 'b' };
+    expect(pushWith({ headerFiles })).toMatchObject({ headerFiles });
+  },
+);

@@ -67,3 +67,17 @@ test('a full queue and a closed one refuse at once, and finish the calls that th
   await expect(call('b')).rejects.toMatchObject({ code: 'draining' });
   expect(new Set(await Promise.all(waiting))).toEqual(new Set(['a']));
 });
+
+test('a late call fails with the reason of its batch, and the others are sent again', async () => {
+  const { call } = queueWith({ kind: 'unknown', reason: 'short_wait', mayHaveRun: null });
+  expect(await Promise.allSettled([call('a', 0), call('b')])).toMatchObject([
+    { reason: { code: 'not-replicated' } },
+    { value: 'b' },
+  ]);
+});
+
+test('a call that is repeated has the arguments of that moment', async () => {
+  const { queue, batches } = queueWith(lose(null));
+  const { reply } = await queue.run('remove', () => ({ name: `after ${batches.length}` }), Infinity);
+  expect(reply).toBe('after 1');
+});

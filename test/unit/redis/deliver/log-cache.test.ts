@@ -1,5 +1,5 @@
 // The cache of log entries has a limited size, and never gives out an entry that may be gone or replaced.
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
@@ -12,7 +12,8 @@ const LOG: LogState = { partition: 0, id: '0-0', saved: 9, deleted: 0, expired: 
 
 /** Each read finds one entry with this text. Reads of single entries find none, so `has` shows what is cached. */
 function cacheOf(text = 'order') {
-  const redis = { stream: {} };
+  const server = { remoteAddress: 'master', remotePort: 1 };
+  const [redis, waits] = [{ stream: { ...server } }, { stream: { ...server } }];
   const fields = entryFieldsOf({ content: { kind: 'string', text }, details: {} }, 'shop', 'token');
   const log: LogReader = {
     after: async (_redis, positions) =>
@@ -24,11 +25,12 @@ function cacheOf(text = 'order') {
     at: async () => null,
     countAfter: async () => 0,
   };
-  const cache = new LogCache({ deliveries: { redis } } as Shard, log);
+  const cache = new LogCache({ deliveries: { redis }, waits } as Shard, log);
   cache.observe([LOG]);
   return {
     cache,
-    reconnect: () => void (redis.stream = {}),
+    waits,
+    reconnect: () => void (redis.stream = { ...server }),
     read: (ms: number) => cache.read([{ partition: 0, id: `${ms - 1}-0` }], 1),
     has: async (ms: number) => (await cache.at({ partition: 0, id: `${ms}-0` })) !== null,
   };
@@ -60,4 +62,46 @@ test('large entries push the oldest ones out', async () => {
   const { read, has } = cacheOf('x'.repeat(2_097_152));
   for (let ms = 1; ms <= 9; ms++) await read(ms);
   expect([await has(1), await has(9)]).toEqual([false, true]);
+});
+
+test('an entry is not kept if an item was erased while it was read', async () => {
+  const { cache, read, has } = cacheOf();
+  const reading = read(1);
+  cache.observe([{ ...LOG, deleted: 1 }]);
+  await reading;
+  expect(await has(1)).toBe(false);
+});
+
+test('an entry is forgotten when no pull has come for a while, because nothing tells of erasures then', async () => {
+  const { read, has } = cacheOf();
+  await read(1);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(await has(1)).toBe(false);
+});
+
+test.each([
+  ['the same server', true, {}],
+  ['another port', false, { remotePort: 2 }],
+  ['another machine', false, { remoteAddress: 'former' }],
+])('an entry that was waited for at %s is kept: %s', async (_, isKept, changes) => {
+  const { cache, waits, has } = cacheOf();
+  Object.assign(waits.stream, changes);
+  expect(await cache.readWaiting([{ partition: 0, id: '0-0' }], 1, 200)).toHaveLength(1);
+  expect(await has(1)).toBe(isKept);
+});
+
+test('a page is given only for a position that it follows without a gap', async () => {
+  const { cache, read } = cacheOf();
+  await read(5);
+  const isGiven = [3, 4, 5, 6].map((ms) => cache.pageAfter({ ms, seq: 0, partition: 0 }) !== undefined);
+  expect(isGiven).toEqual([false, true, true, false]);
+});
+
+test('a pull does not join a read of a former connection', async () => {
+  const { reconnect, read, has } = cacheOf();
+  const former = read(1);
+  reconnect();
+  const [[first], [second]] = await Promise.all([former, read(1)]);
+  expect(second).not.toBe(first);
+  expect(await has(1)).toBe(true);
 });

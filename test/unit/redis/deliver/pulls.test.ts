@@ -1,0 +1,304 @@
+// Pulls that share their calls: which master they ask, what they wait for, and when they end.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
+import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
+import { NEWS, type TakeArgs, type TakeReply } from '../../../../src/redis/deliver/delivery-calls.ts';
+import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
+import { Pulls } from '../../../../src/redis/deliver/pulls.ts';
+import type { TakingDeps } from '../../../../src/redis/deliver/taking.ts';
+import type { Awaited } from '../../../../src/redis/deliver/work-watch.ts';
+import type { Delivery, Subscription, TakeOptions } from '../../../../src/subscriptions/deliveries.ts';
+import { event } from '../../../../stack/events.ts';
+import { idsOf } from '../../../support/delivery-examples.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+
+beforeEach(() => useFakeTime());
+const BILLING: Subscription = { name: 'billing', from: 'now' };
+const FIELDS = entryFieldsOf({ content: { kind: 'json', text: event(1).body }, details: {} }, 'shop', 'token');
+const WAITS = { waitMs: 600_000 };
+const NOW_MS = 50_000;
+const pass = (ms = 100) => vi.advanceTimersByTimeAsync(ms);
+
+/** A master with one partition and no new entries. Its script hands out the ids in `due`, and replies after `replyMs`. */
+function masterOf(partition: number) {
+  const script = {
+    due: [] as string[],
+    status: 'taken' as TakeReply[0],
+    limit: '',
+    waitMs: 0,
+    flags: '',
+    isBlocked: false,
+    replyMs: 1,
+    onCall: (_call: TakeArgs): void => {},
+  };
+  const calls: TakeArgs[] = [];
+  const run = async (_kind: string, args: () => TakeArgs) => {
+    const call = args();
+    calls.push(call);
+    const { due, status, limit, waitMs, flags, isBlocked } = script;
+    const taken = call.pulls.map(({ max }) => due.splice(0, max).map((id) => `${partition} ${id} 1 0  1 0 `));
+    const logs = `${partition} 0 0 0-0 0-0 0 ${Number(isBlocked)}`;
+    script.onCall(call);
+    await sleep(script.replyMs);
+    return { reply: [status, taken.map((lines) => lines.join('\n')), logs, limit, waitMs, flags], nowMs: NOW_MS };
+  };
+  const log = {
+    after: vi.fn<LogReader['after']>(async () => [{ partition, entries: [], isEnd: true }]),
+    at: vi.fn<LogReader['at']>(async (_redis, { id }) => [id, FIELDS]),
+    countAfter: async () => 0,
+  };
+  const waits = new Set<Awaited>();
+  return {
+    script,
+    calls,
+    log,
+    waits,
+    queue: { run, holdFor: (work: unknown) => work },
+    cache: new LogCache({ deliveries: { redis: { stream: {} } } } as Shard, log),
+    watch: {
+      add: (awaited: Awaited) => {
+        waits.add(awaited);
+        return () => waits.delete(awaited);
+      },
+    },
+  };
+}
+
+function pullsAt(...all: ReturnType<typeof masterOf>[]) {
+  const settle = vi.fn<TakingDeps['settle']>(async () => {});
+  const create = vi.fn<TakingDeps['create']>(async () => {});
+  const deps = { shards: { all, partitionsOf: () => [0] }, masters: { all, deadlineMs: () => 0 }, create, settle };
+  const pulls = new Pulls(deps as unknown as TakingDeps);
+  onTestFinished(() => pulls.close());
+  /** The result is empty until the pull has ended. */
+  const pull = (options: Partial<TakeOptions> = {}) => {
+    const result: { ids?: string[]; taken?: readonly Delivery[]; error?: unknown } = {};
+    pulls.take(BILLING, { max: 1, leaseMs: 1_000, waitMs: 0, ...options }).then(
+      (taken) => Object.assign(result, { ids: idsOf(taken), taken }),
+      (error: unknown) => Object.assign(result, { error }),
+    );
+    return result;
+  };
+  return { pulls, pull, settle, create };
+}
+
+function atOneMaster() {
+  const master = masterOf(0);
+  return { ...master, ...pullsAt(master) };
+}
+
+describe('with several masters', () => {
+  test('each has its turn to be the first, and the others hand out nothing then', async () => {
+    const masters = [masterOf(0), masterOf(1)];
+    for (const { script } of masters) script.due.push('1-0', '2-0');
+    const { pull } = pullsAt(...masters);
+    using random = vi.spyOn(Math, 'random');
+    const results = [];
+    for (const value of [0, 0.9]) {
+      random.mockReturnValue(value);
+      results.push(pull());
+      await pass();
+    }
+    expect(results).toMatchObject([{ ids: ['1-0-0'] }, { ids: ['1-0-1'] }]);
+    expect(masters.map(({ script }) => script.due)).toEqual([['2-0'], ['2-0']]);
+  });
+
+  test.each([
+    [5, 2],
+    [1, 1],
+  ])('of %i leases, each of two gets %i, and half of the rate', async (leased, share) => {
+    const masters = [masterOf(0), masterOf(1)];
+    pullsAt(...masters).pull({ limits: { leased, perSecond: 1 } });
+    await pass();
+    for (const { calls } of masters) expect(calls.at(-1)).toMatchObject({ leased: share, perSecond: 0.5 });
+  });
+
+  test('a pull does not wait while one of them has more to do', async () => {
+    const [idle, busy] = [masterOf(0), masterOf(1)];
+    busy.script.status = 'busy';
+    const result = pullsAt(idle, busy).pull(WAITS);
+    await pass();
+    Object.assign(busy.script, { status: 'taken', due: ['1-0'] });
+    await pass();
+    expect(result.ids).toEqual(['1-0-1']);
+  });
+
+  test('a pull waits at all of them, until its time is over', async () => {
+    const masters = [masterOf(0), masterOf(1)];
+    const result = pullsAt(...masters).pull({ waitMs: 1_000 });
+    await pass();
+    expect(masters.map(({ waits }) => waits.size)).toEqual([1, 1]);
+    await pass(1_000);
+    expect([result.ids, ...masters.map(({ waits }) => waits.size)]).toEqual([[], 0, 0]);
+  });
+});
+
+describe('a waiting pull', () => {
+  test.each([
+    ['a pause that another instance ends early', { limit: 'pause', waitMs: 3_600_000 }, 3_000],
+    ['the time that the rate needs', { limit: 'rate', waitMs: 200 }, 200],
+    ['the limit of a partition', { isBlocked: true }, 3_000],
+    ['its name has belonged to another space', { status: 'elsewhere' }, 3_000],
+  ])('looks again by itself after %s', async (_, obstacle, ms) => {
+    const { script, pull } = atOneMaster();
+    Object.assign(script, obstacle);
+    const result = pull(WAITS);
+    await pass();
+    Object.assign(script, { status: 'taken', limit: '', isBlocked: false, due: ['1-0'] });
+    await pass(50);
+    expect(result).toEqual({});
+    await pass(ms);
+    expect(result.ids).toEqual(['1-0-0']);
+  });
+
+  test('gets an item that became due while the reply was on its way', async () => {
+    const { script, pulls, pull } = atOneMaster();
+    script.onCall = (call) => {
+      if (call.pulls.length === 0) return;
+      script.due.push('1-0');
+      pulls.tell(NEWS.due);
+      pulls.tell(NEWS.freed);
+    };
+    const result = pull(WAITS);
+    await pass();
+    expect(result.ids).toEqual(['1-0-0']);
+  });
+
+  test.each([
+    ['concurrency', ['1-0-0']],
+    ['', undefined],
+  ])('at the limit "%s" gets %j when a lease of this instance ends', async (limit, expected) => {
+    const { script, pulls, pull } = atOneMaster();
+    script.limit = limit;
+    const result = pull({ ...WAITS, limits: { leased: 1 } });
+    await pass();
+    script.due.push('1-0');
+    pulls.tell(NEWS.freed);
+    await pass();
+    expect(result.ids).toEqual(expected);
+  });
+
+  test('is woken by retries, unless no pull wants any', async () => {
+    const { waits, pull } = atOneMaster();
+    pull({ ...WAITS, maxRetries: 0 });
+    await pass();
+    expect([...waits]).toMatchObject([{ open: 'ready' }]);
+    pull(WAITS);
+    await pass();
+    expect([...waits]).toMatchObject([{ open: 'due' }]);
+  });
+
+  test('ends at once when it is aborted, and the others go on', async () => {
+    const { waits, pull } = atOneMaster();
+    const ending = new AbortController();
+    const results = [pull({ ...WAITS, signal: ending.signal }), pull(WAITS)];
+    await pass();
+    ending.abort();
+    await pass();
+    expect([...results.map(({ ids }) => ids), waits.size]).toEqual([[], undefined, 1]);
+  });
+
+  test('takes nothing after its subscription has left the file, and the others do', async () => {
+    const { script, pulls, pull } = atOneMaster();
+    let current: Subscription | undefined = BILLING;
+    const results = [pull({ ...WAITS, current: () => current }), pull(WAITS)];
+    await pass();
+    current = undefined;
+    script.due.push('1-0');
+    pulls.tell(NEWS.due);
+    await pass();
+    expect(results).toMatchObject([{ ids: [] }, { ids: ['1-0-0'] }]);
+  });
+});
+
+test('a pull that does not wait ends, although the script has work without end', async () => {
+  const { script, pull } = atOneMaster();
+  Object.assign(script, { status: 'busy', replyMs: 1_000 });
+  const result = pull();
+  await pass(20_000);
+  expect(result.ids).toEqual([]);
+});
+
+test('pulls of one round have their own items, in the order of ids, and their own leases', async () => {
+  const { script, pulls, pull } = atOneMaster();
+  const results = [pull({ ...WAITS, max: 2 }), pull({ ...WAITS, leaseMs: 7_000 })];
+  await pass();
+  script.due.push('10-0', '9-0', '1-0');
+  pulls.tell(NEWS.due);
+  await pass();
+  expect(results).toMatchObject([
+    { ids: ['9-0-0', '10-0-0'], taken: [{ leasedUntilMs: NOW_MS + 1_000 }, {}] },
+    { ids: ['1-0-0'], taken: [{ leasedUntilMs: NOW_MS + 7_000 }] },
+  ]);
+});
+
+test('the filter is sent again when the script asks for it', async () => {
+  const { script, calls, pull } = atOneMaster();
+  const isSentAfter = async (flags: string): Promise<boolean> => {
+    script.flags = flags;
+    for (let n = 0; n < 2; n++) {
+      pull();
+      await pass();
+    }
+    return calls.at(-1)?.filterText !== undefined;
+  };
+  expect([await isSentAfter(''), await isSentAfter('f')]).toEqual([false, true]);
+});
+
+test('a pull creates a subscription that the store has lost', async () => {
+  const { script, create, pull } = atOneMaster();
+  script.status = 'missing';
+  create.mockImplementation(async () => Object.assign(script, { status: 'taken', due: ['1-0'] }));
+  const result = pull();
+  await pass();
+  expect(result.ids).toEqual(['1-0-0']);
+});
+
+describe('an item without an entry', () => {
+  test('is reported as gone, and the pull gets the next one', async () => {
+    const { script, log, settle, pull } = atOneMaster();
+    script.due.push('1-0', '2-0');
+    log.at.mockResolvedValueOnce(null);
+    const result = pull();
+    await pass();
+    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'gone' }]]]);
+    expect(result.ids).toEqual(['2-0-0']);
+  });
+
+  test('costs the pull no other item, even if that report fails', async () => {
+    const { script, log, settle, pull } = atOneMaster();
+    script.due.push('1-0', '2-0');
+    log.at.mockResolvedValueOnce(null);
+    settle.mockRejectedValue(new ServiceFailure('not-replicated', 'no replica'));
+    const result = pull({ max: 2 });
+    await pass();
+    expect(result.ids).toEqual(['2-0-0']);
+  });
+});
+
+test('an item that cannot be read is put off, and fails only a pull that has no other', async () => {
+  const { script, log, settle, pulls, pull } = atOneMaster();
+  const results = [pull(WAITS), pull(WAITS)];
+  await pass();
+  const failure = new ServiceFailure('store-unavailable', 'the archive is away');
+  log.at.mockRejectedValueOnce(failure);
+  script.due.push('1-0', '2-0');
+  pulls.tell(NEWS.due);
+  await pass();
+  expect(results).toMatchObject([{ error: failure }, { ids: ['2-0-0'] }]);
+  expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'release', ms: 5_000 }]]]);
+});
+
+test('a pull fails only if the log cannot be read three times in a row', async () => {
+  const { log, pull } = atOneMaster();
+  const results = [];
+  for (const failures of [2, 2, 3]) {
+    for (let n = 0; n < failures; n++) log.after.mockRejectedValueOnce(new Error('Connection is closed.'));
+    results.push(pull());
+    await pass();
+  }
+  expect(results).toMatchObject([{ ids: [] }, { ids: [] }, { error: { code: 'store-unavailable' } }]);
+});

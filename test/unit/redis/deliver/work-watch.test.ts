@@ -1,0 +1,107 @@
+// What wakes the pulls of several subscriptions that wait at one master.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { LogPosition } from '../../../../src/redis/data/log-reader.ts';
+import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
+import { positionOf } from '../../../../src/redis/data/stream-entry.ts';
+import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
+import type { LogCache, Page } from '../../../../src/redis/deliver/log-cache.ts';
+import { type Awaited, WorkWatch } from '../../../../src/redis/deliver/work-watch.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+
+beforeEach(() => useFakeTime());
+const LOG: LogState = { partition: 0, id: '0-0', saved: 0, deleted: 0, expired: '0-0', replay: 0, isBlocked: false };
+const pass = () => vi.advanceTimersByTimeAsync(1_000);
+const after = (ms: number, partition = 0) => ({ newAfter: [{ partition, id: `${ms}-0` }] });
+const pageTo = (ms: number) => ({ partition: 0, entries: [{ position: positionOf(`${ms}-0`, 0) }] }) as unknown as Page;
+
+/** `counts` has what Redis counts for each subscription, and `woken` why each was woken. */
+function watching() {
+  const counts: Record<string, number> = {};
+  const count = vi.fn<(script: string, keys: number, lines: string) => Promise<unknown>>(
+    async (_script, _keys, lines) =>
+      lines.split('\n').map((line) => [Object.entries(counts).find(([name]) => line.includes(name))?.[1] ?? 0, 0]),
+  );
+  const read = vi.fn<(positions: readonly LogPosition[]) => Page[]>(() => []);
+  const pageAfter = vi.fn<LogCache['pageAfter']>();
+  const readWaiting: LogCache['readWaiting'] = (positions, _count, ms) => sleep(ms).then(() => read(positions));
+  const watch = new WorkWatch(
+    { keyspace: { prefix: '', partitions: 2, buckets: 8 } } as Shards,
+    { commands: { eval: count } } as unknown as Shard,
+    { pageAfter, readWaiting } as unknown as LogCache,
+  );
+  const woken: [name: string, hasEntry: boolean][] = [];
+  const add = (name: string, more: Partial<Awaited> = {}): void => {
+    const awaited = { name, logs: [LOG], newAfter: [], open: 'due', ...more } as const;
+    const stop = watch.add(awaited, (hasEntry) => woken.push([name, hasEntry]));
+    onTestFinished(stop);
+  };
+  return { counts, count, read, pageAfter, woken, add };
+}
+
+test('the read begins at the earliest position of each log, and an entry wakes only those who are before it', async () => {
+  const { read, woken, add } = watching();
+  add('ahead', after(9));
+  add('behind', after(5));
+  add('elsewhere', after(1, 1));
+  await pass();
+  expect(read).toHaveBeenLastCalledWith([...after(5).newAfter, ...after(1, 1).newAfter]);
+  read.mockReturnValue([pageTo(9)]);
+  await pass();
+  expect(woken).toEqual([['behind', true]]);
+});
+
+test('an entry that was read for another subscription wakes at once', () => {
+  const { pageAfter, woken, add } = watching();
+  pageAfter.mockReturnValue(pageTo(9));
+  add('ahead', after(9));
+  add('behind', after(5));
+  expect(woken).toEqual([['behind', true]]);
+});
+
+test.each([
+  ['Connection is closed.', true],
+  ['MOVED 1 elsewhere', false],
+])('after the error "%s", it is %s that the wait goes on until an entry comes', async (message, hasEntry) => {
+  const { read, woken, add } = watching();
+  read.mockReturnValue([pageTo(9)]).mockImplementationOnce(() => {
+    throw new Error(message);
+  });
+  add('billing', after(5));
+  await pass();
+  expect(woken).toEqual([['billing', hasEntry]]);
+});
+
+test('each subscription is woken by its own count, also after a count has failed', async () => {
+  const { counts, count, woken, add } = watching();
+  count.mockRejectedValueOnce(new Error('Connection is closed.'));
+  Object.assign(counts, { idle: 0, failing: 1, full: 2, freed: 1 });
+  for (const name of ['idle', 'failing']) add(name);
+  for (const name of ['full', 'freed']) add(name, { open: { leasedBelow: 2 } });
+  await pass();
+  expect(woken).toEqual([
+    ['failing', false],
+    ['freed', false],
+  ]);
+});
+
+test('subscriptions that need several scripts are all counted', async () => {
+  const { counts, woken, add } = watching();
+  const logs = Array.from({ length: 128 }, (_, partition) => ({ ...LOG, partition }));
+  counts['third'] = 1;
+  for (const name of ['first', 'second', 'third']) add(name, { logs });
+  await pass();
+  expect(woken).toEqual([['third', false]]);
+});
+
+test('reading and counting begin again after nobody has waited', async () => {
+  const { counts, read, woken, add } = watching();
+  read.mockReturnValue([pageTo(9)]);
+  counts['failing'] = 1;
+  for (let n = 0; n < 2; n++) {
+    add('behind', after(5));
+    add('failing');
+    await pass();
+  }
+  expect(woken).toHaveLength(4);
+});
