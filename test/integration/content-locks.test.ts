@@ -16,6 +16,7 @@ import {
   lockItem,
   onlyShard,
   openTestStore,
+  recordingObservers,
   redisAtMaster,
   sameData,
 } from '../support/open-store.ts';
@@ -137,11 +138,13 @@ test.each([
 
 test('nothing is saved on a connection that went to another master after the locks were taken', async () => {
   let isChecked = true;
+  using release = vi.spyOn(Redlock.prototype, 'release');
   const { commit } = ownStore({
     data: { ...sameData, isCheckedAt: () => isChecked },
     probe: (point) => void (point === 'after-lock' && (isChecked = false)),
   });
   expect(await commit('a')).toEqual(['unknown']);
+  expect(release).toHaveBeenCalledOnce();
 });
 
 test('an instance that cannot commit takes no locks, so others can save the items', async () => {
@@ -195,6 +198,28 @@ test('if Redis is full only while the lock is asked for, the item is known not t
   const { commit } = ownStore();
   using _ = vi.spyOn(Redlock.prototype, 'acquire').mockRejectedValue(new Error('OOM command not allowed'));
   expect(await commit('no room')).toEqual(['full']);
+});
+
+test('if the lock cannot be asked for, the result is unknown, and no lock counts as lost', async () => {
+  const { script, seen } = ownStore();
+  using _ = vi.spyOn(Redlock.prototype, 'acquire').mockRejectedValue(new Error('Connection is closed.'));
+  expect(await script.commit([command('not locked')])).toEqual([
+    { kind: 'unknown', failure: 'store-unavailable', detail: 'not locked: connection' },
+  ]);
+  expect(seen).toEqual(['lock unavailable']);
+});
+
+test('while the master of an item is unknown, its commit is unknown and no error', async () => {
+  const shards = {
+    ...onlyShard(redis, store.keyspace),
+    shardOf(): never {
+      throw new Error('CLUSTERDOWN unknown master of partition 0');
+    },
+  };
+  const saves = new RedisSaveStore({ shards, data: sameData, observer: recordingObservers([]) });
+  expect(saves.shardOf(identityOfContent('a'))).toBe('');
+  const unknown = { kind: 'unknown', failure: 'store-unavailable', detail: 'not confirmed: cluster_down' };
+  expect(await saves.commit([command('a'), command('b')])).toEqual([unknown, unknown]);
 });
 
 test('locks are taken while the commit before waits for its replicas', async () => {

@@ -1,11 +1,14 @@
 // Erasing: index and log stay consistent, and the replicas confirm it.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { identityOfEvent } from '../../src/items/content.ts';
 import type { ServiceFailure } from '../../src/items/errors.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
+import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
+import { PARK, subscribe } from '../support/delivery-examples.ts';
 import {
   accessTo,
   command,
@@ -86,12 +89,77 @@ test('an id of a partition that does not exist leaves no key behind', async () =
 });
 
 test('an item that never existed is absent, also after an attempt that was not confirmed', async () => {
+  expect(await doubting(['short_wait']).erase({ ms: 1, seq: 0, partition: 0 })).toBe('absent');
+});
+
+/** An erasure whose first attempts end with these doubts. `before` runs before each script. */
+function doubting(doubts: UnconfirmedReason[], before: () => UnconfirmedReason | undefined = () => undefined) {
   const { commits, ...rest } = onlyShard(redis, store.keyspace).shardOf(0);
-  const doubts = ['short_wait' as const];
-  const ackRule = () => ({ commands: [], judge: () => doubts.pop() ?? null });
+  const ackRule = () => before() ?? { commands: [], judge: () => doubts.pop() ?? null };
   const shards = singleShard({ ...rest, commits: { ...commits, ackRule } }, store.keyspace);
   const deps = { shards, observer: recordingObservers([]), deadlineMs: 600_000, trimmedKeys: async () => [] };
-  expect(await new RedisItemErasure(deps).erase({ ms: 1, seq: 0, partition: 0 })).toBe('absent');
+  return new RedisItemErasure(deps);
+}
+
+describe('after attempts that were not confirmed', () => {
+  test('an erasure is reported, although only the first of them found the item', async () => {
+    const position = await save(command(randomUUID()));
+    expect(await doubting(['short_wait', 'short_wait', 'short_wait']).erase(position)).toBe('erased');
+  });
+
+  test('an item is absent if none was sent, and somebody else has erased it', async () => {
+    const what = command(randomUUID());
+    const position = await save(what);
+    const { partition, bucket } = placeOf(store.keyspace, what.identity);
+    let attempts = 0;
+    const erasure = doubting([], () => {
+      if (attempts++ > 0) return undefined;
+      // On the same connection, so before the next attempt.
+      void redis.hdel(indexKey(store.keyspace, partition, bucket), what.identity.digest);
+      void redis.xdel(itemsKey(store.keyspace, partition), `${position.ms}-${position.seq}`);
+      return 'no_view';
+    });
+    expect(await erasure.erase(position)).toBe('absent');
+  });
+
+  test('an item of another space is still there, and nothing says that it exists', async () => {
+    const position = await save(command(randomUUID(), { source: 'acme/shop' }));
+    expect(await doubting(['short_wait']).erase(position, 'other')).toBe('foreign');
+    expect(await store.items.find(position, 'acme')).not.toBeNull();
+  });
+});
+
+test('an index that disagrees only for a moment, as during a failover, is no error', async () => {
+  const what = command(randomUUID());
+  const position = await save(what);
+  const { partition, bucket } = placeOf(store.keyspace, what.identity);
+  const ids = ['1-1', '1-1'];
+  const erasure = doubting([], () => {
+    const id = ids.pop() ?? `${position.ms}-${position.seq}`;
+    void redis.hset(indexKey(store.keyspace, partition, bucket), what.identity.digest, id);
+    return undefined;
+  });
+  expect(await erasure.erase(position)).toBe('erased');
+});
+
+test('a post is erased beside an event with the same source and content, which stays', async () => {
+  const text = randomUUID();
+  const posted = command(text, { source: 'shop' });
+  const theirs = await save(command(text, { source: 'bank' }));
+  const event = await save({ ...posted, identity: identityOfEvent(posted.item, 'shop') });
+  await store.erasure.erase(theirs);
+  expect(await store.erasure.erase(await save(posted))).toBe('erased');
+  expect(await store.items.find(event)).not.toBeNull();
+});
+
+test('a client of another space cannot take an item from a subscription by erasing it', async () => {
+  await using own = await openTestStore();
+  const position = await save(command(randomUUID(), { source: 'acme/shop' }), own);
+  const { take, settle, state } = await subscribe(own, { space: 'acme' });
+  const delivery = await waitFor(async () => (await take())[0], { what: 'the item was not handed out' });
+  await settle([delivery], PARK);
+  expect(await own.erasure.erase(position, 'other')).toBe('absent');
+  expect(await state()).toMatchObject({ parked: 1 });
 });
 
 test('expired items are erased from every bucket of the index', async () => {

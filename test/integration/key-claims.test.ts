@@ -85,6 +85,16 @@ test('a claim that the replicas do not confirm fails', async () => {
   await expect(claimed).rejects.toMatchObject({ code: 'not-replicated' });
 });
 
+test('a claim waits until the master of its key is known', async () => {
+  const shards = onlyShard(redis, SPACE);
+  let looks = 0;
+  function shardOf(partition: number): Shard {
+    if (looks++ < 2) throw new Error('CLUSTERDOWN unknown master');
+    return shards.shardOf(partition);
+  }
+  expect(await claim(randomUUID(), 'item', new KeyClaims({ ...shards, shardOf }, OBSERVER))).toBe(true);
+});
+
 test('10,000 claims can wait, and each makes room when it ends', async () => {
   const results = await Promise.allSettled(Array.from({ length: 10_001 }, () => claim('the-same-key', 'item')));
   expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'overloaded' } }]);

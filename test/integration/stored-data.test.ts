@@ -1,5 +1,5 @@
 // The layout of the data comes from the data: at the first start, with data of the first release, and after a replacement.
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { requestToken } from '../../src/items/request-token.ts';
@@ -11,6 +11,7 @@ import {
   setLockKey,
   StoredKeyspace,
 } from '../../src/redis/data/keys.ts';
+import type { Shards } from '../../src/redis/data/shards.ts';
 import { StoredData } from '../../src/redis/data/stored-data.ts';
 import { spreadRecords } from '../../src/reshard/import-set.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
@@ -205,4 +206,97 @@ test('an instance does not go on with its layout if another one writes a differe
   await client.hset('meta:{0}', { version: '5', partitions: '12', buckets: '4096' });
   await expect(checking).rejects.toThrow('another layout was written');
   expect(await data.check()).toEqual(expect.any(String));
+});
+
+/** The data as one instance sees it, on a connection of its own. */
+function storedData(kind: 'cluster' | 'migrating' | 'sentinel', change: (all: Shards) => Partial<Shards> = () => ({})) {
+  const client = new Redis(redis.url, { protocol: 2 });
+  onTestFinished(() => client.disconnect());
+  const keyspace = new StoredKeyspace('');
+  const all = { ...onlyShard(client, keyspace), isCluster: kind !== 'sentinel' };
+  const notices: string[] = [];
+  const notice = (_level: string, text: string) => void notices.push(text);
+  const shards = { ...all, ...change(all) };
+  const data = new StoredData({ keyspace, shards, whenEmpty: OTHER, kind, loss: null, notice });
+  return { data, client, keyspace, notices };
+}
+
+test('a first start in an empty Redis has nothing to report', async () => {
+  const { data, notices } = storedData('sentinel');
+  expect([await data.check(), notices]).toEqual([null, []]);
+});
+
+test('an instance starts with existing data although a partition does not respond', async () => {
+  await storedData('cluster').data.check();
+  const { data, keyspace } = storedData('cluster', (all) => ({
+    shardOf(partition) {
+      if (partition === 0) throw new Error('CLUSTERDOWN');
+      return all.shardOf(partition);
+    },
+  }));
+  expect([await data.check(), keyspace.layout]).toEqual([null, OTHER]);
+});
+
+test('an instance that knows the set and the cluster starts during an import', async () => {
+  await ask('MSET', setLockKey({ prefix: '' }), '1', partitionLockKey({ prefix: '' }, 1), IMPORTING);
+  expect(await storedData('migrating').data.check()).toBeNull();
+});
+
+test('after an older backup was restored, no partition gets compressed contents from the first save on', async () => {
+  const { data, client } = storedData('sentinel');
+  await data.check();
+  const mayCompress = () => [0, 1, 2].map(data.mayCompress);
+  expect([await data.problemAt(client, 0), mayCompress()]).toEqual([null, [true, true, true]]);
+  for (const [partition, version] of [5, 5, 6].entries()) await write(`meta:{${partition}}`, { version });
+  expect([await data.problemAt(client, 0), mayCompress()]).toEqual([null, [false, false, false]]);
+  expect([await data.check(), mayCompress()]).toEqual([null, [false, false, false]]);
+});
+
+test('a connection counts as checked only after it has shown the layout', async () => {
+  const { data, client } = storedData('sentinel');
+  await data.check();
+  using _ = vi.spyOn(client, 'hgetall').mockRejectedValueOnce(new Error('LOADING Redis is loading the dataset'));
+  expect([await data.problemAt(client, 0), data.isCheckedAt(client)]).toEqual(['loading', false]);
+  await write('meta:{1}', { buckets: 8 });
+  expect([await data.problemAt(client, 1), data.isCheckedAt(client)]).toEqual(['setup', false]);
+  expect([await data.problemAt(client, 0), data.isCheckedAt(client)]).toEqual([null, true]);
+});
+
+test('a running instance notices data of a newer version', async () => {
+  const { data } = storedData('sentinel');
+  await data.check();
+  await write('meta:{2}', { version: 8 });
+  expect(await data.check()).toContain('has format 8');
+});
+
+/** For a user that may not read the hash of the first release. */
+function denying(): StoredData {
+  const { data, client } = storedData('sentinel');
+  const read = client.hgetall.bind(client);
+  vi.spyOn(client, 'hgetall').mockImplementation((key) =>
+    key === 'meta' ? Promise.reject(new Error('NOPERM')) : read(key),
+  );
+  return data;
+}
+
+test('if the hash of the first release cannot be read, only data with a layout of its own is used', async () => {
+  await expect(denying().check()).rejects.toThrow('NOPERM');
+  expect(await ask('KEYS', '*')).toEqual([]);
+  await write('meta:{0}', MIGRATED);
+  expect(await denying().check()).toBeNull();
+});
+
+test('each optional file that was in use is remembered for other instances', async () => {
+  const [{ data }, { data: other }] = [storedData('sentinel'), storedData('sentinel')];
+  await data.check();
+  await data.remember('API_KEYS_FILE');
+  expect([await other.wasUsed('API_KEYS_FILE'), await other.wasUsed('SOURCES_FILE')]).toEqual([true, false]);
+});
+
+test('a running instance learns of the newest backup', async () => {
+  await using store = open(OTHER);
+  await checked(store);
+  expect(store.lastBackup()).toBe(0);
+  for (const [partition, backup] of [1_700, 1_900].entries()) await write(`meta:{${partition}}`, { backup });
+  await expect.poll(() => checked(store).then(store.lastBackup)).toBe(1_900);
 });

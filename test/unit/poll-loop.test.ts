@@ -52,3 +52,10 @@ test.each([50, 500])('polls no more and leaves no timer if it is closed after %i
   void loop.now();
   expect([starts, vi.getTimerCount(), loop.isClosed]).toEqual([[0], 0, true]);
 });
+
+test('does not keep the process alive', async () => {
+  using timers = vi.spyOn(globalThis, 'setTimeout');
+  loopOf(100);
+  await vi.advanceTimersByTimeAsync(200);
+  expect((timers.mock.results.at(-1)!.value as NodeJS.Timeout).hasRef()).toBe(false);
+});

@@ -72,3 +72,15 @@ test('an item is read by the type of its request, unless it is JSON', () => {
   expect(fieldsOf(Body.ofItem({ ...item, original }))).toEqual({ a: '1' });
   expect(fieldsOf(Body.ofItem(newItem({ kind: 'json', text: '"a=1"' })))).toBeNull();
 });
+
+test('earlier releases read the escapes of a form as Latin-1, whatever charset it names', () => {
+  expect(fieldsOf(bodyOf('a=%E4', `${FORM_TYPE}; charset=koi8-r`).asReadEarlier as Body)).toEqual({ a: 'ä' });
+  expect(bodyOf('a=%E4', FORM_TYPE).asReadEarlier).toBeNull();
+});
+
+test.each([
+  [FORM_TYPE, 'b=%31&%61=old&ab=2', 'b=%31&%61=1%262&ab=2'],
+  [MULTIPART, part('b', '1') + part('a', 'old') + END, part('b', '1') + part('a', '1&2') + END],
+])('another value in a field of %s leaves the rest as it was written', (type, text, changed) => {
+  expect(bodyOf(text, type).withField('a', '1&2')).toBe(changed);
+});

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
 import { JsonValue } from '../../../src/items/body/json-value.ts';
+import { pathOf } from '../../../src/items/json/json-pointer.ts';
 import { anyBodies, damaged, jsonTexts, multipartBodies } from '../../support/bodies.ts';
 
 /** Counts the brackets outside of strings, because parsing would drop the first of two members with one name. */
@@ -83,6 +84,21 @@ describe('JSON', () => {
     );
   });
 
+  test.each([
+    ['the last of two members with one name', '{"a":1,"a":2}', '/a', '2'],
+    ['a member whose name has escapes', '{"\\u0061":1}', '/a', '1'],
+    ['a member whose name looks like an escape of the path', '{"/":1,"~1":2}', '/~01', '2'],
+    ['a member whose name is an asterisk', '{"*":1,"a":2}', '/*', '1'],
+    ['the only element', '[{"a":true}]', '/*/a', 'true'],
+    ['nothing among several elements', '[{"a":1},{"a":2}]', '/*/a', undefined],
+    ['nothing in null', '{"a":null}', '/a', undefined],
+    ['nothing in a list', '{"a":[]}', '/a', undefined],
+    ['all digits of a long id', '{"a":-12345678901234567890000}', '/a', '-12345678901234567890000'],
+    ['one spelling of a number', '{"a":17.0}', '/a', '17'],
+  ])('a path finds %s', (_name, text, pointer, scalar) => {
+    expect(JsonValue.in(Buffer.from(text))?.scalarAt(pathOf(pointer) ?? [])).toBe(scalar);
+  });
+
   test('can be very long and very deep', () => {
     const numbers = Array.from({ length: 5_000 }, (_, i) => i);
     expect(JsonValue.in(Buffer.from(JSON.stringify(numbers)))?.scalarAt(['4999'])).toBe('4999');
@@ -145,6 +161,26 @@ test.each<[string, Buffer, string, string]>([
   ['the request', latin1('\x80'), 'text/plain; charset=windows-1252', '€'],
   ['the XML', latin1(xml('Shift_JIS', '\x93\xfa')), 'text/xml', xml('Shift_JIS', '日')],
   ['the XML, in seven bits', latin1(xml('ISO-2022-JP', '\x1b$BF|\x1b(B')), 'text/xml', xml('ISO-2022-JP', '日')],
+  ['the mark of big-endian XML', Buffer.from('\ufeff<a>ä</a>', 'utf16le').swap16(), 'text/xml', '<a>ä</a>'],
+  ['the XML, after an empty line', latin1(`\n${xml('koi8-r', '\xe4')}`), 'text/xml', `\n${xml('koi8-r', 'Д')}`],
+  [
+    'the request, for a part that names none',
+    latin1(part('a', '\xe4') + part('b', '\xe4', 'text/plain; charset=latin1') + END),
+    `${MULTIPART}; charset=koi8-r`,
+    part('a', 'Д') + part('b', 'ä', 'text/plain; charset=latin1') + END,
+  ],
+  [
+    'a part, before that in the list of SendGrid',
+    latin1(part('a', '\xe4', 'text/plain; charset=latin1') + part('charsets', '{"a":"koi8-r"}') + END),
+    MULTIPART,
+    part('a', 'ä', 'text/plain; charset=latin1') + part('charsets', '{"a":"koi8-r"}') + END,
+  ],
+  [
+    '_charset_, also in the name of a part',
+    latin1(part('_charset_', 'koi8-r') + part('\xe4', '1') + END),
+    MULTIPART,
+    part('_charset_', 'koi8-r') + part('Д', '1') + END,
+  ],
   ['the mark of the XML', Buffer.from('\ufeff<a>ä</a>', 'utf16le'), 'application/xml', '<a>ä</a>'],
   [
     'the request, before that of the XML',

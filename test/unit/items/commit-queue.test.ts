@@ -135,3 +135,26 @@ test('it is idle only without saves, and since its last commit ended', async () 
   await finish(100);
   expect([99, 100].map((ms) => queue.isIdleSince(ms))).toEqual([false, true]);
 });
+
+test('a commit that decides some of its items, as while one partition moves, is no failure', async () => {
+  const { request, clock } = setUp();
+  const verdicts: Verdict[] = [{ kind: 'unknown', failure: 'store-unavailable', detail: 'moved' }, { kind: 'busy' }];
+  const results: unknown[] = [];
+  const queue = new CommitQueue({
+    store: { commit: async () => verdicts },
+    clock,
+    committed() {},
+    settled: (_save, result) => results.push(result),
+    expired() {},
+  });
+  for (const text of ['moving', 'staying'])
+    queue.add(
+      new PendingSave(
+        request(text),
+        () => {},
+        () => {},
+      ),
+    );
+  await settle();
+  expect([results, queue.isFailing]).toEqual([verdicts, false]);
+});

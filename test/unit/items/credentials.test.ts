@@ -9,3 +9,21 @@ test.each(['clientSecret', 'client_secret', 'refreshToken', 'X-Functions-Key'])(
 test.each(['Idempotency-Key', 'eventKey', 'author'])('%s is none', (name) => {
   expect(isCredentialName(name)).toBe(false);
 });
+
+test.each([
+  'token tokens secret password passwd passphrase pwd pass auth authorization authentication',
+  'credential credentials jwt assertion cookie apikey authkey accesskey apitoken authtoken accesstoken',
+])('a name with one of these words is a credential: %s', (words) => {
+  const names = words.split(' ').flatMap((word) => [word, `X-Shop-${word.toUpperCase()}-2`, `user[${word}]`]);
+  expect(names.filter((name) => !isCredentialName(name))).toEqual([]);
+});
+
+test('a key is a credential if it stands alone, or after a word that says so', () => {
+  const words = 'api access private functions subscription sas app application client license shared webhook';
+  const names = ['key', 'X-Key', ...words.split(' ').flatMap((word) => [`${word}_key`, `X-Shop-${word}-Key-2`])];
+  expect(names.filter((name) => !isCredentialName(name))).toEqual([]);
+});
+
+test.each(['key-id', 'bypass', 'passenger', 'whatsapp-key'])('%s only looks like one', (name) => {
+  expect(isCredentialName(name)).toBe(false);
+});

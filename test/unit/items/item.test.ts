@@ -1,7 +1,17 @@
 // Parsing of item ids and cursors: only valid ones are accepted.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { comparePositions, formatItemId, itemAt, onOneLine, parseItemId } from '../../../src/items/item.ts';
+import { EncodedContent } from '../../../src/items/content.ts';
+import {
+  comparePositions,
+  formatItemId,
+  itemAt,
+  itemBytes,
+  itemJson,
+  onOneLine,
+  parseItemId,
+  withoutOrigin,
+} from '../../../src/items/item.ts';
 import { decodeCursor, encodeCursor, MAX_CURSOR_LENGTH } from '../../../src/items/list-cursor.ts';
 import type { ListCursor } from '../../../src/items/ports.ts';
 import { newItem } from '../../support/new-item.ts';
@@ -19,6 +29,18 @@ test('an id is parsed to the position that it was made from', () => {
     }),
   );
 });
+
+test.each([
+  '01-0-0',
+  '1-00-0',
+  '1-0-07',
+  'x1-0-0',
+  '1-0-0x',
+  '1-0',
+  '1-0-10000',
+  '9007199254740993-0-0',
+  '1-9007199254740993-0',
+])('%s is no id', (id) => expect(parseItemId(id)).toBeNull());
 
 test('an id has the time of creation, and orders by it, then by sequence and partition', () => {
   const item = itemAt({ ms: 1_763_712_000_000, seq: 0, partition: 7 }, newItem('x'), 'acme');
@@ -64,4 +86,24 @@ test('JSON on one line has the same value, and no character at which a client co
   const line = onOneLine(json);
   expect(JSON.parse(line)).toEqual(JSON.parse(json));
   expect(line).toBe('{ "a\\u2028":"\\u0085\\u2029ä"}');
+});
+
+test.each(['\r', '\n', '\u0085', '\u2028', '\u2029'])('%j alone is also taken out of a line', (char) => {
+  expect(onOneLine(char < ' ' ? `[1,${char}2]` : `"${char}"`)).not.toContain(char);
+});
+
+const AT = { ms: 1, seq: 0, partition: 0 };
+
+test.each(['json', 'string'] as const)('an item with bytes of the kind %s has the same JSON in bytes', (kind) => {
+  const content = new EncodedContent(kind, Buffer.from('{"für":"März"}'));
+  const item = itemAt(AT, { content, details: { dedupKey: 'Köln 17 €' } }, 'acme/shop');
+  expect(itemBytes(item).toString()).toBe(itemJson(item));
+  expect(JSON.parse(itemJson(item))).toMatchObject({ source: 'shop', dedupKey: 'Köln 17 €' });
+});
+
+test.each([{}, { dedupKey: 'order 17' }])('without its origin, an item has only its content and %j', (kept) => {
+  const headers = { 'x-topic': 'paid' };
+  const original = { method: 'POST', query: 'shop=7', headers };
+  const item = itemAt(AT, { ...newItem('paid'), details: { ...kept, headers }, original }, 'shop');
+  expect(withoutOrigin(item)).toEqual(itemAt(AT, { ...newItem('paid'), details: kept }, '*'));
 });

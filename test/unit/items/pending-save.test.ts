@@ -100,3 +100,31 @@ test('the trace of each request shows that it joined, and why it waits', () => {
   commit({ kind: 'unknown', failure: 'not-replicated', detail: '' });
   expect(steps).toEqual(['join', 'busy', 'retry']);
 });
+
+test('of several requests with one token, only the first is told that it saved the item', () => {
+  const { commit, answers } = saveOf(key('a'), key('a'), {}, key('a'), key('a'));
+  commit({ ...KNOWN, kind: 'saved', token: 'a' });
+  expect(answers).toEqual(['saved', 'replayed', 'duplicate', 'replayed', 'replayed']);
+});
+
+test('an item that the index names and the log lacks is an error for all its requests', () => {
+  const { commit, answers } = saveOf({}, key('a'));
+  expect(commit({ kind: 'damaged', position: POSITION })).toBeNull();
+  // An error without a code, because a retry does not help.
+  expect(answers).toEqual([undefined, undefined]);
+});
+
+test('after an unknown result, a store that makes room until the deadline does not say that nothing was saved', () => {
+  const { commit, answers } = saveOf({});
+  commit({ kind: 'unknown', failure: 'store-unavailable', detail: '' });
+  commit({ kind: 'making_room' }, 12_000);
+  expect(answers).toEqual(['not-replicated']);
+});
+
+test.each([
+  ['its body', { body: Buffer.alloc(700) }, 701],
+  ['its envelope', { around: ['x'.repeat(300), 'x'.repeat(20)] }, 321],
+] as const)('the size of a webhook includes %s', (_name, members, length) => {
+  const original = { method: 'POST', query: '', headers: {}, ...members };
+  expect(saveOf({ item: { ...ITEM, original } }).pending.contentLength).toBe(length);
+});

@@ -103,6 +103,20 @@ describe('an unknown result', () => {
   });
 });
 
+test('an item whose deadline passed in the queue can be sent again', async () => {
+  const { save, store, clock, seen } = setUp();
+  const open = holdCommits(store);
+  const slow = save('slow');
+  await settle();
+  const late = save('behind', { deadlineMs: 1_000 });
+  await clock.advance(2_000);
+  open();
+  expect(await Promise.all([slow, late])).toEqual(['saved', 'store-unavailable']);
+  const again = save('behind');
+  expect(seen.joined).toBe(0);
+  expect(await again).toBe('saved');
+});
+
 describe('a commit that throws', () => {
   const THROWN = 'the store returned fewer verdicts than commands';
 

@@ -1,6 +1,7 @@
 // The save path over a store in memory: batching and joining.
 import { describe, expect, test, vi } from 'vitest';
 import type { ItemDetails } from '../../../src/items/content.ts';
+import { ServiceFailure } from '../../../src/items/errors.ts';
 import type { OpenStore, Verdict } from '../../../src/items/ports.ts';
 import type { SaveOutcome } from '../../../src/items/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
@@ -69,6 +70,10 @@ describe('group commit', () => {
     const open = holdCommits(store);
     const accepted = [save('a'), save('b')];
     expect([await save('c'), queue.pending]).toEqual(['overloaded', 2]);
+    // Also one that would join another.
+    const joining = save('a');
+    expect(queue.pending).toBe(2);
+    expect(await joining).toBe('overloaded');
     open();
     await Promise.all(accepted);
     expect([queue.pending, await save('c')]).toEqual([0, 'saved']);
@@ -188,6 +193,24 @@ describe('a store', () => {
     expect(await save('a', { key: 'new' })).toBe('saved');
     // Only idempotency keys are checked.
     expect(await save('b', { token: 'used', kind: 'batch' })).toBe('saved');
+  });
+
+  test('that cannot check an idempotency key fails its request, and gets no item', async () => {
+    const failure = new ServiceFailure('not-replicated', 'the idempotency key is not confirmed');
+    const { queue, request, store } = setUp({ parts: { claimKey: () => Promise.reject(failure) } });
+    const told: unknown[] = [];
+    queue.submit(request('a', { key: 'new' }), (result) => void told.push(result));
+    await settle();
+    expect([told, store.commits]).toEqual([[failure], []]);
+  });
+
+  test('that checks an idempotency key while the queue closes gets no item afterwards', async () => {
+    const claim = Promise.withResolvers<boolean>();
+    const { queue, save, store } = setUp({ parts: { claimKey: () => claim.promise } });
+    const saving = save('a', { key: 'new' });
+    await queue.close();
+    claim.resolve(true);
+    expect([await saving, store.commits]).toEqual(['draining', []]);
   });
 
   test('that needs more time for one item delays no other, and its later verdict counts', async () => {

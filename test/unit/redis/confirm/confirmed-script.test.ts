@@ -226,3 +226,20 @@ test('waiting for a late replica ends when the view is gone', async () => {
   const { result } = await run(new StubRedis({ ROLE: [roleWith(0), roleWith(99)] }), patient);
   expect(result).toEqual({ kind: 'unknown', reason: 'no_view', mayHaveRun: true });
 });
+
+test('has not run if Redis loses it again after it was loaded', async () => {
+  const missing = new Error('NOSCRIPT No matching script.');
+  const { result } = await run(new StubRedis({ EVALSHA: [missing, missing] }));
+  expect(result).toEqual({ kind: 'unknown', reason: 'noscript', mayHaveRun: false });
+});
+
+test('reports a missing right to load it', async () => {
+  const refusals: Error[] = [];
+  const denied = Object.assign(new Error('NOPERM User app may not run the script command'), { name: 'ReplyError' });
+  const redis = new StubRedis({ EVALSHA: [new Error('NOSCRIPT No matching script.')], SCRIPT: [denied] });
+  await new ConfirmedScript('return 1', { acknowledged() {}, unconfirmed() {} }).run(
+    { redis: redis as unknown as Redis, ackRule: ruleWith(), onRefusal: (refusal) => refusals.push(refusal) },
+    CALL,
+  );
+  expect(refusals).toEqual([denied]);
+});

@@ -64,3 +64,22 @@ test('where Redis refuses WAIT, none is sent', () => {
   const view = { ...VIEW, waitRefusal: 'ERR unknown command' };
   expect(urlRule({ ...sent().watch, view }, 500)({} as Redis)).toMatchObject({ commands: [] });
 });
+
+test('where Redis refuses WAIT, DURABILITY=disk still waits for the disk of the master', () => {
+  const view = { ...VIEW, waitRefusal: 'ERR unknown command' };
+  const { commands } = urlRule({ ...sent().watch, view }, 500, true)({} as Redis) as AckAttempt;
+  expect(commands).toContainEqual(['WAITAOF', '1', '0', '500']);
+});
+
+test('where Redis hides its replication, the replicas are counted without INFO', () => {
+  const view = { ...VIEW, showsReplication: false };
+  const attempt = urlRule({ ...sent().watch, view }, 500)({} as Redis) as AckAttempt;
+  expect(attempt.commands).toEqual([['WAIT', '2', '500'], ['PING']]);
+  expect([attempt.judge([2, 'PONG']), attempt.judge([1, 'PONG'])]).toEqual([null, 'short_wait']);
+});
+
+test('a replica that the commit itself reveals is waited for', () => {
+  const { watch, judge } = sent();
+  watch.accepts = () => ++watch.awaited > 0;
+  expect(judge(2)).toBe('short_wait');
+});

@@ -1,7 +1,7 @@
 // How the Redis adapter reads errors, Sentinels and keys.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { failureOf, reasonOf } from '../../../../src/redis/connection/faults.ts';
+import { failureOf, isRefusal, quoteOf, reasonOf } from '../../../../src/redis/connection/faults.ts';
 import { contentLockKey, indexKey, placeOf } from '../../../../src/redis/data/keys.ts';
 import { identityOfContent } from '../../../support/new-item.ts';
 
@@ -28,12 +28,35 @@ describe('an error', () => {
     ['Command aborted due to connection close', 'connection', 'store-unavailable'],
     ['Reached the max retries per request limit (which is 0).', 'connection', 'store-unavailable'],
     ['connect ECONNREFUSED 127.0.0.1:1', 'connection', 'store-unavailable'],
+    ['write EPIPE', 'connection', 'store-unavailable'],
+    ['MASTERDOWN Link with MASTER is down', 'readonly', 'store-unavailable'],
+    ['UNKILLABLE Sorry the script already executed write commands', 'busy', 'store-unavailable'],
     ['Command timed out', 'timeout', 'store-unavailable'],
     ["Socket timeout. Expecting data, but didn't receive any in 2000ms.", 'timeout', 'store-unavailable'],
     ['WRONGTYPE Operation against a key', 'other', 'store-unavailable'],
   ] as const)('%s means %s', (message, reason, failure) => {
     expect(reasonOf(new Error(message))).toBe(reason);
     expect(failureOf(reason)).toBe(failure);
+  });
+
+  test.each([
+    ['ReplyError', 'NOPERM User app has no permissions to run the xadd command', true],
+    ['ReplyError', 'ERR this command is not allowed on a shared connection', true],
+    ['ReplyError', 'ERR timeout is not supported', true],
+    ['ReplyError', 'LOADING Redis is loading the dataset in memory', false],
+    ['Error', 'Connection is closed.', false],
+  ])('%s: %s is a refusal: %s', (name, message, expected) => {
+    expect(isRefusal(Object.assign(new Error(message), { name }))).toBe(expected);
+  });
+
+  test('is quoted without the contents that Redis repeats, and not at any length', () => {
+    const message = 'ERR unknown command \'evalsha\', with args beginning with: \'{\n  "card": "4242"\' ';
+    expect(quoteOf(new Error(message))).toBe("ERR unknown command 'evalsha'");
+    expect(quoteOf(new Error('x'.repeat(1_000)))).toHaveLength(200);
+  });
+
+  test.each(['short_wait', 'not_on_disk'] as const)('of the kind %s is not-replicated for clients', (reason) => {
+    expect(failureOf(reason)).toBe('not-replicated');
   });
 });
 

@@ -1,6 +1,6 @@
 // Which layout the data has, and when it is refused.
 import { describe, expect, test } from 'vitest';
-import { decideLayout, type Meta, metaOf } from '../../../../src/redis/data/data-version.ts';
+import { decideLayout, isMetaOf, type Meta, metaOf } from '../../../../src/redis/data/data-version.ts';
 
 const FORMER: Meta = { version: '2', partitions: '16', buckets: '2048' };
 const BY_FORMER = { partitions: 16, buckets: 2_048, records: 'k' } as const;
@@ -11,6 +11,7 @@ describe('the layout', () => {
     ['without data', [], {}, null],
     ['of this format', [metaOf(DEFAULT), metaOf(DEFAULT)], {}, DEFAULT],
     ['if some partitions do not have it yet', [{}, { version: '5' }, metaOf(DEFAULT)], {}, DEFAULT],
+    ['of partitions in formats 5, 6 and 7', [5, 6, 7].map((version) => metaOf(DEFAULT, version)), {}, DEFAULT],
     ['of format 2', [{}, {}], FORMER, BY_FORMER],
     ['of format 2, in the middle of a first start', [metaOf(BY_FORMER), {}], FORMER, BY_FORMER],
     [
@@ -36,6 +37,13 @@ describe('is refused', () => {
       /16 partitions and 2048 buckets, but .* 12 partitions and 4096 buckets: .*repair\.sh/,
     ],
     [
+      'a mixture of buckets',
+      [metaOf(DEFAULT), metaOf({ ...DEFAULT, buckets: 8 })],
+      {},
+      /4096 buckets, .* 8 buckets: restore/,
+    ],
+    ['format 2 beside other buckets', [metaOf({ partitions: 16, buckets: 8 })], FORMER, /repair\.sh/],
+    [
       'a mixture',
       [metaOf(DEFAULT), metaOf({ ...DEFAULT, partitions: 48 })],
       {},
@@ -44,4 +52,15 @@ describe('is refused', () => {
   ])('%s', (_name, metas, former, sentence) => {
     expect(decideLayout(metas, former)).toMatch(sentence);
   });
+});
+
+test.each<[string, Meta, boolean]>([
+  ['all its fields', { id: 'any' }, true],
+  ['a newer format', { version: '8' }, false],
+  ['format 2', { version: '2' }, false],
+  ['other partitions', { partitions: '12' }, false],
+  ['other buckets', { buckets: '4096' }, false],
+  ['its records elsewhere', { records: '' }, false],
+])('whether a hash with %s describes a layout', (_name, fields, expected) => {
+  expect(isMetaOf(BY_FORMER, { ...metaOf(BY_FORMER), ...fields })).toBe(expected);
 });

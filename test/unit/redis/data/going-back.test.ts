@@ -1,0 +1,43 @@
+// Which releases can use which data. test/integration/going-back.test.ts has the data of real releases.
+import { expect, test } from 'vitest';
+import { findObstacles } from '../../../../src/redis/data/going-back.ts';
+import type { Shards } from '../../../../src/redis/data/shards.ts';
+
+const LAYOUT = { partitions: 2, buckets: 8 };
+
+/** Data of the first release. `sources` are those of the items in its last partition. */
+function dataWith({ format = '5', isCluster = false, sources = [] as string[] }): Shards {
+  const entries = sources.map((source, n) => [
+    Buffer.from(`${n + 1}-0`),
+    ['c', `item ${n}`, 'm', `s ${source} token`].map((field) => Buffer.from(field)),
+  ]);
+  const redis = {
+    hgetall: async () => ({ version: format }),
+    async xrangeBuffer(log: string, first: string, _last: string, _word: string, count: number) {
+      const skipped = first === '-' ? 0 : Number.parseInt(first.slice(1), 10);
+      return log === 'items:{1}' ? entries.slice(skipped, skipped + count) : [];
+    },
+  };
+  const keyspace = { prefix: '', ...LAYOUT, records: 'k' };
+  return { keyspace, isCluster, shardOf: () => ({ commands: redis, pages: redis }) } as unknown as Shards;
+}
+
+const obstaclesFor = (version: string, data: Shards) => findObstacles(data, { version, layout: LAYOUT });
+
+test.each([
+  ['0.3.1', 1],
+  ['0.4.0', 0],
+  ['0.10.0', 0],
+])('the reasons against returning to %s with compressed contents are %i', async (version, reasons) => {
+  expect(await obstaclesFor(version, dataWith({ format: '7' }))).toHaveLength(reasons);
+});
+
+test.each([49, 50, 100, 170])('an item in a space is found after %i others', async (count) => {
+  const sources = [...Array<string>(count).fill('shop'), 'acme/shop'];
+  expect(await obstaclesFor('0.2.0', dataWith({ sources }))).toEqual([expect.stringContaining('the space "acme"')]);
+});
+
+test('data of the first release cannot return to it from a Redis Cluster', async () => {
+  expect(await obstaclesFor('0.1.0', dataWith({}))).toEqual([]);
+  expect(await obstaclesFor('0.1.0', dataWith({ isCluster: true }))).toEqual([expect.stringContaining('or moved')]);
+});

@@ -1,0 +1,85 @@
+// From the settings to what confirms a write, and the connections to a master. No socket is opened.
+import { Redis } from 'ioredis';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { AckAttempt } from '../../../../src/redis/confirm/acknowledgement.ts';
+import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
+import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
+import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
+import { type UrlView, UrlWatch } from '../../../../src/redis/masters/url-watch.ts';
+import { WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
+import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
+import { openMasters, type TopologySettings } from '../../../../src/redis/topology/open-masters.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+
+const BY_URL: StoreTarget = { kind: 'standalone', url: 'redis://127.0.0.1:7000' };
+const BY_SENTINELS: StoreTarget = {
+  kind: 'sentinel',
+  sentinels: [{ host: '127.0.0.1', port: 7_001 }],
+  masterName: 'items',
+};
+
+beforeEach(() => {
+  useFakeTime();
+  vi.spyOn(Redis.prototype, 'connect').mockRejectedValue(new Error('Connection is closed.'));
+  onTestFinished(() => void vi.restoreAllMocks());
+});
+
+/** A master that is known to have two replicas. */
+function open(target: StoreTarget, settings: Partial<TopologySettings> = {}, allowsSaves = true) {
+  const view = { master: '127.0.0.1:7000', required: new Set(['b', 'c']), masterPeers: new Set<string>() };
+  vi.spyOn(WatchedShard.prototype, 'fresh').mockReturnValue(view);
+  vi.spyOn(UrlWatch.prototype, 'view', 'get').mockReturnValue({ waitRefusal: null } as UrlView);
+  vi.spyOn(UrlWatch.prototype, 'awaited', 'get').mockReturnValue(2);
+  vi.spyOn(SetupCheck.prototype, 'allowsSaves', 'get').mockReturnValue(allowsSaves);
+  const topology = openMasters(
+    { access: { target }, keyspace: new StoredKeyspace(''), acks: 'all', ackTimeoutMs: 700, ...settings },
+    { ...UNOBSERVED, masterChanged() {} },
+  );
+  onTestFinished(async () => {
+    await topology.close(0);
+    // Checks that have begun end while they cannot connect.
+    await vi.advanceTimersByTimeAsync(10_000);
+  });
+  return { topology, shard: topology.shards.shardOf(0) };
+}
+
+test.each([
+  ['Sentinels', 'all', BY_SENTINELS, '2'],
+  ['Sentinels', 1, BY_SENTINELS, '1'],
+  ['a URL', 'all', BY_URL, '2'],
+  ['a URL', 1, BY_URL, '1'],
+] as const)('with %s and ACKS=%s, only DURABILITY=disk waits for the disks', (_name, acks, target, replicas) => {
+  const waitsOf = (settings: Partial<TopologySettings>) => {
+    const { redis, ackRule } = open(target, { acks, ...settings }).shard.commits;
+    return (ackRule(redis) as AckAttempt).commands.filter(([name]) => name.startsWith('WAIT'));
+  };
+  const wait = ['WAIT', replicas, '700'];
+  expect(waitsOf({})).toEqual([wait]);
+  expect(waitsOf({ isOnDisk: true })).toEqual([wait, ['WAITAOF', '1', replicas, '700']]);
+});
+
+test('with DURABILITY=disk, commits and feeds have the time for both waits', () => {
+  const [usual, onDisk] = [false, true].map((isOnDisk) => {
+    const { commits, feeds } = open(BY_URL, { isOnDisk }).shard;
+    return [commits, feeds].map(({ redis }) => redis.options.socketTimeout ?? 0);
+  });
+  expect(onDisk).toEqual(usual?.map((ms) => ms + 700));
+});
+
+test('nothing is written unless the check of the setup allows it', () => {
+  const { commits, feeds, deliveries } = open(BY_URL, { acks: 0 }, false).shard;
+  expect([commits, feeds, deliveries].map(({ redis, ackRule }) => ackRule(redis))).toEqual(['setup', 'setup', 'setup']);
+});
+
+test('each purpose has one connection of its own, and all are closed at the end', async () => {
+  const { topology } = open(BY_URL);
+  const connections = () => {
+    const { commits, feeds, deliveries, commands, pages, waits } = topology.shards.shardOf(0);
+    return [commits.redis, feeds.redis, deliveries.redis, commands, pages, waits];
+  };
+  const all = new Set([...connections(), ...connections()]);
+  expect(all.size).toBe(6);
+  const quit = vi.spyOn(Redis.prototype, 'quit');
+  await topology.close(0);
+  expect(all.difference(new Set(quit.mock.contexts)).size).toBe(0);
+});
