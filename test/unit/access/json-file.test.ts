@@ -64,6 +64,7 @@ test.each(['', '\n// nothing\n', '['.repeat(100_000)])('a text without a value i
 
 test.each([
   ['UTF-16BE', Buffer.from('\uFEFF{"ä":1}', 'utf16le').swap16()],
+  ['UTF-16BE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le').swap16()],
   ['UTF-16LE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le')],
 ])('a file can be %s', (_name, bytes) => {
   writeFileSync(join(dir, 'file'), bytes);
@@ -83,7 +84,7 @@ describe('a file of secrets', () => {
     expect(secretLinesIn(text)).toEqual({ secrets: [SECRET], doubts: [] });
   });
 
-  test.each(['\\#abc', 'a#b', 'Bearer abc', 'user:password', 'AB_c==', 'whsec_YQ=='])(
+  test.each(['\\#abc', 'a#b', 'Bearer abc', 'user:password', 'AB_c==', 'remote', '--abc', 'whsec_YQ=='])(
     'can have the secret %s',
     (text) => {
       expect(secretLinesIn(text)).toEqual({ secrets: [text.replace('\\', '')], doubts: [] });
@@ -104,6 +105,7 @@ describe('a file of secrets', () => {
     ['//9fK2base64', 'if it is a comment'],
     [`"${SECRET}"`, 'quotes'],
     [`STRIPE_SECRET=${SECRET}`, 'write only the value'],
+    ['correct horse # battery', 'with its spaces'],
     ['token of the form', 'with its spaces'],
     [`${SECRET}\u200b`, 'invisible'],
     ['K\uFFFDln', 'not UTF-8'],
@@ -111,4 +113,29 @@ describe('a file of secrets', () => {
     const message = expect.stringContaining(doubt) as string;
     expect(secretLinesIn(`\n${text}\n`)).toEqual({ secrets: [text], doubts: [{ line: 2, message }] });
   });
+});
+
+test('a folder is not taken for a missing file', () => {
+  expect(() => readTextFile(dir)).toThrow('it cannot be read: EISDIR');
+});
+
+test.each([
+  [z.number().min(1).max(9), 0, 'must be at least 1'],
+  [z.number().min(1).max(9), 10, 'must be at most 9'],
+  [z.array(z.number()).max(1), [1, 2], 'can have at most 1 entries'],
+  [z.string().max(2), 'abc', 'can have at most 2 characters'],
+  [z.string(), undefined, 'is missing; it must be a text in double quotes'],
+  [z.enum(['hex', 'base64']), 'text', 'must be hex or base64'],
+  [
+    z.strictObject({ secretFile: z.string().optional() }),
+    { secret: 1 },
+    'has the unknown member "secret"; did you mean "secretFile"?',
+  ],
+  [
+    z.strictObject({ in: z.string().optional() }),
+    { id: 1 },
+    'has the unknown member "id"; remove it, or use one of in',
+  ],
+])('a wrong member is told what it can be (%#)', (schema, a, message) => {
+  expect(() => parseFile(z.object({ a: schema }), JSON.stringify({ a }))).toThrow(new FileError(`a: ${message}`));
 });

@@ -1,4 +1,5 @@
 // `npm run key`: its output and the file.
+import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
   mkdirSync,
@@ -9,12 +10,15 @@ import {
   writeFileSync,
   chmodSync,
 } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FileError } from '../../../src/access/json-file.ts';
 import { KeyUsageError, runKeyCommand } from '../../../src/access/key-command.ts';
 import { readKeyFile } from '../../../src/access/key-file.ts';
+import { keysFolder } from '../../../src/access/key-path.ts';
 import { Keyring, mayUse } from '../../../src/access/keyring.ts';
+import { ROOT } from '../../../stack/root.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const NOW = new Date();
@@ -122,6 +126,8 @@ describe('without --file', () => {
     ['own keys/api-keys.json', '# KEYS_DIR=old\nexport KEYS_DIR="./own keys" # ours\n', {}],
     ['shell/api-keys.json', 'KEYS_DIR=file\n', { KEYS_DIR: 'shell' }],
     ['base/keys/api-keys.json', 'KEYS_DIR=${BASE}/keys\n', { BASE: 'base' }],
+    ['base/api-keys.json', 'KEYS_DIR=$BASE\n', { BASE: 'base' }],
+    ['keys/api-keys.json', 'KEYS_DIR=file\n', { KEYS_DIR: '' }],
     ['service.json', 'KEYS_DIR=file\n', { API_KEYS_FILE: 'service.json' }],
   ])('creates and names %s if .env is %j and the environment %j', (file, dotEnv, env) => {
     writeFileSync(join(dir, '.env'), dotEnv);
@@ -129,6 +135,20 @@ describe('without --file', () => {
     expect(here('create --client other', env).text).toContain(`Changed ${join(dir, file)}.`);
     expect(clientsIn(file)).toEqual(['acme', 'other']);
     expect(here('list', env).notes).toEqual([`Read ${join(dir, file)}.`]);
+  });
+
+  test('takes ~ for the home folder, but not ~name', () => {
+    const folders = ['~/keys', '~keys'].map((KEYS_DIR) => keysFolder({ cwd: dir, env: { KEYS_DIR } }));
+    expect(folders).toEqual([join(homedir(), 'keys'), join(dir, '~keys')]);
+  });
+
+  test.each([
+    ['keys', {}, { KEYS_DIR: 'own' }, 'list'],
+    ['own', { KEYS_DIR: 'own' }, { KEYS_DIR: 'own', API_KEYS_FILE: 'service.json' }, 'list'],
+    ['set', { KEYS_DIR: 'set' }, { API_KEYS_FILE: 'set/api-keys.json' }, 'list --file own.json'],
+  ])('says that the file in %s was not used', (folder, before, env, args) => {
+    here('create --client acme', before);
+    expect(here(args, env).notes[1]).toContain(`${join(dir, folder, 'api-keys.json')} was not used`);
   });
 
   test('does not guess a folder with an unknown variable', () => {
@@ -191,4 +211,46 @@ test('comments that were added by hand stay when keys come and go', () => {
 test('a mistake in the file has its line', () => {
   writeFileSync(path, '{\n"version": 1,\n"keys": 2\n}');
   expect(() => create()).toThrow(`${path}:3: keys: must be a list in [ ]. Nothing was changed.`);
+});
+
+test('the list shows the space of a key, and that it has expired', () => {
+  const args = ['create', '--client', 'old', '--space', 'shop', '--expires-days', '1', '--file', path];
+  runKeyCommand(args, new Date(0), { cwd: dir, env: {} });
+  expect(run('list')).toMatch(/ {2}shop\/old {2}.* expired 1970-01-02T00:00:00\.000Z$/);
+});
+
+test.each(['"$schema": "x",', '/* ours */', '// ours\n'])('%j alone stays in the file', (added) => {
+  create();
+  writeFileSync(
+    path,
+    readFileSync(path, 'utf8').replace('{', () => `{${added}`),
+  );
+  create();
+  expect(readFileSync(path, 'utf8')).toContain(added);
+});
+
+test('a key is not called revoked if it stays in a second list', () => {
+  const { id } = create();
+  writeFileSync(path, readFileSync(path, 'utf8').replace('{', '{ // merged\n"keys": [],'));
+  expect(() => run('revoke', id)).toThrow('has the member "keys" twice');
+});
+
+test('no key is created while the names of the sources cannot be read', () => {
+  writeFileSync(join(dir, 'sources.json'), '{"sources":{"acme":');
+  expect(() => create()).toThrow(/first correct .*sources\.json:1: /);
+  expect(readdirSync(dir)).toEqual(['sources.json']);
+});
+
+test.each([
+  [['list'], 0, /^There are no keys\.\n$/, /Read /],
+  [['revoke', 'a'.repeat(12)], 1, /^$/, /there is no such file/],
+  [['renew'], 2, /^$/, /expected create/],
+])('the command %j ends with %i, and only its result is on standard output', (args, status, stdout, stderr) => {
+  const options = { cwd: dir, env: {}, encoding: 'utf8' } as const;
+  const ended = spawnSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], options);
+  expect([ended.status, ended.stdout, ended.stderr]).toEqual([
+    status,
+    expect.stringMatching(stdout),
+    expect.stringMatching(stderr),
+  ]);
 });

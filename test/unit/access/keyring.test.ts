@@ -9,7 +9,7 @@ import {
   revokeKey,
   SCOPES,
 } from '../../../src/access/key-file.ts';
-import { Keyring } from '../../../src/access/keyring.ts';
+import { Keyring, pushMarkOf } from '../../../src/access/keyring.ts';
 
 const NOW = new Date('2026-11-21T12:00:00Z');
 const nowMs = NOW.getTime();
@@ -34,6 +34,7 @@ describe('a key', () => {
   test.each([
     ['a scope less', { scopes: ['items:write' as const] }, false],
     ['another client', { client: 'other' }, false],
+    ['a space', { space: 'other' }, false],
     ['another id', { id: 'a'.repeat(12) }, false],
     ['a scope more', { scopes: [...SCOPES] }, true],
     ['a new expiry', { expiresAt: '2027-01-31T00:00:00.000Z' }, true],
@@ -67,6 +68,9 @@ describe('an invalid file is rejected', () => {
     ['that is not JSON', '{"keys": secret-text', 'it is not valid JSON'],
     ['of another version', '{"version":2,"keys":[]}', 'version'],
     ['with no scope', withRecord({ scopes: [] }), 'keys.0.scopes'],
+    ['with an unknown scope', withRecord({ scopes: ['items:all'] }), 'keys.0.scopes.0'],
+    ['with no subscription', withRecord({ subscriptions: [] }), 'keys.0.subscriptions'],
+    ['with a slash in a space', withRecord({ space: 'a/b' }), 'keys.0.space'],
     ['with a short hash', withRecord({ sha256: 'ab' }), 'keys.0.sha256'],
     ['with a key in place of a hash', withRecord({ key: 'items_x' }), 'keys.0'],
     ['with a time without zone', withRecord({ expiresAt: '2027-01-31' }), 'keys.0.expiresAt'],
@@ -96,4 +100,18 @@ test.each([
   const caller = keyring.callerOf(`Bearer ${key}`, nowMs);
   keyring.replace({ ...file, keys: [{ ...record, subscriptions: after }] });
   expect(keyring.isStillValid(caller!, nowMs)).toBe(isValid);
+});
+
+test('a client in a space has two keys of its own', () => {
+  const { file } = create(create().file);
+  const spaced = createKey(file, { client: 'acme', space: 'shop', scopes: SCOPES, expiresAt: null }, NOW).file;
+  expect([new Keyring(file).hasSpaces, new Keyring(spaced).hasSpaces]).toEqual([false, true]);
+  expect([...new Keyring(spaced).clients]).toEqual(['acme', 'shop/acme']);
+});
+
+test('each service marks its pushes differently, and not with its key', () => {
+  const [one, other] = ['a', 'b'].map((letter) => pushMarkOf(letter.repeat(32)));
+  expect(one).not.toBe(other);
+  expect(one).not.toContain('aaaaaaaa');
+  expect(pushMarkOf(undefined)).toBeNull();
 });

@@ -1,6 +1,7 @@
 // `npm run check-files`: every mistake and warning at once.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { generateKeyPairSync } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runKeyCommand } from '../../../src/access/key-command.ts';
@@ -136,3 +137,93 @@ test.each(['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])(
     expect(run('keys').status).toBe(0);
   },
 );
+
+const sourcesWith = (sources: object) => ({ 'sources.json': JSON.stringify({ sources }) });
+const billingWith = (billing: object) => ({ 'subscriptions.json': JSON.stringify({ subscriptions: { billing } }) });
+const GITHUB = { verify: { scheme: 'github', secretFile: 'a.secret' } };
+const PUSH = { url: 'https://crm.example/hooks', secretFile: 'a.secret' };
+const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }).toString();
+const SIGNATURE = { header: 'x-signature', encoding: 'hex', secretFile: 'a.secret' };
+
+test.each<[string, Record<string, string>, RegExp[]]>([
+  [
+    'a short secret of a source',
+    { ...sourcesWith({ code: GITHUB }), 'a.secret': 'short' },
+    [/warning: sources\.code: its secret can be guessed/],
+  ],
+  [
+    'a secret that a sender and a receiver share',
+    { ...sourcesWith({ code: GITHUB }), ...billingWith({ push: PUSH }) },
+    [/billing\.push: the source code has the same secret/],
+  ],
+  [
+    'each missing file of a receiver',
+    billingWith({ push: { ...PUSH, authorizationFile: 'login', headerFiles: { 'x-key': 'key' } } }),
+    [/billing\.push: key: there is no file/, /push\.authorizationFile: there is no file login/],
+  ],
+  [
+    'a missing file of a header beside another mistake',
+    billingWith({ push: { ...PUSH, concurrency: 0, headerFiles: { 'x-key': 'key' } } }),
+    [/push\.concurrency: must be at least 1/, /headerFiles\.x-key: there is no file key/],
+  ],
+  [
+    'no unknown source while the sources cannot be read',
+    { 'sources.json': '{', ...billingWith({ sources: ['shop'] }) },
+    [/^sources\.json:1: it is not valid JSON/],
+  ],
+  [
+    'no unknown client while the keys cannot be read',
+    { 'api-keys.json': '{', ...billingWith({ sources: ['shop'] }) },
+    [/^api-keys\.json:1: it is not valid JSON/],
+  ],
+  [
+    'nothing in a public key',
+    { ...sourcesWith({ code: { verify: { scheme: 'public-key', ...SIGNATURE } } }), 'a.secret': publicKey },
+    [],
+  ],
+  [
+    'nothing in spaces that are sent or signed',
+    sourcesWith({
+      code: { response: 'OK\n', verify: { scheme: 'hmac', ...SIGNATURE, prefix: 'HMAC ', signs: '{body}\n' } },
+    }),
+    [],
+  ],
+  ['nothing in a copy beside the right file', { ...sourcesWith({}), 'sources.json.txt': '' }, []],
+  [
+    'a file with a misspelled name',
+    { ...sourcesWith({}), 'subscription.yaml': '', 'other.json': '' },
+    [/^subscription\.yaml: warning: this file is not read/],
+  ],
+])('the check finds %s', (_name, files, expected) => {
+  const { lines } = project({ 'a.secret': SECRET, ...files }).check();
+  expect(lines.slice(0, -1)).toEqual(expected.map((line): unknown => expect.stringMatching(line)));
+});
+
+test('mistakes are in the order of their lines, also beyond the ninth', () => {
+  const text = `{ "sources": {\n"a": { "timeout": 1 },${'\n'.repeat(8)}"b": { "timeout": 1 } } }`;
+  const { lines } = project({ 'sources.json': text }).check();
+  expect(lines.slice(0, -1).map((line) => line.split(':')[1])).toEqual(['2', '10']);
+});
+
+test('a mistake has the line of the entry that counts, also if names have dots or come twice', () => {
+  const text = '{ "sources": {\n"a": {},\n"a.b": {},\n"a.b": {\n"dedupkey": "body" } } }';
+  expect(project({ 'sources.json': text }).check().lines[0]).toMatch(
+    /^sources\.json:5: sources\.a\.b: has the unknown/,
+  );
+});
+
+test.each([
+  [['--help'], 0, 'Exit codes'],
+  [['--strikt'], 2, 'Unknown option'],
+  [['keys', 'other'], 2, 'Exit codes'],
+  [['keys/sources.json'], 2, 'is a file'],
+])('the arguments %j end with %i', (args, exitCode, text) => {
+  const ended = project(sourcesWith({})).check(...args);
+  expect([ended.exitCode, ended.lines.join()]).toEqual([exitCode, expect.stringContaining(text)]);
+});
+
+test('schemas can be written into a new folder', () => {
+  const { shell, check } = project({});
+  expect(check('new/keys', '--schemas').exitCode).toBe(0);
+  expect(existsSync(join(shell.cwd, 'new/keys/api-keys.schema.json'))).toBe(true);
+});

@@ -5,6 +5,7 @@ import { connect, createServer as createTcpServer, type LookupFunction, type Soc
 import { pipeline, Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { ProblemError, UnreachableError } from '../../../client/errors.ts';
 import { Connection } from '../../../src/push/connection.ts';
 import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
@@ -116,6 +117,19 @@ describe('a connection', () => {
     ]);
   });
 
+  test('that we close is not opened again for its request', async () => {
+    using to = await startReceiver((response, _, count) =>
+      count === 2 ? connection.close() : response.writeHead(200, { 'content-type': 'text/html' }).end(),
+    );
+    const receiver = receiverOf({ url: to.url }, files);
+    const connection: Connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+    onTestFinished(() => connection.close());
+    const send = () => connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+    expect(await send()).toMatchObject({ status: 200, type: 'text/html' });
+    expect(await send()).toMatchObject({ status: null, wasReached: true });
+    expect(to.received).toHaveLength(2);
+  });
+
   test('is not made for a header that HTTP does not allow', async () => {
     using to = await startReceiver();
     expect(await senderTo({ url: to.url })({ 'x-topic': 'a\nb' })).toMatch(/^reached: the request has a header/);
@@ -132,6 +146,19 @@ test('a pull at the service ends with its signal', async () => {
   onTestFinished(() => channels.close());
   const pull = channels.of('shop', {}).send('pull', {}, { signal: end.signal, timeoutMs: 300_000 });
   await expect(pull).rejects.toThrow('the request was ended');
+});
+
+test.each([
+  ['a refusal has its status and pause', 503, '{}', ProblemError, { status: 503, retryAfterMs: 7_000 }],
+  ['half a response is none', 200, '{"deliveries":[', UnreachableError, {}],
+  ['silence ends after the time limit', null, '', UnreachableError, { message: expect.stringContaining('time limit') }],
+])('for a pull at the service, %s', async (_name, status, text, kind, members) => {
+  using to = await startReceiver((response) => status && response.writeHead(status, { 'retry-after': '7' }).end(text));
+  const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  const pull = channels.of('shop', {}).send('pull', {}, { timeoutMs: status === null ? 1 : 300_000 });
+  await expect(pull).rejects.toBeInstanceOf(kind);
+  await expect(pull).rejects.toMatchObject(members);
 });
 
 describe('the address guard', () => {
@@ -172,6 +199,13 @@ describe('certificates', () => {
     const stranger = { ...own, certFile: 'stranger.crt', keyFile: 'stranger.key' };
     expect(await senderTo({ url: to.url, ...stranger })()).toMatch(/client certificate/);
     expect(await senderTo({ url: to.url, ...own })()).toBe(200);
+  });
+
+  test('can be several in caFile, and that of the client needs none', async () => {
+    using to = await startReceiver(undefined, server);
+    files['both.crt'] = `${files['stranger.crt']}${ca}`;
+    expect(await senderTo({ url: to.url, caFile: 'both.crt' })()).toBe(200);
+    expect(receiverOf({ url: to.url, ...own, caFile: undefined }, files).certificates.key).toBe(files['client.key']);
   });
 
   test('are not blamed if the port has no TLS', async () => {
@@ -276,6 +310,8 @@ describe('a proxy', () => {
       const { proxy } = loadPushConfig({ ...env, [name]: 'http://proxy.example:3128' }, () => '');
       expect([proxy?.url?.host, proxy?.except]).toEqual(['proxy.example:3128', ['corp.example']]);
     }
+    const upper = { ...env, HTTPS_PROXY: 'proxy.example', NO_PROXY: 'erp.example' };
+    expect(loadPushConfig(upper, () => '').proxy?.except).toEqual(['erp.example']);
     expect(loadPushConfig({ ...env, HTTPS_PROXY: '' }, () => '').proxy).toBeNull();
   });
 });

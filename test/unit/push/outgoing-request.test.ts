@@ -38,3 +38,16 @@ test('the headers of a receiver replace those of the sender', () => {
   const request = requestFor({ id: '7-0-0', source: 'shop', json: Buffer.alloc(0), original }, destination, 0);
   expect(request.headers).toMatchObject({ 'x-tenant': 'ours', 'x-topic': 'paid' });
 });
+
+test('an item goes as JSON, and an original that nobody signs lacks no signature', () => {
+  const destination = { url: new URL('https://hooks.example/'), keys: [], headers: {}, signerOf: () => null };
+  const item = { id: '7-0-0', source: 'shop', json: Buffer.from('{}') };
+  expect(requestFor(item, destination, 0)).toMatchObject({
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+  });
+  const original = { method: 'POST', query: '', headers: {}, ways: [], bodyBase64: '' };
+  expect(requestFor({ ...item, original }, destination, 0).unsigned).toBeNull();
+  const proven = { ...original, proof: { way: 'basic header:authorization' } };
+  expect(requestFor({ ...item, original: proven }, destination, 0).unsigned).toBe('its source has no secret');
+});

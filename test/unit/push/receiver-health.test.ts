@@ -112,3 +112,19 @@ test('a shorter Retry-After does not end a longer pause', () => {
   health.record(answered(429, '1'), false);
   expect(health.pauseMs).toBe(60_000);
 });
+
+test('a receiver that takes one request at a time gets retries, too', () => {
+  expect(new ReceiverHealth(1, () => 0).pace({ ...IDLE, free: 1 })).toEqual({ max: 1, maxRetries: 1 });
+});
+
+test('a pull has no more retries than items', () => {
+  expect(healthAfter(answered(200), 1).health.pace({ ...IDLE, free: 2, busy: 8 })).toEqual({ max: 2, maxRetries: 2 });
+});
+
+test('a receiver that was not reached gets new items at full speed until it is down, and again when it answers', () => {
+  expect(healthAfter(REFUSED, FAILURES_WHEN_DOWN - 1).health.pace(IDLE)).toMatchObject({ max: 10 });
+  const { health } = healthAfter(REFUSED, FAILURES_WHEN_DOWN);
+  expect(health.pace(IDLE)).toBe(1_000);
+  health.record(answered(503), false);
+  expect(health.pace(IDLE)).toMatchObject({ max: 10 });
+});

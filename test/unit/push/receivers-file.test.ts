@@ -3,11 +3,12 @@ import { writeFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { readTextFile } from '../../../src/access/json-file.ts';
-import { checkedLookup, mayConnect, reachOf } from '../../../src/push/address-check.ts';
+import { checkedLookup, checkIfKnown, mayConnect, reachOf } from '../../../src/push/address-check.ts';
 import type { Receiver } from '../../../src/push/read-receivers.ts';
 import { readSigners } from '../../../src/push/signers.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { readerOf, receiverOf, receiversIn, secretOf } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -65,6 +66,13 @@ describe('an address', () => {
     await expect(allowing('first')).rejects.toThrow('not allowed');
   });
 
+  test('is left to the proxy if its lookup never ends', async () => {
+    useFakeTime();
+    const checked = checkIfKnown('a.example', () => {}).then(() => 'left');
+    await vi.advanceTimersByTimeAsync(3_000);
+    expect(await Promise.race([checked, Promise.resolve('waiting')])).toBe('left');
+  });
+
   test('on this machine needs an entry and a service that only this machine can reach', () => {
     expect(reachOf('127.0.0.1', { allow, allowsLoopback: true })).toBe('private');
     expect(reachOf('127.0.0.1', { allow: [], allowsLoopback: true })).toBe('refused');
@@ -114,17 +122,25 @@ describe('a mistake', () => {
     [{ secretFile: 'word' }, /^word: .* at least 24 random bytes/],
     [{ secretFile: 'mixed' }, /^mixed: .* at least 24 random bytes/],
     [{ secretFile: 'shop.secret' }, /^the source shop has the same secret/],
+    [{ secretFile: 'second' }, /^the source shop has the same secret/],
+    [{ secretFile: 'short' }, /^short: .* at least 24 random bytes/],
+    [{ secretFile: 'phrase' }, /^phrase: .* at least 24 random bytes/],
+    [{ authorizationFile: 'umlaut' }, /^umlaut: .* in ASCII/],
     [{ secretFile: 'good.secret' }, /^the subscription good has the same/],
     [{ url: undefined, urlFile: 'word' }, /^word: it must contain one https/],
     [{ headerFiles: { 'x-api-key': 'lines' } }, /^lines: it must contain the text of one header/],
     [{ caFile: 'word' }, /^word: it must contain certificates/],
   ])('in a file that it names stops only its subscription, and is not quoted: %j', (entry, mistake) => {
-    const sources = { shop: { verify: { scheme: 'github', secretFile: 'shop.secret' } } };
+    const sources = { open: { verify: 'none' }, shop: { verify: { scheme: 'github', secretFile: 'shop.secret' } } };
     const files = {
       'sources.json': JSON.stringify({ sources }),
       'shop.secret': secretOf(2),
       'good.secret': secretOf(3),
       word: 'hunter2',
+      second: `${secretOf(4)}\n${secretOf(2)}`,
+      short: Buffer.alloc(23, 1).toString('base64'),
+      phrase: 'hunter2 is a long phrase, but its bytes are not random',
+      umlaut: 'hunter2ü',
       mixed: `${secretOf(4)}\nhunter2`,
       lines: 'hunter2\nhunter3',
     };
@@ -158,6 +174,8 @@ test('a receiver of originals is signed for with the secrets of its own space on
   const sources = { shop: { verify }, store: { space: 'acme', verify: { ...verify, secretFile: 'theirs' } } };
   const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret', theirs: 'their secret' };
   expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
+  const theirs = receiversIn({ a: { space: 'acme', push: { url, as: 'original', secretFile: 'a.secret' } } }, files);
+  expect(theirs.get('a')).toMatchObject({ signers: [['store', { secrets: ['their secret'] }]] });
   expect(receiverOf({ url }, files).signers).toEqual([]);
 });
 
@@ -171,4 +189,17 @@ test('a mistake in the sources file leaves the secrets as they were; without ear
   writeFileSync(path, '{"sources":');
   expect(readSigners(path, readTextFile, before)).toBe(before);
   expect(readSigners(path, readTextFile, null)).toBeNull();
+});
+
+test('a secret can have just 24 bytes', () => {
+  const secret = Buffer.alloc(24, 1).toString('base64');
+  expect(receiverOf({ url }, { 'a.secret': secret }).secrets).toEqual([secret]);
+});
+
+test.each([
+  ['a user without a password', {}, `Basic ${btoa('token:')}`],
+  ['authorizationFile before the user', { authorizationFile: 'login' }, 'Bearer abc'],
+])('the login is from %s', (_name, more, authorization) => {
+  const files = { 'a.url': 'https://token@a.example/', login: 'Bearer abc' };
+  expect(receiverOf({ urlFile: 'a.url', ...more }, files).headers).toEqual({ authorization });
 });

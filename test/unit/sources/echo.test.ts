@@ -56,3 +56,22 @@ test.each([
     challenge,
   );
 });
+
+test.each([
+  ['query:check', 'check=abc', { headers: {}, body: 'abc' }],
+  [{ from: 'query:check', to: 'body:/data/code' }, 'check=abc', { headers: {}, body: { data: { code: 'abc' } } }],
+  [{ from: 'query:check', to: 'header:x-check' }, 'check=a%0Ab', undefined],
+  ['query:check', `check=${'a'.repeat(4_097)}`, undefined],
+])('an echo returns a short line of text at its place (%#)', (echo, query, expected) => {
+  expect(answerToCheck(sourceWith({ echo }), webhook({ method: 'GET', query }), null)).toEqual(expected);
+});
+
+test('an event of Mandrill is not its empty list', () => {
+  const source = sourceWith({ verify: { scheme: 'mandrill', secretFile: 'secret' } });
+  const bodies = ['mandrill_events=[]', 'mandrill_events=[{"a":1}]', 'mandrill_events=[]&a=1'];
+  expect(bodies.map((body) => answerToCheck(source, webhook({ body }), null)?.body)).toEqual([
+    'OK',
+    undefined,
+    undefined,
+  ]);
+});

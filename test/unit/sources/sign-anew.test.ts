@@ -214,3 +214,73 @@ test('a compressed body that gets a new signature inside is sent plain, and is n
   const { body, headers } = signedLater(item, sourceNamed('mailgun'));
   expect([body, headers['content-encoding']]).toEqual([form(LATER_MS / 1_000), undefined]);
 });
+
+test.each([
+  ['hubspot', 'x-hubspot-request-timestamp', `^${LATER_MS}$`],
+  ['paddle', 'paddle-signature', `^ts=${LATER_MS / 1_000};h1=`],
+  ['slack', 'x-slack-request-timestamp', `^${LATER_MS / 1_000}$`],
+  ['twitch', 'twitch-eventsub-message-timestamp', '^2027-01-08T00:00:00Z$'],
+  ['zendesk', 'x-zendesk-webhook-signature-timestamp', '^2027-01-08T00:00:00Z$'],
+])('%s: an imported event has the time as the sender writes it', (name, header, pattern) => {
+  expect(signedImport(name, '{}').headers[header]).toMatch(new RegExp(pattern));
+});
+
+function signedImport(name: string, text: string): SignedRequest {
+  const { item } = importedItem(sourceNamed(name), { content: { kind: 'json', text }, details: { dedupKey: 'k1' } });
+  return signedLater(item, sourceNamed(name));
+}
+
+test('imported events have different ids, because a handler drops those that it knows', () => {
+  const [first, second, again] = ['1', '2', '1'].map(
+    (text) => signedImport('standard-webhooks', text).headers['webhook-id'],
+  );
+  expect([first === second, first === again]).toEqual([false, true]);
+});
+
+test('a time in the body keeps its type, and is a number where there was none', () => {
+  const bodies = ['{"webhookTimestamp":"1700000000000"}', '{"a":1}', '{}'].map((text) =>
+    String(signedImport('linear', text).body),
+  );
+  expect(bodies).toEqual([
+    `{"webhookTimestamp":"${LATER_MS}"}`,
+    `{"a":1,"webhookTimestamp":${LATER_MS}}`,
+    `{"webhookTimestamp":${LATER_MS}}`,
+  ]);
+});
+
+test('a signature goes under the name that it came with, and none is added that did not come', async () => {
+  const item = await itemOf('github', plain('{}', { 'hub-signature-256': `sha256=${hmac('{}')}` }));
+  const { headers } = signedLater(item, sourceNamed('github'));
+  expect(Object.keys(headers).filter((name) => name.includes('signature'))).toEqual(['hub-signature-256']);
+});
+
+test('parts of a signature that we do not know stay', async () => {
+  const sent = sentBy('stripe');
+  const item = await itemOf(
+    'stripe',
+    plain(sent.body, { 'stripe-signature': `${sent.headers['stripe-signature']},v0=00` }),
+  );
+  expect(signedLater(item, sourceNamed('stripe')).headers['stripe-signature']).toMatch(/^t=\d+,v0=00,v1=\w+$/);
+});
+
+test.each(['accept-encoding', 'forwarded', 'via', 'x-real-ip'])(
+  'the header %s of the first request stays behind',
+  (name) => {
+    const request = { method: 'POST', query: '', headers: { [name]: 'a', 'x-topic': 'paid' }, body: Buffer.from('{}') };
+    expect(signAnew(request, null, { url: `${RECEIVER}#part`, nowMs: NOW_MS })).toEqual({
+      ...request,
+      query: undefined,
+      url: RECEIVER,
+      headers: { 'x-topic': 'paid' },
+      unsigned: 'its source has no secret',
+    });
+  },
+);
+
+test('a secret that does not fit is passed over, and without any other the request says that it is not signed', async () => {
+  const item = await itemOf('adyen');
+  const { ways = [] } = sourceNamed('adyen').signer ?? {};
+  const signedWith = (...secrets: string[]) => signedLater(item, { signer: { ways, secrets, publicKeys: [] } });
+  expect(signedWith('00ff', 'user:new', 'ff00').headers['authorization']).toBe(`Basic ${btoa('user:new')}`);
+  expect(signedWith('00ff').unsigned).toMatch(/^the secret does not fit/);
+});

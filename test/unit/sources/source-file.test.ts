@@ -113,3 +113,52 @@ test.each([
   expect(source.headers).toEqual(['x-topic']);
   expect(source.warnings).toHaveLength(warnings);
 });
+
+const HMAC = { scheme: 'hmac', header: 'x-signature', encoding: 'hex', secretFile: 'secret' };
+
+test.each([
+  [{ verify: { ...HMAC, in: 'query:sig' } }, 'verify: needs either header or in'],
+  [{ verify: { ...HMAC, header: undefined } }, 'verify: needs either header or in'],
+  [{ verify: { ...HMAC, scheme: 'public-key', header: undefined } }, 'verify: needs either header or in'],
+  [{ verify: { ...HMAC, signs: 'body' } }, 'verify.signs: must be like'],
+  [{ verify: { ...HMAC, signs: '{cookie:a}.{body}' } }, 'verify.signs: must be like'],
+  [{ verify: { scheme: 'token', in: 'body:/token', secretFile: 'secret' } }, 'verify.in: must be like query:token'],
+  [{ timeout: '0s' }, 'timeout: must be a duration'],
+  [{ timeout: '500ms' }, 'timeout: must be a duration'],
+  [{ items: 'head:/events' }, 'items: must be like'],
+  [{ dedupKey: 'query:a b' }, 'dedupKey.0: must be'],
+  [{ dedupKey: 'cookie:/id' }, 'dedupKey.0: must be'],
+  [{ space: 'a/b' }, 'space: must be'],
+])('%j is a mistake', (entry, mistake) => {
+  expect(() => sourceWith(entry)).toThrow(`sources.one.${mistake}`);
+});
+
+test('each secret of Standard Webhooks must be in base64, and Adyen can have four', () => {
+  expect(() => sourceWith(withSecret('secret', 'standard-webhooks'), 'whsec_YQ==\nhunter2!')).toThrow('in base64');
+  expect(sourceWith(withSecret('secret', 'adyen'), 'a:b\nc:d\n00\nff').signer?.secrets).toHaveLength(4);
+});
+
+test.each([
+  [{ verify: { ...HMAC, secretEncoding: 'hex' } }, `${'0'.repeat(32)}\n${'0'.repeat(33)}`, 'secretEncoding'],
+  [{ verify: HMAC }, 'a secret that is long enough\nshort', 'can be guessed'],
+  [{ dedupKey: ['body:/shop', 'body:/*/id'] }, '', 'lists of one element'],
+  [{ dedupKey: ['query:id', 'query:token'] }, '', 'looks like a credential'],
+  [{ headers: ['proxy-authorization'] }, '', 'are not stored'],
+  [{ headers: ['authorization'] }, '', 'are not stored'],
+])('%j gets a warning', (entry, secrets, warning) => {
+  expect(sourceWith(entry, secrets).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+test.each([
+  ['google', false],
+  ['microsoft-graph', false],
+  ['twilio', true],
+  ['basic', true],
+])('an event of %s can be in the query: %s', (scheme, takesQueries) => {
+  expect(sourceWith(withSecret('secret', scheme)).takesQueries).toBe(takesQueries);
+});
+
+test('durations can be in seconds, minutes, hours and days', () => {
+  const durations = ['2s', '2m', '2h', '2d'].map((expectEvery) => sourceWith({ expectEvery }).expectEveryMs);
+  expect(durations).toEqual([2_000, 120_000, 7_200_000, 172_800_000]);
+});

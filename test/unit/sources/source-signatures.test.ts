@@ -298,3 +298,80 @@ test.each([
   const sig = createHmac('sha256', 'secret').update('7').digest('hex');
   expect([small, large].map((bodyWith) => isGenuine(verify, 'secret', { body: bodyWith(sig) }))).toEqual([true, false]);
 });
+
+const OWN = { scheme: 'hmac', header: 'x-signature', encoding: 'hex' };
+const hmacOf = (text: string, key = 'secret') => createHmac('sha256', key).update(text).digest('hex');
+/** Whether a source with these members accepts the signature of this text. */
+const accepts = (more: object, text: string, sent: Sent, atSeconds = 0) =>
+  isGenuine(
+    { ...OWN, ...more },
+    'secret',
+    { ...sent, headers: { ...sent.headers, 'x-signature': hmacOf(text) } },
+    atSeconds,
+  );
+
+test.each([
+  ['x-ts', false],
+  ['x_time', false],
+  ['X-Timestamp', false],
+  ['x-request', true],
+  ['x-time-zone', true],
+])('a signed header %s can be an hour old: %s', (name, isAccepted) => {
+  const sent = { headers: { [name.toLowerCase()]: '1000' }, body: '{}' };
+  const verdicts = [1_000, 4_600].map((now) => accepts({ signs: `{header:${name}}{body}` }, '1000{}', sent, now));
+  expect(verdicts).toEqual([true, isAccepted]);
+});
+
+test.each([
+  ['1000', true],
+  ['1', false],
+  ['soon', false],
+])('each of two signed times must be recent: %s', (time, isAccepted) => {
+  const sent = { query: `t=1000&ts=${time}` };
+  expect(accepts({ signs: '{query:t}.{query:ts}' }, `1000.${time}`, sent, 1_000)).toBe(isAccepted);
+});
+
+test.each<[string, object, string, Sent, boolean]>([
+  ['a missing header is not empty', { signs: '{header:x-id}{body}' }, '{}', { body: '{}' }, false],
+  ['the method is that of the request', { signs: '{method}{body}' }, 'PUT{}', { method: 'PUT', body: '{}' }, true],
+  ['a repeated field is the last one', { signs: '{body:/id}' }, '2', { body: 'id=1&id=2' }, true],
+  ['a form keeps the order of its values', { signs: '{form}' }, 'a2a1a1b0', { body: 'b=0&a=2&a=1&a=1' }, true],
+  ['JSON has no fields, if the body is signed too', { signs: '{form}{body}' }, '{}', { body: '{}' }, true],
+  [
+    'the address is that of the file, with its query',
+    { signs: '{url}{body}', url: 'https://hooks.example/a?shop=1' },
+    'https://hooks.example/a?shop=1{}',
+    { query: 'added=1', body: '{}' },
+    true,
+  ],
+  [
+    'the query can be escaped anew',
+    { signs: '{url}', url: 'https://hooks.example/a?shop=1' },
+    'https://hooks.example/a?to=a%20b',
+    { query: 'to=a+b' },
+    true,
+  ],
+])('in what is signed, %s', (_name, more, text, sent, isAccepted) => {
+  expect(accepts(more, text, sent)).toBe(isAccepted);
+});
+
+test('nothing is signed with a secret that is empty as base64', () => {
+  const sent = { headers: { 'x-signature': hmacOf('{}', '') }, body: '{}' };
+  expect(isGenuine({ ...OWN, secretEncoding: 'base64' }, '!!!', sent)).toBe(false);
+});
+
+test('a signature of Standard Webhooks does not cover an added svix-id, which would be the key', () => {
+  const { verify, secret, body, atSeconds } = STANDARD;
+  const signed = {
+    'webhook-id': REFERENCE.id,
+    'webhook-timestamp': `${atSeconds}`,
+    'webhook-signature': REFERENCE.signature,
+  };
+  expect(isGenuine(verify, secret, { body, headers: { ...signed, 'svix-id': 'other' } }, atSeconds)).toBe(false);
+});
+
+test('the outdated signature of Square is not enough alone', () => {
+  const url = 'https://hooks.example/square';
+  const headers = { 'x-square-signature': createHmac('sha1', 'secret').update(`${url}{}`).digest('base64') };
+  expect(isGenuine({ scheme: 'square', url }, 'secret', { headers, body: '{}' })).toBe(false);
+});

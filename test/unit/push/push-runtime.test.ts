@@ -1,0 +1,136 @@
+// The push workers as a whole, while their files change.
+import { renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
+import { urlOf } from '../../../src/http/app.ts';
+import { createLogger } from '../../../src/observability/logger.ts';
+import { loadPushConfig } from '../../../src/push/push-config.ts';
+import { startPush } from '../../../src/push/push-runtime.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { event } from '../../../stack/events.ts';
+import { atEnd } from '../../support/ending.ts';
+import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { type Received, secretOf, startReceiver } from '../../support/push.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { sharedTestApp } from '../../support/test-app.ts';
+
+const PUSH_KEY = 'k'.repeat(32);
+const to = (url: string, secretFile = 'a.secret', more = {}) => ({
+  from: 'beginning',
+  push: { url, secretFile, allow: ['127.0.0.1'], concurrency: 1, timeoutSeconds: 300, ...more },
+});
+// Each is for one test: an ended pull of the last one could still take items.
+const names = ['moved', 'mended', 'gone', 'added', 'shared', 'signed'];
+// Leases never end here, so that of a replaced worker must not use up the places.
+const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
+const file = { subscriptions: Object.fromEntries(names.map((name) => [name, entry])) };
+const consumers = readSubscriptions(JSON.stringify(file));
+const deliveries = new MemoryDeliveries();
+const service = await sharedTestApp({
+  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  keys: {
+    areRequired: () => true,
+    callerOf: (header) => (isPushKey(header, PUSH_KEY) ? PUSH_CALLER : null),
+    isStillValid: () => true,
+  },
+});
+await service.app.listen({ host: '127.0.0.1', port: 0 });
+
+let dir = '';
+beforeEach(() => {
+  deliveries.reset();
+  dir = temporaryFolder('push');
+  write('a.secret', secretOf(1));
+  write('b.secret', secretOf(2));
+});
+
+function write(name: string, text: string): void {
+  writeFileSync(join(dir, 'next'), text);
+  renameSync(join(dir, 'next'), join(dir, name));
+}
+const subscribe = (subscriptions: object): void => write('subscriptions.json', JSON.stringify({ subscriptions }));
+
+async function start(subscriptions: object): Promise<void> {
+  for (const name of Object.keys(subscriptions)) await deliveries.create({ name, from: 'beginning' });
+  subscribe(subscriptions);
+  const env = {
+    PUSH_KEY,
+    PORT: '0',
+    ITEMS_URL: `${urlOf(service.app)}/`,
+    SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json'),
+    SOURCES_FILE: join(dir, 'sources.json'),
+  };
+  const config = loadPushConfig(env, () => '');
+  const running = await startPush(config, '1', createLogger('silent'));
+  atEnd(() => running.close());
+}
+
+const save = (): string => deliveries.save(event(deliveries.items.length, 'small').body).id;
+const problemOf = (name: string) => async () => (await deliveries.state(name))?.receiver?.problem ?? 'no report';
+const idOf = ({ headers }: Received): string => String(headers['webhook-id']);
+
+/** Saves items until this receiver has one. */
+async function reach({ received }: { received: readonly Received[] }): Promise<void> {
+  const afterSaving = (): number => {
+    if (received.length === 0) save();
+    return received.length;
+  };
+  await expect.poll(afterSaving).toBeGreaterThan(0);
+}
+
+test('a receiver that has moved gets nothing more at its old address', async () => {
+  using before = await startReceiver();
+  using after = await startReceiver();
+  await start({ moved: to(before.url) });
+  await reach(before);
+  expect(before.received[0]?.headers['item-integration-push']).toBe(pushMarkOf(PUSH_KEY));
+  subscribe({ moved: to(after.url) });
+  await reach(after);
+  const later = Array.from({ length: 10 }, save);
+  await expect.poll(async () => (await deliveries.state('moved'))?.unread).toBe(0);
+  expect(before.received.map(idOf).filter((id) => later.includes(id))).toEqual([]);
+});
+
+test('a mistake in a secret is reported, and the push begins when it is corrected', async () => {
+  using receiver = await startReceiver();
+  write('a.secret', 'short');
+  await start({ mended: to(receiver.url) });
+  await expect.poll(problemOf('mended')).toMatch(/^a\.secret: each line must contain/);
+  write('a.secret', secretOf(1));
+  await reach(receiver);
+  await expect.poll(problemOf('mended')).toBe('');
+});
+
+test('a receiver that wants no more items gets none when another subscription is added', async () => {
+  using gone = await startReceiver((response) => response.writeHead(410).end());
+  using added = await startReceiver();
+  save();
+  await start({ gone: to(gone.url) });
+  await expect.poll(problemOf('gone')).toMatch(/\(410\)/);
+  save();
+  subscribe({ gone: to(gone.url), added: to(added.url, 'b.secret') });
+  await expect.poll(() => added.received.length).toBeGreaterThan(1);
+  expect(gone.received).toHaveLength(1);
+});
+
+test('a secret that a sender knows is not used', async () => {
+  using receiver = await startReceiver();
+  write(
+    'sources.json',
+    JSON.stringify({ sources: { shop: { verify: { scheme: 'github', secretFile: 'a.secret' } } } }),
+  );
+  await start({ shared: to(receiver.url) });
+  await expect.poll(problemOf('shared')).toMatch(/^the source shop has the same secret/);
+});
+
+test('original requests go on while the sources file has a mistake', async () => {
+  using before = await startReceiver();
+  using after = await startReceiver();
+  write('sources.json', '{"sources":{}}');
+  await start({ signed: to(before.url, 'a.secret', { as: 'original' }) });
+  write('sources.json', '{"sources":');
+  subscribe({ signed: to(after.url, 'a.secret', { as: 'original' }) });
+  await reach(after);
+  expect(deliveries.items.map(({ content }) => content.text)).toContain(String(after.received[0]?.body));
+});

@@ -1,0 +1,118 @@
+// What a push worker reports to the service. Service and receiver are scripted, and the test moves the clock.
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ProblemError } from '../../../client/errors.ts';
+import type { Channel } from '../../../client/leases.ts';
+import { DEFAULT_RETRY } from '../../../client/retry.ts';
+import { createLogger } from '../../../src/observability/logger.ts';
+import { type Answer, Connection } from '../../../src/push/connection.ts';
+import { createPushMetrics } from '../../../src/push/push-metrics.ts';
+import { PushWorker } from '../../../src/push/push-worker.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { receiverOf, SECRET } from '../../support/push.ts';
+
+const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
+const answer = (status: number, retryAfter?: string, text = ''): Answer => ({
+  status,
+  retryAfter,
+  body: Buffer.from(text),
+});
+const deliveryOf = (id: string) => ({ receipt: id, attempt: 1, item: { id, source: 'shop', json: Buffer.from('{}') } });
+
+type Report = Partial<Record<'done' | 'retry' | 'release', object[]>> & { pauseSeconds?: number };
+
+/** Each pull gets the items with the next ids, or fails. Each request gets the next answer. */
+function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[], push = {}, files = {}) {
+  useFakeTime();
+  const sent = vi
+    .spyOn(Connection.prototype, 'send')
+    .mockImplementation(async () => (await answers.shift()) ?? answer(200));
+  onTestFinished(() => sent.mockRestore());
+  const reports: Report[] = [];
+  const send: Channel['send'] = async (action, body, { signal }) => {
+    signal?.throwIfAborted();
+    reports.push(body);
+    if (action === 'settle') return { results: [] };
+    const next = pulls.shift();
+    if (next instanceof Error) throw next;
+    if (next !== undefined) return { deliveries: next.map(deliveryOf), leaseSeconds: 30 };
+    return await new Promise((_, reject) => signal?.addEventListener('abort', () => reject(new Error('ended'))));
+  };
+  const problems: string[] = [];
+  const worker = new PushWorker('erp', receiverOf({ url: 'https://receiver.test', concurrency: 1, ...push }, files), {
+    channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
+    network: { lookup: () => {}, proxy: null },
+    mark: null,
+    metrics,
+    logger: createLogger('silent'),
+    reports: { set: (_name, problem) => void problems.push(problem) },
+  });
+  onTestFinished(() => worker.close(0));
+  const reported = (kind: 'done' | 'retry' | 'release') => reports.flatMap((report) => report[kind] ?? []);
+  return { worker, sent, reports, reported, problems };
+}
+
+test('429 pauses the subscription in all processes, and an item that was taken already goes back unsent', async () => {
+  const { sent, reports, reported } = start([['a', 'b']], [answer(429, '10')]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(sent).toHaveBeenCalledOnce();
+  expect(reported('release')).toMatchObject([{ receipt: 'a', error: 'status 429' }, 'b']);
+  expect(reports.flatMap(({ pauseSeconds }) => pauseSeconds ?? [])).toEqual([10]);
+});
+
+test.each([
+  ['ever longer from the third time', 'a a a a', [429, 429, 429, 429], '10', [0, 0, 20, 40]],
+  ['at most an hour', 'a a a a', [429, 429, 429, 429], '1000', [0, 0, 2_000, 3_600]],
+  ['no longer because others got it', 'a b c d', [429, 429, 429, 429], '10', [0, 0, 0, 0]],
+  ['no longer after another answer', 'a a a a', [429, 429, 500, 429], '10', [0, 0, 0]],
+])('an item that gets 429 waits %s', async (_name, ids, statuses, retryAfter, waits) => {
+  const { reported } = start(
+    ids.split(' ').map((id) => [id]),
+    statuses.map((status) => answer(status, retryAfter)),
+  );
+  await vi.advanceTimersByTimeAsync(4_000 * Number(retryAfter));
+  expect(reported('release')).toMatchObject(waits.map((afterSeconds) => ({ afterSeconds })));
+});
+
+test('the secrets that sign a request are withheld from its answer', async () => {
+  const sources = { shop: { verify: { scheme: 'github', secretFile: 'shop' } } };
+  const files = { 'sources.json': JSON.stringify({ sources }), shop: 'the-secret-of-the-shop' };
+  const quoting = answer(401, undefined, `neither ${SECRET} nor ${files.shop}`);
+  const { reported } = start([['a']], [quoting], { as: 'original' }, files);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(reported('retry')).toMatchObject([{ answer: 'neither (withheld) nor (withheld)' }]);
+});
+
+test('a worker asks again if the instances do not know its subscription yet', async () => {
+  const { reported } = start([new ProblemError(404, new Headers(), {}), ['a']], []);
+  await vi.advanceTimersByTimeAsync(500);
+  expect(reported('done')).toEqual([]);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(reported('done')).toMatchObject([{ receipt: 'a' }]);
+});
+
+test.each([
+  ['is confirmed', answer(200), 'done'],
+  ['fails', { status: null, reason: 'it broke', wasReached: true }, 'retry'],
+  ['says nothing about the receiver, which another worker may have now', answer(410), 'retry'],
+] as const)('a request that ends within the grace time %s', async (_name, late, kind) => {
+  const slow = Promise.withResolvers<Answer>();
+  const { worker, reported, problems } = start([['a']], [slow.promise]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  const closed = worker.close(5_000);
+  await vi.advanceTimersByTimeAsync(4_000);
+  slow.resolve(late);
+  await closed;
+  expect(reported(kind)).toMatchObject([{ receipt: 'a' }]);
+  expect(problems).toEqual(['']);
+});
+
+test('an answer counts also if the grace time ends while its body is read', async () => {
+  const slow = Promise.withResolvers<Answer>();
+  const { worker, reported } = start([['a']], [slow.promise]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  const closed = worker.close(100);
+  await vi.advanceTimersByTimeAsync(200);
+  slow.resolve(answer(200));
+  await closed;
+  expect(reported('done')).toMatchObject([{ receipt: 'a' }]);
+});
