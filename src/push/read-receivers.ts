@@ -133,22 +133,28 @@ function isLongEnough(secret: string): boolean {
   return /^[A-Za-z0-9+/]+=*$/.test(text) && Buffer.from(text, 'base64').length >= MIN_SECRET_BYTES;
 }
 
-/** The owner of each secret. Mistakes in this file are reported by the instances. */
+/** The owner of each secret. Mistakes in these files are reported by the instances. */
 function secretsOfSources(path: string | undefined, readFile: ReadFile): Map<string, string> {
   const owners = new Map<string, string>();
   if (path === undefined) return owners;
-  try {
-    const { sources = {} } = jsonIn(readFile(path)) as {
-      sources?: Record<string, { verify?: { secretFile?: string } }>;
-    };
-    for (const [name, { verify }] of Object.entries(sources)) {
-      if (typeof verify?.secretFile !== 'string') continue;
-      for (const secret of secretsIn(readFile(resolve(dirname(path), verify.secretFile)))) {
-        owners.set(secret, `the source ${name}`);
-      }
-    }
-  } catch (error) {
-    if (!(error instanceof FileError)) throw error;
+  const { sources = {} } = (unlessMistaken(() => jsonIn(readFile(path))) ?? {}) as {
+    sources?: Record<string, { verify?: { secretFile?: string } }>;
+  };
+  for (const [name, { verify }] of Object.entries(sources)) {
+    if (typeof verify?.secretFile !== 'string') continue;
+    const secretPath = resolve(dirname(path), verify.secretFile);
+    // How many secrets a source can have depends on its sender.
+    const secrets = unlessMistaken(() => secretsIn(readFile(secretPath), Infinity));
+    for (const secret of secrets ?? []) owners.set(secret, `the source ${name}`);
   }
   return owners;
+}
+
+function unlessMistaken<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof FileError) return null;
+    throw error;
+  }
 }

@@ -123,6 +123,7 @@ describe('a mistake', () => {
     [{ secretFile: 'mixed' }, /^mixed: .* at least 24 random bytes/],
     [{ secretFile: 'shop.secret' }, /^the source shop has the same secret/],
     [{ secretFile: 'second' }, /^the source shop has the same secret/],
+    [{ secretFile: 'third' }, /^the source mail has the same secret/],
     [{ secretFile: 'short' }, /^short: .* at least 24 random bytes/],
     [{ secretFile: 'phrase' }, /^phrase: .* at least 24 random bytes/],
     [{ authorizationFile: 'umlaut' }, /^umlaut: .* in ASCII/],
@@ -131,8 +132,15 @@ describe('a mistake', () => {
     [{ headerFiles: { 'x-api-key': 'lines' } }, /^lines: it must contain the text of one header/],
     [{ caFile: 'word' }, /^word: it must contain certificates/],
   ])('in a file that it names stops only its subscription, and is not quoted: %j', (entry, mistake) => {
-    const sources = { open: { verify: 'none' }, shop: { verify: { scheme: 'github', secretFile: 'shop.secret' } } };
+    const sources = {
+      open: { verify: 'none' },
+      broken: { verify: { scheme: 'github', secretFile: 'none' } },
+      mail: { verify: { scheme: 'microsoft-graph', secretFile: 'many' } },
+      shop: { verify: { scheme: 'github', secretFile: 'shop.secret' } },
+    };
     const files = {
+      many: [7, 8, 9].map(secretOf).join('\n'),
+      third: secretOf(9),
       'sources.json': JSON.stringify({ sources }),
       'shop.secret': secretOf(2),
       'good.secret': secretOf(3),
