@@ -103,3 +103,23 @@ test('a rebuild from a wrong folder begins no archive there', async () => {
   await openStoreAt(place);
   await expect(run(place, 'rebuild')).rejects.toThrow('has no archive');
 });
+
+test('a rebuild gives up the items of a lost file only with --accept-loss', async () => {
+  const { place, positions } = await filled();
+  rmSync(pathsIn(place.files, 'items')[0]!);
+  const left = positions.filter(({ partition }) => partition !== 0).length;
+  const empty = newArchivePlace(place.files);
+  await expect(run(empty, 'rebuild')).rejects.toThrow('--accept-loss');
+  expect(await run(empty, 'rebuild', '--accept-loss')).toEqual([0, expect.stringContaining(`: ${left} items`)]);
+});
+
+test('the settings of --data count, not those of the environment', async () => {
+  const [ours, other] = [temporaryFolder('archive'), temporaryFolder('other')];
+  const lines: string[] = [];
+  await runArchiveCommand(['verify', '--data', 'kept'], {
+    env: { ARCHIVE_URL: other },
+    readFile: (path) => (path === join('kept', 'archiver.json') ? JSON.stringify({ ARCHIVE_URL: ours }) : ''),
+    say: (line) => void lines.push(line),
+  });
+  expect(lines[0]).toBe(`${ours} has no ${LABEL}`);
+});

@@ -1,12 +1,13 @@
 // The archive is a backup: an empty or older Redis gets from the files all that they have, and nothing that was erased.
-import { rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FolderStore } from '../../src/archive/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { FAULT_POINTS } from '../../src/archiver/context.ts';
 import { LABEL } from '../../src/archive/names.ts';
-import { archiveKeys, type Keyspace, metaKey } from '../../src/redis/data/keys.ts';
+import { archiveKeys, countsKey, type Keyspace, metaKey } from '../../src/redis/data/keys.ts';
+import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
   type ArchivePlace,
@@ -17,6 +18,7 @@ import {
   openArchiver,
   openStoreAt,
   pathsIn,
+  textOfFiles,
   webhook,
   webhooks,
 } from '../support/archive.ts';
@@ -301,6 +303,93 @@ test('contents that have expired do not come back with a rebuild or a backup', a
     expect(await again.items.find(old)).toMatchObject({ contentExpired: true });
     expect(await again.items.counts()).toMatchObject({ stored: 6, expired: 1 });
   }
+});
+
+/** Has a few items, which are only in Redis so far. */
+async function begun() {
+  const place = newArchivePlace();
+  const store = await useFormat5(redis, await openStoreAt(place));
+  const positions = await saved(store, ...webhooks(0, 12));
+  return { place, store, positions, ...(await openArchiver(place)) };
+}
+
+test('a rebuilt Redis has the counts of duplicates, keeps 0.3.0 out, and sweeps what was erased before', async () => {
+  const { place, store, positions, journal } = await begun();
+  await journal();
+  await store.erasure.erase(positions[0]!);
+  await redis.hset(countsKey(place.keyspace, 1), { duplicates: 7, replayed: 4 });
+  await journal();
+
+  const empty = newArchivePlace(place.files);
+  const { states, sweep } = await openArchiver(empty, { rebuilds: true });
+  const [, state] = await states();
+  expect(state).toMatchObject({ duplicates: 7, replayed: 4, sealedItems: state?.saved, meta: { version: '6' } });
+  await sweep();
+  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+});
+
+test('a rebuild takes the items of a new segment that is damaged from the journal', async () => {
+  const { place, store, journal, sealAll } = await begun();
+  await journal();
+  await sealAll();
+  damage(pathsIn(place.files, 'items')[0]!);
+  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
+});
+
+test('a rebuild takes the former version of a segment if the next one is damaged', async () => {
+  const { place, store, journal, sealAll } = await begun();
+  await sealAll();
+  await journal();
+  const [path = ''] = pathsIn(place.files, 'items');
+  const next = path.replace('_v0_', '_v1_');
+  copyFileSync(path, next);
+  damage(next);
+  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
+});
+
+test('a restored backup does not give up its entries for a segment that is damaged', async () => {
+  const { place, store, journal, sealAll } = await begun();
+  await journal();
+  const backup = await backUp(place);
+  await saved(store, ...webhooks(12, 12));
+  await journal();
+  await sealAll();
+  await journal();
+  damage(pathsIn(place.files, 'items')[0]!);
+  expect(await listAll(await rebuilt(backup))).toEqual(await listAll(store));
+});
+
+test('with a damaged block in the journal, a rebuild needs consent, and then works', async () => {
+  const { place, journal } = await begun();
+  await journal();
+  for (const path of pathsIn(place.files, 'journal')) damage(path);
+  const empty = newArchivePlace(place.files);
+  await expect(rebuilt(empty)).rejects.toThrow('--accept-loss');
+  expect(await listAll(await rebuilt(empty, true))).toEqual([]);
+});
+
+test('a rebuild knows of contents that have expired after the last journal file', async () => {
+  const place = newArchivePlace();
+  await openStoreAt(place);
+  const { journal, sealAll } = await openArchiver(place);
+  const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
+  await journal();
+  await expire(redis, place.keyspace, DAY_MS);
+  await sealAll();
+  expect(await (await rebuilt(newArchivePlace(place.files))).items.find(old)).toMatchObject({ contentExpired: true });
+});
+
+test('a Redis that only lacks its catalog keeps its subscriptions, and its erasures of 0.3.0', async () => {
+  const { place, store, journal, sealAll, states } = await begun();
+  const { take, settle, state } = await subscribe(store);
+  await sealAll();
+  await journal();
+  await settle(await take(), DONE);
+  const done = (await state())?.done;
+  await redis.hincrby(countsKey(place.keyspace, 1), 'deleted', 1);
+  for (const partition of [0, 1, 2]) await redis.del(archiveKeys(place.keyspace, partition).catalog);
+  expect((await states())[1]).toMatchObject({ deleted: 1, noted: 0 });
+  expect(await state()).toMatchObject({ done });
 });
 
 test('a copy is a whole archive, and a second run removes what was erased', async () => {

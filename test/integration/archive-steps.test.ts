@@ -1,10 +1,15 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NO_ID } from '../../src/archive/ids.ts';
+import { readNewestParts } from '../../src/archive/journal-file.ts';
+import type { Context } from '../../src/archiver/context.ts';
+import { copyFromRedis, Overtaken } from '../../src/archiver/seal.ts';
 import { memberOf } from '../../src/redis/archive/catalog.ts';
-import { countsKey, itemsKey, metaKey, partitionLockKey } from '../../src/redis/data/keys.ts';
+import { bucketOf } from '../../src/redis/archive/index-entries.ts';
+import { PartitionReader } from '../../src/redis/archive/partition-reader.ts';
+import { countsKey, indexKey, itemsKey, metaKey, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { waitFor } from '../../stack/wait.ts';
-import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { newArchivePlace, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
 import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
@@ -14,7 +19,7 @@ async function sealed() {
   const { files, keyspace: given } = newArchivePlace();
   const keyspace = { ...given, partitions: 1 };
   const store = await useFormat5(redis, await openStoreAt({ files, keyspace }));
-  const { ledger, states, sealAll } = await openArchiver({ files, keyspace });
+  const { archiver, ledger, states, journal, sealAll } = await openArchiver({ files, keyspace });
   const positions = await saved(store, ...webhooks(0, 5));
   await sealAll();
   const look = async () => (await states())[0]!;
@@ -22,7 +27,8 @@ async function sealed() {
   const segment = { member: memberOf(state.untrimmed!), last: state.sealed };
   const counts = countsKey(keyspace, 0);
   const inLog = () => redis.xlen(itemsKey(keyspace, 0));
-  return { keyspace, ledger, look, state, segment, counts, inLog, ids: positions.map(({ ms, seq }) => `${ms}-${seq}`) };
+  const ids = positions.map(({ ms, seq }) => `${ms}-${seq}`);
+  return { files, keyspace, archiver, ledger, journal, look, state, segment, counts, inLog, ids };
 }
 
 test('the first trim waits until instances of 0.3.0 have seen the new data version', async () => {
@@ -93,4 +99,55 @@ test('a state counts only on the connection that has confirmed it', async () => 
   const former = { ...state, connection: { ...state.connection, stream: {} } };
   await expect(ledger.step(former, 'trim', segment)).rejects.toThrow('the master has changed');
   expect(await inLog()).toBe(5);
+  const reader = new PartitionReader(ledger.keyspace, former);
+  const all = { after: NO_ID, last: state.tail };
+  await expect(reader.items(all).next()).rejects.toThrow('has changed');
+  await expect(reader.left()).rejects.toThrow('has changed');
+  await expect(reader.indexedKeys(all)).rejects.toThrow('has changed');
+  await expect(reader.existing([])).rejects.toThrow('has changed');
+});
+
+test('saves that wait for room learn of each step that makes some, and the first trim waits only once', async () => {
+  const { ledger, look, state, segment, counts } = await sealed();
+  expect(state.sealedItems).toBe(5);
+  expect(await redis.hdel(counts, 'relieved')).toBe(1);
+  await redis.hset(counts, 'raised', 1);
+  await patiently(() => ledger.step(state, 'raiseVersion', {}));
+  expect([await redis.hdel(counts, 'relieved'), (await look()).raised]).toEqual([1, 1]);
+  await patiently(() => ledger.step(state, 'trim', segment));
+  expect(await redis.hdel(counts, 'relieved')).toBe(1);
+});
+
+test('a segment whose contents have all expired is not the next one to trim', async () => {
+  const { look, state, counts } = await sealed();
+  await redis.hset(counts, 'expired', state.sealed);
+  expect((await look()).untrimmed).toBeNull();
+});
+
+test('no file claims to have entries that were trimmed after the state was read', async () => {
+  const { files, archiver, ledger, journal, state, segment, counts } = await sealed();
+  await redis.hset(counts, 'raised', 1);
+  await patiently(() => ledger.step(state, 'trim', segment));
+  const copy = copyFromRedis({ files, ledger } as Context, state, state.untrimmed!, { version: 1 });
+  await expect(copy).rejects.toBeInstanceOf(Overtaken);
+  vi.spyOn(archiver.pairing, 'states').mockResolvedValue([{ ...state, sealed: NO_ID }]);
+  await journal();
+  expect(await readNewestParts(files)).toMatchObject([{ after: state.tail, last: state.tail }]);
+});
+
+test('an entry that the index does not name is an error, and not left out of the archive', async () => {
+  const { keyspace, state } = await sealed();
+  const { hex, digest } = webhook(0).identity;
+  await redis.hdel(indexKey(keyspace, 0, bucketOf(keyspace, hex)), digest);
+  const items = new PartitionReader(keyspace, state).items({ after: NO_ID, last: state.tail });
+  await expect(items.next()).rejects.toThrow('the index does not name the item');
+});
+
+test('catching up with an erasure leaves the item that was saved again', async () => {
+  const { keyspace, ledger, look, state, ids } = await sealed();
+  const { hex, digest } = webhook(0).identity;
+  const bucket = bucketOf(keyspace, hex);
+  await patiently(() => ledger.catchUp(state, state.round + 1, 'erase', { items: [[`${bucket}`, hex, '1-0']] }));
+  expect(await redis.hget(indexKey(keyspace, 0, bucket), digest)).toBe(ids[0]);
+  expect(await look()).toMatchObject({ deleted: 0, erasures: 1 });
 });

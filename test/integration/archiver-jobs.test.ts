@@ -1,15 +1,30 @@
 // What an archiver does by itself, and what its journal and its sweep leave in the folder.
 import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, inject, test, vi } from 'vitest';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import { LABEL, UNFINISHED } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
+import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
+import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import type { Job } from '../../src/archiver/archiver.ts';
-import { partitionLockKey } from '../../src/redis/data/keys.ts';
+import { LIMITS } from '../../src/archiver/context.ts';
+import { createLogger } from '../../src/observability/logger.ts';
+import { isReadByInstances } from '../../src/redis/archive/archive-watch.ts';
+import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
-import { newArchivePlace, openArchiver, openStoreAt, pathsIn, textOfFiles, webhooks } from '../support/archive.ts';
+import { loginAs } from '../../stack/secrets.ts';
+import {
+  type ArchivePlace,
+  newArchivePlace,
+  openArchiver,
+  openStoreAt,
+  pathsIn,
+  textOfFiles,
+  webhooks,
+} from '../support/archive.ts';
 import { atEnd } from '../support/ending.ts';
+import { sampleOf } from '../support/metrics-text.ts';
 import { command, redisAtMaster, saved } from '../support/open-store.ts';
 
 type Options = Parameters<typeof openArchiver>[1];
@@ -135,4 +150,128 @@ test('a sweep keeps a further copy of a segment while the one in the catalog is 
   await sweep();
   copyFileSync(copy, path);
   expect(pathsIn(files, 'items')).toContain(copy);
+});
+
+test('an archive without items has no journal, so that it demands nothing of the next Redis', async () => {
+  const place = newArchivePlace();
+  await openStoreAt(place);
+  const { journal, sweep } = await openArchiver(place);
+  await journal();
+  await sweep();
+  expect(pathsIn(place.files, 'journal')).toEqual([]);
+});
+
+test('the sweep for an erasure leaves none of the journal files, not even the newest', async () => {
+  const { files, store, positions, journal, states, sweep } = await opened();
+  // The instance notes once that it can read the archive, and the sweep would begin with a new file for that.
+  await expect
+    .poll(async () => (await states()).some(({ meta, archive }) => isReadByInstances(meta, archive)))
+    .toBe(true);
+  await store.erasure.erase(positions[0]!);
+  await journal();
+  const written = pathsIn(files, 'journal');
+  await sweep();
+  expect(written.filter(existsSync)).toEqual([]);
+});
+
+test('a sweep goes on until all erasures are done, also if they are more than one pass takes', async () => {
+  const { keyspace, sealAll, sweep, states } = await opened();
+  await sealAll();
+  await redis.sadd(
+    archiveKeys(keyspace, 0).sweep,
+    Array.from({ length: 10_001 }, (_, n) => `1-${n}`),
+  );
+  await sweep();
+  expect((await states())[0]?.erasures).toBe(0);
+});
+
+test('a sweep keeps the files that another archiver is about to put into the catalog', async () => {
+  const { files, keyspace, journal, sweep } = await opened();
+  await journal();
+  const probe = (point: string) => (point === 'segment-written' ? sweep() : undefined);
+  await (await openArchiver({ files, keyspace }, { probe })).sealAll();
+  expect(await verifyArchive(files, () => {})).toMatchObject({ problems: [], sealedItems: 12 });
+
+  await sweep();
+  const [path = ''] = pathsIn(files, 'items');
+  const [next, rival] = [path.replace('_v0_', '_v1_'), path.replace(/\w{8}(?=\.ndjson)/, '00000000')];
+  for (const copy of [next, rival]) copyFileSync(path, copy);
+  await (await openArchiver({ files, keyspace })).sweep();
+  expect([path, next, rival].map(existsSync)).toEqual([true, true, false]);
+});
+
+test('a sweep removes nothing if the master has changed since it chose the files', async () => {
+  const { archiver, files, store, positions, sealAll, states } = await opened();
+  await sealAll();
+  const segments = pathsIn(files, 'items');
+  await store.erasure.erase(positions[0]!);
+  vi.spyOn(archiver.journal, 'checkpoint').mockImplementation(async () => ({
+    states: (await states()).map((state) => ({ ...state, connection: { ...state.connection, stream: {} } })),
+    isComplete: true,
+  }));
+  await expect(archiver.sweeper.sweep()).rejects.toMatchObject({ name: 'Interrupted' });
+  expect(pathsIn(files, 'items')).toEqual(expect.arrayContaining(segments));
+});
+
+/** The whole program, with 12 items in Redis. */
+async function running({ files, keyspace }: ArchivePlace, journalMs: number) {
+  const store = await openStoreAt({ files, keyspace });
+  await saved(store, ...webhooks(0, 12));
+  const { username, password } = loginAs(inject('secrets'), 'archiver');
+  const env = {
+    ARCHIVE_URL: files.place,
+    PORT: '0',
+    REDIS_SENTINELS: inject('sentinels'),
+    REDIS_KEY_PREFIX: keyspace.prefix,
+    // As `DECIDES_AT_ONCE`, for a busy machine.
+    ACKS: '2',
+    ACK_TIMEOUT_MS: '5000',
+    SHUTDOWN_GRACE_MS: '200000',
+    REDIS_USERNAME: username,
+    REDIS_PASSWORD: password,
+    SENTINEL_USERNAME: username,
+    SENTINEL_PASSWORD: password,
+  };
+  const log: string[] = [];
+  const logger = createLogger('info', { write: (line) => void log.push(line) });
+  const limits = { ...LIMITS, journalMs, erasureDelayMs: LIMITS.sweepMs, memoryShare: Infinity };
+  const program = await startArchiver(
+    loadArchiverConfig(env, () => ''),
+    '1.2.3',
+    logger,
+    { rebuilds: false, limits },
+  );
+  const close = atEnd(() => program.close());
+  const readiness = async (): Promise<string> => (await fetch(`${program.url}/readyz`)).text();
+  return { store, log, close, readiness, sample: (series: string) => sampleOf(program.url, series) };
+}
+
+const READY = JSON.stringify({ status: 'ready', storeReachable: true });
+
+test('an archiver that shuts down writes a last journal file', async () => {
+  const place = newArchivePlace();
+  const { store, log, close, readiness } = await running(place, LIMITS.sweepMs);
+  await expect.poll(readiness).toBe(READY);
+  await saved(store, ...webhooks(100, 1));
+  log.length = 0;
+  await close();
+  // On a busy machine, Redis can confirm too late. The log says so then.
+  const hasFailed = log.some((line) => line.includes('"task":"journal"'));
+  expect(hasFailed || (await textOfFiles(place.files)).includes(event(100).key)).toBe(true);
+});
+
+test('an archiver that cannot work is not ready, and says why until it works', async () => {
+  const place = newArchivePlace();
+  const label = join(place.files.place, LABEL);
+  writeFileSync(label, 'torn');
+  const { log, readiness, sample } = await running(place, 100);
+  await expect.poll(() => sample('archive_job_failures_total{task="journal"}')).toBeGreaterThan(1);
+  const why = `${LABEL} in the archive is damaged`;
+  expect(await readiness()).toContain(why);
+  const ofJournal = () => log.filter((line) => line.includes('"task":"journal"'));
+  expect(ofJournal().map((line) => JSON.parse(line) as unknown)).toMatchObject([{ level: 'error', reason: why }]);
+
+  rmSync(label);
+  await expect.poll(readiness).toBe(READY);
+  expect(ofJournal().join('')).toContain('works again');
 });

@@ -8,7 +8,7 @@ import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { gapsIn, isIn, NO_ID } from '../../../src/archive/ids.ts';
 import { chainOf } from '../../../src/archive/inventory.ts';
 import { type ArchivedItem, itemIn } from '../../../src/archive/line.ts';
-import { newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
+import { listSegments, newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
 import { parsePlace } from '../../../src/archive/place.ts';
 import { SegmentCache } from '../../../src/archive/segment-cache.ts';
 import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
@@ -16,7 +16,7 @@ import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
 import { archivedItemOf, entryOf } from '../../../src/redis/archive/archived-entry.ts';
 import { entryFieldsOf, type StreamEntry } from '../../../src/redis/data/stream-entry.ts';
 import { Query } from '../../../src/search/query.ts';
-import { TERMS_VERSION } from '../../../src/search/terms.ts';
+import { termOfOrigin, TERMS_VERSION } from '../../../src/search/terms.ts';
 import { event } from '../../../stack/events.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
@@ -84,6 +84,7 @@ test('every entry comes back from a file as it was in the log', async () => {
 test('an entry with a field of a newer version is refused, because trimming would lose the field', () => {
   const fields = ['c', 'text', 'm', 's shop token', 'd', '{}', 'o', '{}', 'z', 'new'];
   expect(() => archivedItemOf(['1-0', fields], 0, DIGEST)).toThrow(/update the archiver/);
+  expect(() => archivedItemOf(['1-0', ['c', 'text', 'm', 'b shop token']], 0, DIGEST)).toThrow(/update the archiver/);
 });
 
 const events = Array.from({ length: 60 }, (_, n) => eventItem(n));
@@ -155,6 +156,30 @@ test('a filter with the terms of another version rules out nothing', async () =>
   expect([await blocksFor(TERMS_VERSION), await blocksFor(TERMS_VERSION + 1)]).toEqual([[], table.blocks]);
 });
 
+test('a filter leads to the blocks that have all terms of any one list', async () => {
+  const items = ['order 4711', 'order 4712', 'order 4713'].map((content, n): ArchivedItem => ({
+    ...eventItem(n),
+    source: n === 1 ? 'acme/shop' : 'shop',
+    content,
+  }));
+  const { files, segment } = await stored(items, 1);
+  const reader = await openSegment(files, segment, 'parts');
+  const { blocks } = reader.table;
+  const [first = [], second = [], third = []] = ['4711', '4712', '4713'].flatMap(
+    (text) => new Query(text, 'whole').terms,
+  );
+  expect(await reader.blocksWith([third, first], blocks)).toEqual([blocks[0], blocks[2]]);
+  expect(await reader.blocksWith([third], blocks.slice(1))).toEqual([blocks[2]]);
+  expect(await reader.blocksWith([[...first, ...second]], blocks)).toEqual([]);
+  expect(await reader.blocksWith([[termOfOrigin('space', 'acme')]], blocks)).toEqual([blocks[1]]);
+});
+
+test('a file with bytes after its end is damaged', async () => {
+  const { files, segment } = await stored(events.slice(0, 1));
+  await files.write(segment.name, Buffer.concat([files.bytes.get(segment.name) as Buffer, Buffer.alloc(1)]));
+  await expect(openSegment(files, segment, 'whole')).rejects.toMatchObject({ code: 'damaged' });
+});
+
 test('a read from a volume that hangs fails in time', async () => {
   const { files, segment } = await stored(events.slice(0, 1));
   useFakeTime();
@@ -170,6 +195,19 @@ test('an upload that the store confirms and cuts is noticed, and removed', async
   files.write = async (name, bytes) => void files.bytes.set(name, bytes.subarray(1));
   await expect(writeVerified(files, 'a', Buffer.from('text'))).rejects.toThrow('came back changed');
   expect(files.bytes.size).toBe(0);
+});
+
+test.each([
+  ['drops', () => null],
+  ['changes', (bytes: Buffer) => Buffer.alloc(bytes.length)],
+  ['pads', (bytes: Buffer) => Buffer.concat([bytes, Buffer.alloc(1)])],
+])('an upload that the store confirms and %s is a failed write, not a lost file', async (_, kept) => {
+  const files = new MemoryFiles();
+  files.write = async (name, bytes) => {
+    const changed = kept(bytes);
+    if (changed !== null) files.bytes.set(name, changed);
+  };
+  await expect(writeVerified(files, 'a', Buffer.from('text'))).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test('the cache returns the lines of any range in both orders, and keeps no failure', async () => {
@@ -192,6 +230,19 @@ test('the cache returns the lines of any range in both orders, and keeps no fail
 
 const segmentOf = (after: number, last: number, version = 0): Segment =>
   newSegment({ partition: 0, after: `${after}-0`, last: `${last}-0`, version, items: 1 }, Buffer.alloc(1));
+
+test('a listing of segments begins after an id, and leaves out the files of other programs', async () => {
+  const files = new MemoryFiles();
+  const segments = [segmentOf(0, 9), segmentOf(9, 10), segmentOf(10, 100)];
+  for (const { name } of segments)
+    for (const ending of ['', '.partial']) await files.write(name + ending, Buffer.alloc(1));
+  expect(await Array.fromAsync(listSegments(files, 0, '9-0'))).toEqual(segments.slice(1));
+});
+
+test('a chain goes on after each of several gaps, at the nearest segment', () => {
+  const segments = [segmentOf(5, 9), segmentOf(10, 20), segmentOf(100, 200)];
+  expect(chainOf(segments.toReversed())).toEqual(segments);
+});
 
 test('a chain takes the newest versions, avoids dead ends, and shows its gaps', () => {
   const right = [segmentOf(0, 10), segmentOf(10, 20, 2), segmentOf(20, 30), segmentOf(40, 50)];

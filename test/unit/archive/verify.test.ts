@@ -1,5 +1,6 @@
 // A check of an archive misses no problem, and a copy never destroys the last good file.
 import { expect, test } from 'vitest';
+import { storeErased } from '../../../src/archive/erased-file.ts';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
@@ -193,4 +194,80 @@ test('the newest round of the journal counts, or the one before if its file is d
   const newest = (await journalOf(files)).at(-1) ?? '';
   changeByte(files, newest, -1);
   expect(await read()).toEqual([9, 9, [newest]]);
+});
+
+test('the copy drops nothing while a journal file of the archive is unreadable', async () => {
+  const { files, backup } = await withBackup();
+  for (const round of [2, 3]) await addJournal(files, round);
+  await copy(files, backup);
+  const before = new Map(backup.bytes);
+  const [gone = '', , newest = ''] = await journalOf(files);
+  await files.remove(gone);
+  changeByte(files, newest, -1);
+  await copy(files, backup);
+  expect(backup.bytes).toEqual(before);
+});
+
+test('without a journal, the copy cannot know what was replaced, and drops nothing', async () => {
+  const { files, segment, backup } = await withBackup();
+  for (const name of await journalOf(files)) for (const place of [files, backup]) await place.remove(name);
+  await files.remove(segment);
+  await copy(files, backup);
+  expect(backup.bytes.has(segment)).toBe(true);
+});
+
+test('the lists of erased items are copied and checked', async () => {
+  const { files, backup } = await withBackup();
+  await storeErased(files, ['3-0-0']);
+  await copy(files, backup);
+  expect(backup.bytes).toEqual(files.bytes);
+  const list = [...files.bytes.keys()].at(-1) ?? '';
+  changeByte(files, list, 10);
+  expect(await problemsOf(files)).toEqual([`${list} is damaged`]);
+});
+
+test('a copy that the target keeps only in part fails, and has neither a label nor a journal', async () => {
+  const { files, segment } = await archiveOf('ours');
+  const backup = new MemoryFiles();
+  backup.write = async (name, bytes) => void backup.bytes.set(name, name === segment ? bytes.subarray(1) : bytes);
+  await expect(copy(files, backup)).rejects.toThrow('came back changed');
+  expect([...backup.bytes.keys()]).toEqual([]);
+});
+
+test('a check finds a gap between segments that are newer than the journal', async () => {
+  const { files } = await archiveOf('ours');
+  await storeSegment(files, new FileWriter(), { partition: 0, after: '9-0', last: '12-0', expired: NO_ID }, 0);
+  expect(await problemsOf(files)).toEqual([`no readable file has the items of partition 0 after ${LAST} up to 9-0`]);
+});
+
+test('without a journal, a check looks at every partition that can exist', async () => {
+  const files = new MemoryFiles();
+  await writeLabel(files, 'ours');
+  await storeSegment(files, new FileWriter(), { partition: 255, after: NO_ID, last: LAST, expired: NO_ID }, 0);
+  expect(await problemsOf(files)).toEqual(['no journal file describes partition 255']);
+});
+
+/** Its partitions have these rounds, and all this range. */
+function addParts(files: MemoryFiles, rounds: readonly number[], after = NO_ID, last = NO_ID): Promise<void> {
+  const parts = rounds.map((round, partition) => ({ partition, round, after, last }) as JournalPart);
+  return storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
+}
+
+test('the journal has the newest round and the last item of a partition, in whichever file they are', async () => {
+  const files = new MemoryFiles();
+  await addParts(files, [5, 1], '4-0', '9-0');
+  await addParts(files, [3, 9], '2-0', '6-0');
+  expect((await readJournal(files)).partitions.get(0)).toMatchObject({
+    newest: { round: 5 },
+    last: '9-0',
+    ranges: [{ after: '2-0' }, { after: '4-0' }],
+  });
+});
+
+test('the newest journal file is the one with the most rounds of all partitions together', async () => {
+  const files = new MemoryFiles();
+  await addParts(files, [9, 1, 1]);
+  await addParts(files, [1, 1, 9]);
+  await addParts(files, [4, 4, 4]);
+  expect(await readNewestParts(files)).toMatchObject([{ round: 4 }, { round: 4 }, { round: 4 }]);
 });

@@ -91,3 +91,40 @@ test('a burst raises the data version six seconds before memory is short, and sl
   }
   expect(steps).toEqual([[], [], [], [], ['raiseVersion 1']]);
 });
+
+/** Two masters with 100 MB each, of which they use 60. Each has one partition with one segment. */
+function shortOfMemory() {
+  const memory = ['a', 'b'].map((shard) => ({ shard, usedBytes: 60 * MB, limitBytes: 100 * MB }));
+  const states = memory.map(({ shard }, partition) => partitionWith(partition, { ...segmentUntil('1-0'), shard }));
+  const step = vi.fn<() => Promise<boolean>>().mockResolvedValue(true);
+  const trimmed = vi.fn<() => void>();
+  const damage = { lost: new Map<string, object>(), check: async () => true };
+  const context = { ledger: { memory: async () => memory, step }, observer: { trimmed }, limits: LIMITS };
+  const deps = { pairing: { states: async () => states }, damage };
+  return { memory, step, trimmed, damage, trimmer: new Trimmer(context as unknown as Context, deps as never) };
+}
+
+test('a lost file is an obstacle only while memory is short', async () => {
+  const { memory, damage, trimmer } = shortOfMemory();
+  damage.lost.set('segment', {});
+  expect([await trimmer.relieve(), trimmer.obstacle]).toEqual([false, expect.stringContaining('damaged or missing')]);
+  for (const master of memory) master.usedBytes = 10 * MB;
+  expect([await trimmer.relieve(), trimmer.obstacle]).toEqual([false, null]);
+});
+
+test('a master whose trim fails is reported, and the other one is trimmed', async () => {
+  const { step, trimmed, trimmer } = shortOfMemory();
+  step.mockRejectedValueOnce(new Error('the master has changed'));
+  await expect(trimmer.relieve()).rejects.toThrow('the master has changed');
+  expect(trimmed).toHaveBeenCalledOnce();
+});
+
+test('the memory of a master is without the buffers of its replicas, and one that is down hides no other', async () => {
+  const text = 'used_memory:9000\r\nmem_not_counted_for_evict:2000\r\nmaxmemory:10000\r\n';
+  const all = [
+    { name: 'a', commands: { info: () => Promise.reject(new Error('Connection is closed.')) } },
+    { name: 'b', commands: { info: async () => text } },
+  ];
+  const ledger = new Ledger({ all } as unknown as Shards, { acknowledged() {}, unconfirmed() {} });
+  expect(await ledger.memory()).toEqual([{ shard: 'b', usedBytes: 7_000, limitBytes: 10_000 }]);
+});

@@ -89,6 +89,42 @@ test('shows every instance by name, with its rates, and their sums', async () =>
   expect([snapshot.past[0], snapshot.past.at(-1)]).toEqual([step(5), [5, 0, 0, 0, 0, 5]]);
 });
 
+test('a rate is per second, also if the readings are further apart', async () => {
+  let failed = 0;
+  open('a', () => ({ totals: { ...NO_SAVES, failed: (failed += 10) } }), { intervalMs: 4_000 });
+  await vi.advanceTimersByTimeAsync(8_000);
+  expect(published.map((text) => readReport(text)?.rates.failed)).toEqual([0, 2.5, 2.5]);
+});
+
+test('the forecast takes the average rate of saves at all instances', async () => {
+  const storage = { items: 1_000, expired: 0, usedBytes: 1e6, dataBytes: 1e6, limitBytes: 2e6, retentionMs: null };
+  const after = view(open('a', undefined, { storage: async () => storage }));
+  await after(2);
+  const past = [
+    [30, 7, 0, 0, 0, 0],
+    [10, 7, 0, 0, 0, 0],
+  ];
+  channel.publish(reportOf('other', { past }));
+  // The history has 40 saves in four seconds, and there is room for 1,000 items.
+  expect((await after(1)).fullInSeconds).toBe(100);
+});
+
+test('the problems are those of all instances, sources and subscriptions', async () => {
+  const crm = { name: 'crm', behindSeconds: 0, problem: null, unread: 0, leased: 0, waiting: 0, parked: 1, missed: 0 };
+  const sources = [{ ...SHOP, lastAt: Date.now(), expectEveryMs: 500 }];
+  open('b', () => ({ problems: ['Redis evicts keys.'], sources }));
+  const { problems, subscriptions } = await view(open('a', undefined, { subscriptions: () => [crm] }))(2);
+  expect([problems.map(({ kind }) => kind), subscriptions]).toEqual([['setup', 'source', 'parked'], [crm]]);
+});
+
+test('a new viewer does not see an instance that has stopped while nobody watched', async () => {
+  const board = open('a');
+  const watch = board.watch();
+  channel.publish(reportOf('other'));
+  watch?.close();
+  expect(namesIn(await view(board)(1))).toEqual(['a']);
+});
+
 test('the last failover is the latest that any instance saw', async () => {
   open('a', undefined, { sets: () => [{ ...SET, failover: failoverAt(200) }] });
   const after = view(open('b', undefined, { sets: () => [{ ...SET, failover: failoverAt(100) }] }));

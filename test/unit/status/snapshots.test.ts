@@ -38,3 +38,23 @@ test('the board is left when nobody asks, and the next caller gets nothing old',
   for (const at of [4, 5]) await publish(at);
   expect(await next).toEqual({ at: 5 });
 });
+
+test('the board is not left while somebody keeps asking', async () => {
+  using now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  const { board, publish, latest } = watchedBoard();
+  for (const at of [1, 2, 3, 4]) {
+    void latest();
+    now.mockReturnValue(at * 20_000);
+    await publish(at);
+    expect(board.viewers).toBe(1);
+  }
+});
+
+test('an instance that shuts down has no snapshot', async () => {
+  const { board, publish, latest } = watchedBoard();
+  void latest();
+  for (const at of [1, 2]) await publish(at);
+  board.waiting.resolve(null);
+  await settle();
+  expect([board.viewers, await latest(), await latestSnapshots({ watch: () => null })()]).toEqual([0, null, null]);
+});

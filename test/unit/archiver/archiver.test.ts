@@ -1,0 +1,182 @@
+// When an archiver runs its jobs, and what it tells an operator about them.
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { FileStore } from '../../../src/archive/file-store.ts';
+import type { Segment } from '../../../src/archive/names.ts';
+import { createArchiverMetrics } from '../../../src/archiver/archiver-metrics.ts';
+import { Archiver } from '../../../src/archiver/archiver.ts';
+import { type Context, LIMITS } from '../../../src/archiver/context.ts';
+import type { PartitionState } from '../../../src/redis/archive/partition-state.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
+import { readSeries } from '../../support/metrics-text.ts';
+
+const IDLE = { erasures: 0, deleted: 0, noted: 0, left: '0-0', sealed: '0-0', oldestUnsealed: null } as PartitionState;
+const pass = (seconds: number) => vi.advanceTimersByTimeAsync(seconds * 1_000);
+const after = <T>(seconds: number, value: T) =>
+  new Promise<T>((resolve) => void setTimeout(() => resolve(value), seconds * 1_000));
+
+beforeEach(useFakeTime);
+
+/** It has two partitions, and its jobs do nothing. */
+function idleArchiver() {
+  const context = { files: new MemoryFiles(), ledger: { keyspace: { partitions: 2 } }, limits: LIMITS };
+  const archiver = new Archiver(context as unknown as Context, { rebuilds: false });
+  const states = [IDLE, IDLE];
+  onTestFinished(() => void archiver.close());
+  return {
+    archiver,
+    states,
+    start: () => archiver.start(() => {}),
+    read: vi.spyOn(archiver.pairing, 'states').mockResolvedValue(states),
+    journal: vi.spyOn(archiver.journal, 'write').mockResolvedValue({ states, isComplete: true }),
+    seal: vi.spyOn(archiver.sealer, 'seal').mockResolvedValue(null),
+    // Each run takes a while, so that an hour has few.
+    trim: vi.spyOn(archiver.trimmer, 'relieve').mockImplementation(() => after(600, false)),
+    sweep: vi.spyOn(archiver.sweeper, 'sweep').mockResolvedValue(),
+  };
+}
+
+test('the journal is written every ten seconds, and at once again while it has a backlog', async () => {
+  const { start, journal, states } = idleArchiver();
+  journal.mockResolvedValueOnce({ states, isComplete: false });
+  start();
+  await pass(1);
+  expect(journal).toHaveBeenCalledTimes(2);
+  await pass(20);
+  expect(journal).toHaveBeenCalledTimes(4);
+});
+
+test('a partition that is away is asked for every two seconds', async () => {
+  const { start, journal } = idleArchiver();
+  journal.mockResolvedValue({ states: [IDLE], isComplete: true });
+  start();
+  await pass(5);
+  expect(journal).toHaveBeenCalledTimes(3);
+});
+
+test('the archive is complete as of the beginning of a journal file, and not while it has a backlog', async () => {
+  const { archiver, start, journal, states } = idleArchiver();
+  await pass(5);
+  const startedAtMs = Date.now();
+  journal.mockImplementation(() => after(3, { states, isComplete: false }));
+  journal.mockImplementationOnce(() => after(3, { states, isComplete: true }));
+  start();
+  await pass(30);
+  expect(archiver.completeAtMs).toBe(startedAtMs);
+});
+
+test('only partitions that are due are sealed, without a pause, and lost files are looked for each time', async () => {
+  const { archiver, start, read, seal } = idleArchiver();
+  const checkLost = vi.spyOn(archiver.damage, 'checkLost');
+  const due = { ...IDLE, oldestUnsealed: '1-0' };
+  read.mockResolvedValueOnce([IDLE, due]).mockResolvedValueOnce([IDLE, due]);
+  start();
+  await pass(1);
+  expect(seal.mock.calls).toEqual([[due], [due]]);
+  expect(checkLost).toHaveBeenCalledTimes(3);
+});
+
+test('trims follow each other without a pause', async () => {
+  const { start, trim } = idleArchiver();
+  trim.mockResolvedValueOnce(true).mockResolvedValueOnce(true).mockResolvedValue(false);
+  start();
+  await pass(0.1);
+  expect(trim).toHaveBeenCalledTimes(3);
+});
+
+test('the first sweep comes after a minute, and the next one an hour later', async () => {
+  const { start, sweep } = idleArchiver();
+  start();
+  const counts = [];
+  for (const seconds of [55, 10, 3_590, 10]) {
+    await pass(seconds);
+    counts.push(sweep.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 1, 1, 2]);
+});
+
+test.each([
+  ['this release', { erasures: 1 }],
+  ['release 0.3.0', { deleted: 1 }],
+])('erasures of %s bring a sweep forward, but only one in an hour', async (_, erased) => {
+  const { start, sweep, states } = idleArchiver();
+  start();
+  await pass(65);
+  states[1] = { ...IDLE, ...erased };
+  const counts = [];
+  for (const seconds of [20, 10, 120]) {
+    await pass(seconds);
+    counts.push(sweep.mock.calls.length);
+  }
+  expect(counts).toEqual([1, 2, 2]);
+});
+
+test('a sweep counts from its beginning, and only if it ends well', async () => {
+  const { archiver, start, sweep } = idleArchiver();
+  const { sweptAtMs } = archiver;
+  sweep.mockRejectedValueOnce(new Error('no disk')).mockImplementation(() => after(5, undefined));
+  start();
+  await pass(85);
+  expect([sweep.mock.calls.length, archiver.sweptAtMs]).toEqual([1, sweptAtMs]);
+  await pass(15);
+  expect(archiver.sweptAtMs).toBe(sweptAtMs + 90_000);
+});
+
+test('closing waits for the jobs that run, and begins no others', async () => {
+  const { archiver, start, journal, trim } = idleArchiver();
+  trim.mockImplementation(() => after(20, false));
+  start();
+  const closed = vi.fn<() => void>();
+  void archiver.close().then(closed);
+  await pass(19);
+  expect(closed).not.toHaveBeenCalled();
+  await pass(2);
+  expect([closed, journal, trim].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1]);
+});
+
+test('a reason that stops several jobs is one problem, and so is one that stops only some partitions', async () => {
+  const { archiver, start, journal, read } = idleArchiver();
+  const error = new Error('the archive cannot write', { cause: new Error('no space left') });
+  for (const job of [journal, read]) job.mockRejectedValue(error);
+  archiver.pairing.problem = 'Redis does not know some items';
+  start();
+  await pass(0);
+  expect(archiver.problems).toEqual(['the archive cannot write: no space left', 'Redis does not know some items']);
+});
+
+async function gaugesOf(archiver: Archiver | null, diskSpace: FileStore['diskSpace']) {
+  const labels = { connections: [], buildInfo: { version: '1', node: '1' } };
+  const { registry } = createArchiverMetrics(labels, { diskSpace } as FileStore, () => archiver);
+  await pass(100);
+  return Object.fromEntries(readSeries(await registry.metrics()));
+}
+
+test('the gauges show how far behind the archive is, and what stands in its way', async () => {
+  const { archiver } = idleArchiver();
+  archiver.completeAtMs += 70_000;
+  archiver.sweptAtMs += 10_000;
+  archiver.states = [
+    { ...IDLE, archived: 40, erasures: 1 },
+    { ...IDLE, archived: 2, erasures: 3 },
+  ];
+  archiver.trimmer.obstacle = 'a file is damaged';
+  for (const name of ['one', 'other']) archiver.damage.lost.set(name, {} as Segment);
+  expect(await gaugesOf(archiver, async () => ({ freeBytes: 1, totalBytes: 4 }))).toMatchObject({
+    archive_lag_seconds: 30,
+    archive_sweep_age_seconds: 90,
+    archive_damaged_files: 2,
+    archive_trim_blocked: 1,
+    archive_trimmed_items: 42,
+    archive_pending_erasures: 4,
+    archive_disk_free_ratio: 0.25,
+  });
+});
+
+test('an archiver without Redis and without its volume falls behind from its start', async () => {
+  expect(await gaugesOf(null, () => Promise.reject(new Error('no volume')))).toMatchObject({
+    archive_lag_seconds: 100,
+    archive_sweep_age_seconds: 100,
+    archive_trim_blocked: 0,
+    archive_disk_free_ratio: 1,
+  });
+});

@@ -1,0 +1,100 @@
+// Which partitions an archiver works on, and when it begins an archive.
+import { expect, test } from 'vitest';
+import { FileWriter } from '../../../src/archive/file-writer.ts';
+import { NO_ID } from '../../../src/archive/ids.ts';
+import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
+import { readLabel, writeLabel } from '../../../src/archive/label.ts';
+import type { Context } from '../../../src/archiver/context.ts';
+import { Pairing } from '../../../src/archiver/pairing.ts';
+import { Interrupted, type StateQuery } from '../../../src/redis/archive/ledger.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
+
+/** Redis has two partitions, and responds for those that are given. Their round is the one that it was asked about. */
+function pairingWith(...partitions: readonly object[]) {
+  const files = new MemoryFiles();
+  const ledger = {
+    keyspace: { partitions: 2 },
+    connections: [{}],
+    chooseArchive: async (archive: string) => archive,
+    states: async ({ roundOf }: StateQuery): Promise<object[]> =>
+      partitions.map((more, partition) => ({
+        partition,
+        status: 'current',
+        archive: null,
+        journaled: NO_ID,
+        sealed: NO_ID,
+        round: roundOf(partition),
+        connection: { stream: ledger.connections[0] },
+        ...more,
+      })),
+  };
+  const context = { files, ledger, observer: { noticed() {} } } as unknown as Context;
+  return { files, ledger, pairing: new Pairing(context, { rebuilds: false }) };
+}
+
+async function addJournal(files: MemoryFiles, round: number): Promise<void> {
+  await writeLabel(files, 'ours');
+  const parts = [0, 1].map((partition) => ({ partition, round }) as JournalPart);
+  await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
+}
+
+test('after a reconnect, Redis is compared with what other archivers have written meanwhile', async () => {
+  const { files, ledger, pairing } = pairingWith({});
+  await addJournal(files, 5);
+  expect(await pairing.states()).toMatchObject([{ round: 5 }]);
+  await addJournal(files, 9);
+  ledger.connections = [{}];
+  expect(await pairing.states()).toMatchObject([{ round: 9 }]);
+});
+
+test('a round that was seen still counts when its file is gone', async () => {
+  const { files, ledger, pairing } = pairingWith({});
+  await addJournal(files, 9);
+  await pairing.states();
+  files.bytes.clear();
+  await addJournal(files, 5);
+  ledger.connections = [{}];
+  expect(await pairing.states()).toMatchObject([{ round: 9 }]);
+});
+
+test('a partition on a connection that is newer than the look at the journal is left out', async () => {
+  const { files, pairing } = pairingWith({}, { connection: { stream: {} } });
+  await addJournal(files, 5);
+  expect(await pairing.states()).toMatchObject([{ partition: 0 }]);
+  await expect(pairing.allStates()).rejects.toBeInstanceOf(Interrupted);
+});
+
+test('a partition that has lost its data is left out and named, and the others go on', async () => {
+  const { files, pairing } = pairingWith({}, { status: 'unknown' });
+  await addJournal(files, 5);
+  expect(await pairing.states()).toMatchObject([{ partition: 0 }]);
+  expect(pairing.problem).toContain('has items that Redis does not know');
+  await expect(pairing.allStates()).rejects.toMatchObject({ code: 'refused' });
+});
+
+test('a partition that only waits for its layout is no problem', async () => {
+  const { pairing } = pairingWith({}, { status: 'unknown' });
+  expect([await pairing.states(), pairing.problem]).toMatchObject([[{ partition: 0 }], null]);
+});
+
+test('one partition of another archive stops all', async () => {
+  const { pairing } = pairingWith({}, { status: 'foreign' });
+  await expect(pairing.states()).rejects.toThrow('belongs to another archive');
+});
+
+test.each([
+  ['is away', [{}], 'not available'],
+  ['has a segment', [{}, { sealed: '5-0' }], 'Redis has an archive'],
+  ['is in a journal', [{}, { journaled: '5-0' }], 'Redis has an archive'],
+])('no archive begins while a partition %s', async (_, partitions, why) => {
+  const { files, pairing } = pairingWith(...partitions);
+  await expect(pairing.states()).rejects.toThrow(why);
+  expect(files.bytes.size).toBe(0);
+});
+
+test('a new archive gets the id that a partition has, or the one that Redis chooses', async () => {
+  const [begun, raced] = [pairingWith({}, { archive: 'begun' }), pairingWith({}, {})];
+  raced.ledger.chooseArchive = async () => 'of the faster one';
+  for (const { pairing } of [begun, raced]) await pairing.states();
+  expect([await readLabel(begun.files), await readLabel(raced.files)]).toEqual(['begun', 'of the faster one']);
+});

@@ -1,0 +1,103 @@
+// What an instance concludes from the archive: whether it may save, and whether it tells the archiver that it can read.
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { ArchiveError } from '../../../../src/archive/errors.ts';
+import { FileWriter } from '../../../../src/archive/file-writer.ts';
+import { type JournalPart, storeJournal } from '../../../../src/archive/journal-file.ts';
+import { writeLabel } from '../../../../src/archive/label.ts';
+import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/archive/archive-watch.ts';
+import { countsKey } from '../../../../src/redis/data/keys.ts';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+import { MemoryFiles } from '../../../support/memory-files.ts';
+import { singleShard } from '../../../support/open-store.ts';
+
+const KEYSPACE = { prefix: '', partitions: 2, buckets: 8 };
+const DOWN = null;
+type Known = readonly [archive: string | null, round: number] | typeof DOWN;
+
+beforeEach(useFakeTime);
+
+/** The archive `ours` has round 9 of both partitions, and Redis has these. */
+async function watchOf(partitions: Known[]) {
+  const files = new MemoryFiles();
+  await writeLabel(files, 'ours');
+  const parts = [0, 1].map((partition) => ({ partition, round: 9 }) as JournalPart);
+  await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
+  const meta: Record<string, string> = {};
+  const commands = {
+    hmget: async (key: string) =>
+      partitions[key === countsKey(KEYSPACE, 0) ? 0 : 1] ?? Promise.reject(new Error('Connection is closed.')),
+    hsetnx: async (_key: string, field: string, value: string) => (meta[field] = value),
+  };
+  const watch = new ArchiveWatch(singleShard({ commands } as unknown as Shard, KEYSPACE), files);
+  onTestFinished(() => watch.close());
+  return { files, meta, watch, setup: watch.addedTo({ problems: [], obstacles: [], savesForbiddenBy: null }) };
+}
+
+const inRound = (round: number, archive = 'ours'): Known => [archive, round];
+
+test.each([
+  ['has the round of the archive', [inRound(9), inRound(9)], false],
+  ['is one round behind in one partition', [inRound(9), inRound(8)], true],
+  ['has another archive', [inRound(1, 'theirs'), inRound(1, 'theirs')], false],
+  ['does not respond', [DOWN, DOWN], true],
+  ['responds only for a partition that is up to date', [DOWN, inRound(9)], false],
+  ['responds only for a partition that is behind', [DOWN, inRound(8)], true],
+])('whether saves wait for a Redis that %s', async (_, partitions, waits) => {
+  expect(await (await watchOf(partitions)).watch.isRedisOlder()).toBe(waits);
+});
+
+test('the obstacle ends when Redis has caught up', async () => {
+  const partitions = [inRound(9), inRound(8)];
+  const { watch, setup } = await watchOf(partitions);
+  await watch.isRedisOlder();
+  expect(setup.obstacles).toMatchObject([{ effect: 'prevents' }]);
+  partitions[1] = inRound(10);
+  expect([await watch.isRedisOlder(), setup.obstacles]).toEqual([false, []]);
+});
+
+test.each([
+  ['fails', () => Promise.reject(new ArchiveError('unavailable', 'no response'))],
+  ['hangs', () => new Promise<Buffer>(() => {})],
+])('no save waits for an archive that %s', async (_, read) => {
+  const { files, watch } = await watchOf([inRound(1), inRound(1)]);
+  files.read = read;
+  const answered = vi.fn<(result: unknown) => void>();
+  watch.isRedisOlder().then(answered, answered);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(answered.mock.calls).toEqual([[false]]);
+});
+
+test('an instance with another archive warns, and says that it can read only once it has the right one', async () => {
+  const { files, meta, watch, setup } = await watchOf([inRound(9, 'theirs')]);
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(setup.problems).toMatchObject([{ effect: 'warns', text: expect.stringContaining('has another one') }]);
+  expect([setup.obstacles, meta]).toEqual([[], {}]);
+  await writeLabel(files, 'theirs');
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(setup.problems).toEqual([]);
+  expect(['theirs', 'ours'].map((archive) => isReadByInstances(meta, archive))).toEqual([true, false]);
+});
+
+test('an instance that cannot read the label does not say that it can read', async () => {
+  const { files, meta, watch, setup } = await watchOf([inRound(9)]);
+  files.read = () => Promise.reject(new ArchiveError('unavailable', 'access denied'));
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect([setup.problems, meta]).toEqual([
+    [expect.objectContaining({ text: expect.stringContaining('access denied') })],
+    {},
+  ]);
+});
+
+test.each<[string, Known]>([
+  ['has not begun', [null, 0]],
+  ['is in its first rounds', inRound(3)],
+])('a missing label is no problem while the archiver %s', async (_, known) => {
+  const { files, meta, watch, setup } = await watchOf([known]);
+  files.bytes.clear();
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect([setup.problems, meta]).toEqual([[], {}]);
+});

@@ -1,0 +1,67 @@
+// The verdict about a duplicate whose original has left Redis. It must never hide an event that is not saved.
+import { expect, test, vi } from 'vitest';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
+import type { SaveCommand, SaveStore, Verdict } from '../../../../src/items/ports.ts';
+import type { ArchivedItems } from '../../../../src/redis/archive/archived-items.ts';
+import { ArchivedOriginals } from '../../../../src/redis/archive/archived-originals.ts';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { webhook } from '../../../support/archive.ts';
+import { singleShard } from '../../../support/open-store.ts';
+
+const DUPLICATE = { kind: 'duplicate', item: null, position: { ms: 5, seq: 0, partition: 0 } };
+const WITH_KEY = webhook(1);
+const WITHOUT_KEY = webhook(1, { hasKey: false, source: 'shop' });
+const TRIMMED = async () => [null, '5-0'];
+const EXPIRED = async () => ['5-0', '5-0'];
+const AWAY = () => Promise.reject(new ServiceFailure('store-unavailable', 'cannot read the archive'));
+const DOWN = () => Promise.reject(new Error('Connection is closed.'));
+
+/** `marks` are `expired` and `sealed`. The store finds a duplicate at first, and saves from then on. */
+async function verdictOf(command: SaveCommand, marks: () => Promise<unknown>, archived: () => Promise<unknown>) {
+  const commit = vi.fn<() => Promise<unknown>>().mockResolvedValue([{ kind: 'saved' }]);
+  commit.mockResolvedValueOnce([DUPLICATE]);
+  const shard = { commands: { hmget: marks } } as unknown as Shard;
+  const store = new ArchivedOriginals(
+    { commit } as unknown as SaveStore,
+    singleShard(shard, { prefix: '', partitions: 1, buckets: 8 }),
+    { item: archived, keys: archived } as unknown as ArchivedItems,
+  );
+  const [verdict] = (await store.commit([command])) as [Verdict];
+  return 'later' in verdict ? verdict.later : verdict;
+}
+
+test.each([
+  ['trimmed', TRIMMED],
+  ['expired', EXPIRED],
+])('while the archive is away, only a webhook with a key is a duplicate of an item that is %s', async (_, marks) => {
+  expect(await verdictOf(WITH_KEY, marks, AWAY)).toEqual(DUPLICATE);
+  expect(await verdictOf(WITHOUT_KEY, marks, AWAY)).toBeInstanceOf(ServiceFailure);
+});
+
+test.each([
+  ['the original was erased meanwhile', TRIMMED, async () => null],
+  ['Redis does not say where the original is', DOWN, AWAY],
+  ['Redis does not say whether the original exists', TRIMMED, DOWN],
+])('the save is repeated if %s', async (_, marks, archived) => {
+  expect(await verdictOf(WITH_KEY, marks, archived)).toMatchObject({ kind: 'unknown' });
+});
+
+test('the archive is not asked about an item that has expired and is not sealed', async () => {
+  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', '4-0'], AWAY)).toEqual(DUPLICATE);
+});
+
+test.each([
+  ['code', 'saved'],
+  ['shop', 'duplicate'],
+  // It had expired before it was archived.
+  ['', 'duplicate'],
+])('the body of an expired event of the source "%s" comes from the shop: %s', async (source, kind) => {
+  const keys = async () => [{ digest: WITHOUT_KEY.identity.shared, source }];
+  expect(await verdictOf(WITHOUT_KEY, EXPIRED, keys)).toMatchObject({ kind });
+});
+
+test('a content that another client has posted stays a duplicate', async () => {
+  const original = { id: '5-0', digest: WITH_KEY.identity.hex, source: 'other', token: 't', kind: 'json' };
+  const item = async () => ({ ...original, content: '{}', details: null, original: null });
+  expect(await verdictOf(WITH_KEY, TRIMMED, item)).toMatchObject({ kind: 'duplicate', source: 'other' });
+});

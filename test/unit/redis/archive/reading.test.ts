@@ -1,0 +1,287 @@
+// Readers skip no item and show no erased or expired one, whatever happens to the log and the files while they read.
+import type { Redis } from 'ioredis';
+import { describe, expect, test, vi } from 'vitest';
+import { ArchiveError } from '../../../../src/archive/errors.ts';
+import { openSegment } from '../../../../src/archive/file-reader.ts';
+import { FileWriter, storeSegment } from '../../../../src/archive/file-writer.ts';
+import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/archive/ids.ts';
+import type { ArchivedItem } from '../../../../src/archive/line.ts';
+import { newSegment, type Segment } from '../../../../src/archive/names.ts';
+import { SegmentCache } from '../../../../src/archive/segment-cache.ts';
+import { entryOf } from '../../../../src/redis/archive/archived-entry.ts';
+import { ArchivedItems } from '../../../../src/redis/archive/archived-items.ts';
+import { Catalog, memberOf } from '../../../../src/redis/archive/catalog.ts';
+import { RedisEventLog } from '../../../../src/redis/archive/event-log.ts';
+import { existing, indexEntries } from '../../../../src/redis/archive/index-entries.ts';
+import { ReadThrough } from '../../../../src/redis/archive/read-through.ts';
+import { indexKey } from '../../../../src/redis/data/keys.ts';
+import { redisLogReader } from '../../../../src/redis/data/log-reader.ts';
+import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { type LogRange, redisLogs } from '../../../../src/redis/read/read-log.ts';
+import { BEGINNING } from '../../../../src/search/event-log.ts';
+import { Query, type TermLists } from '../../../../src/search/query.ts';
+import { MemoryFiles } from '../../../support/memory-files.ts';
+import { singleShard } from '../../../support/open-store.ts';
+
+const KEYSPACE = { prefix: '', partitions: 1, buckets: 8 };
+
+/** Both ends count, and the second may be the lower one. */
+const from = (first: number, last: number): number[] =>
+  Array.from({ length: Math.abs(last - first) + 1 }, (_, i) => (last < first ? first - i : first + i));
+const numbersIn = (items: readonly { readonly id: string }[]): number[] => items.map(({ id }) => msOf(id));
+
+const itemNumber = (n: number): ArchivedItem => ({
+  partition: 0,
+  id: `${n}-0`,
+  digest: `${n}`.padStart(40, '0'),
+  source: 'shop',
+  kind: 'string',
+  token: 't',
+  details: null,
+  original: null,
+  content: `order 4711, line ${n}`,
+});
+
+/** Whether an id is within a bound of XRANGE. `side` is 1 for the lower one, and -1 for the upper one. */
+function isWithin(id: string, bound: string, side: number): boolean {
+  if (bound === '-' || bound === '+') return true;
+  const order = side * compareIds(id, bound.replace('(', ''));
+  return bound.startsWith('(') ? order > 0 : order >= 0;
+}
+
+/** The items 1 to 14. Three segments have the first 12, with one in each block. The first 8 have left the log. */
+async function partition() {
+  const files = new MemoryFiles();
+  const segments: Segment[] = [];
+  const seal = async (number: number, version = 0): Promise<void> => {
+    const writer = new FileWriter({ blockBytes: 1 });
+    for (const n of from(4 * number + 1, 4 * number + 4)) writer.add(itemNumber(n));
+    const about = { partition: 0, after: `${4 * number}-0`, last: `${4 * number + 4}-0`, expired: NO_ID };
+    files.bytes.delete(segments[number]?.name ?? '');
+    segments[number] = await storeSegment(files, writer, about, version);
+  };
+  for (const number of [0, 1, 2]) await seal(number);
+  const marks: Record<string, string> = { sealed: '12-0', trimmed: '8-0' };
+  const erased = new Set<number>();
+  const beforeLogRead = vi.fn<() => void>();
+  const inLog = (low: string, high: string) =>
+    from(1, 14)
+      .filter((n) => n > msOf(marks['trimmed'] ?? NO_ID) && !erased.has(n))
+      .map((n) => entryOf(itemNumber(n)))
+      .filter(([id]) => isWithin(id, low, 1) && isWithin(id, high, -1))
+      .map(([id, fields]) => [Buffer.from(id), fields.map((field) => Buffer.from(field))]);
+  const redis = {
+    hmget: async (_key: string, ...names: string[]) => names.map((name) => marks[name] ?? null),
+    hget: async (_key: string, digest: Buffer) => {
+      const n = Number(digest.toString('hex'));
+      return erased.has(n) ? null : `${n}-0`;
+    },
+    zrangebylex: async (...[, min, , , , count]: [string, string, string, string, number, number]) =>
+      segments
+        .map(memberOf)
+        .filter((member) => member >= min.slice(1))
+        .slice(0, count),
+    xrange: async (_key: string, low: string, high: string) => inLog(low, high),
+    xrangeBuffer: async (_key: string, low: string, high: string) => inLog(low, high),
+    async callBuffer(command: string, ...args: string[]) {
+      beforeLogRead();
+      if (command === 'XREAD') return [[args.at(-2), inLog(`(${args.at(-1)}`, '+').slice(0, Number(args[1]))]];
+      const [order, first = '', last = '', count] = args.slice(3);
+      const all = order === 'asc' ? inLog(first, last) : inLog(last, first).toReversed();
+      return [all.length < Number(count) ? 1 : 0, ...all.slice(0, Number(count))];
+    },
+  } as unknown as Redis;
+  const observer = { archiveFailed: vi.fn<(error: ArchiveError) => void>() };
+  const shards = singleShard({ pages: redis } as Shard, KEYSPACE);
+  const archive = new ArchivedItems(KEYSPACE, new SegmentCache(files), observer);
+  const through = new ReadThrough(KEYSPACE, archive);
+  const events = new RedisEventLog({ shards, files, observer, deadlineMs: 0 });
+  const [logs, reader] = [through.logs(redisLogs(KEYSPACE)), through.reader(redisLogReader(shards))];
+
+  /** As a sweep does, after a reader has found the segment in the catalog. */
+  const replaceWhenRead = (number: number): void => {
+    const read = files.read.bind(files);
+    const { name: former } = segments[number]!;
+    files.read = async (name, at, length) => {
+      if (name === former) await seal(number, 1);
+      return read(name, at, length);
+    };
+  };
+  const part = async (range: Partial<LogRange>): Promise<number[]> => {
+    const all = { partition: 0, order: 'asc', first: '-', last: '+', count: 100, maxBytes: 10_000 } as const;
+    return (await logs.part(redis, { ...all, ...range })).entries.map(([id]) => msOf(id));
+  };
+  const page = async (id: string) => {
+    const [first] = await reader.after(redis, [{ partition: 0, id }], 100);
+    return [first?.entries.map(([one]) => msOf(one)), first?.isEnd];
+  };
+  const scan = async (terms: TermLists = [[]]) => {
+    const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
+    const slices = await Array.fromAsync(events.scan(range, { terms, keeps: async () => true, pace: async () => {} }));
+    return {
+      found: numbersIn(slices.flatMap(({ items }) => items)),
+      unreadable: slices.flatMap(({ unreadable }) => (unreadable ? [[unreadable.sinceMs, unreadable.untilMs]] : [])),
+      covered: slices.reduce((sum, { covered }) => sum + covered, 0),
+    };
+  };
+  const stored = { files, segments, marks, erased, redis, beforeLogRead, replaceWhenRead };
+  return { ...stored, observer, archive, through, reader, events, part, page, scan };
+}
+
+describe('a page', () => {
+  test.each<[Partial<LogRange>, number[]]>([
+    [{ first: '3-0', last: '3-0' }, [3]],
+    [{ first: '(3-0', last: '(4-0' }, []],
+    [{ first: '(3-0', last: '(5-0' }, [4]],
+    [{ order: 'desc', first: '3-0', last: '3-0' }, [3]],
+    [{ order: 'desc', first: '(3-0', last: '2-0' }, [2]],
+    [{ order: 'desc', first: '(3-0', last: '(2-0' }, []],
+  ])('of the archive keeps the bounds %j', async (range, expected) => {
+    expect(await (await partition()).part(range)).toEqual(expected);
+  });
+
+  test('passes over erased items and segments, in both orders', async () => {
+    const { erased, part } = await partition();
+    for (const n of [1, 2, 3, 4, 5, 8]) erased.add(n);
+    expect(await part({})).toEqual([6]);
+    for (const n of [1, 2]) erased.delete(n);
+    for (const n of [6, 7]) erased.add(n);
+    expect(await part({ order: 'desc', first: '8-0', last: '-' })).toEqual([2]);
+  });
+
+  test('goes on in the file that has replaced its segment', async () => {
+    const { part, replaceWhenRead, observer } = await partition();
+    replaceWhenRead(0);
+    expect(await part({})).toEqual([1]);
+    expect(observer.archiveFailed).not.toHaveBeenCalled();
+  });
+
+  test('fails for a lost file, and the operator learns why', async () => {
+    const { files, part, observer } = await partition();
+    files.bytes.clear();
+    await expect(part({})).rejects.toMatchObject({ code: 'store-unavailable' });
+    expect(observer.archiveFailed.mock.calls).toMatchObject([[{ code: 'missing' }]]);
+  });
+
+  test('of a block is within its count and its bytes, but has at least one item that exists', async () => {
+    const { files, segments, redis, archive, erased } = await partition();
+    const writer = new FileWriter();
+    for (const n of from(1, 4)) writer.add(itemNumber(n));
+    segments[0] = await storeSegment(files, writer, { ...segments[0]!, expired: NO_ID }, 1);
+    const range = { after: NO_ID, last: '4-0' };
+    const read = async (count: number, maxBytes: number) =>
+      numbersIn(await archive.read(redis, { partition: 0, range, order: 'asc', count, maxBytes }));
+    expect(await read(3, 10_000)).toEqual([1, 2, 3]);
+    expect(await read(100, writer.lineBytes / 2)).toEqual([1, 2]);
+    erased.add(1);
+    expect(await read(100, 1)).toEqual([2]);
+  });
+});
+
+describe('a subscription', () => {
+  test('is at its end neither in the archive, nor in a page that it reads after erased items', async () => {
+    const { erased, page } = await partition();
+    expect(await page('7-0')).toEqual([[8], false]);
+    expect(await page('8-0')).toEqual([from(9, 14), true]);
+    erased.add(8);
+    expect(await page('7-0')).toEqual([from(9, 14), false]);
+    for (const n of from(9, 14)) erased.add(n);
+    expect(await page('7-0')).toEqual([[], true]);
+  });
+
+  test('gets the entries that are trimmed while it reads', async () => {
+    const { marks, beforeLogRead, page } = await partition();
+    beforeLogRead.mockImplementationOnce(() => (marks['trimmed'] = '12-0'));
+    expect(await page('8-0')).toEqual([[9], false]);
+  });
+
+  test('gets and counts no content that has expired, although its file still has it', async () => {
+    const { marks, redis, reader, page } = await partition();
+    marks['expired'] = '2-0';
+    const at = (id: string) => reader.at(redis, { partition: 0, id });
+    expect([await at('2-0'), await at('3-0')]).toEqual([null, entryOf(itemNumber(3))]);
+    expect(await page(NO_ID)).toEqual([[3], false]);
+    expect(await reader.countAfter(redis, { partition: 0, id: NO_ID })).toBe(12);
+  });
+
+  test('gets only the keys of items that are trimmed and exist', async () => {
+    const { redis, through, erased } = await partition();
+    const keysAfter = async (after: string) => numbersIn(await through.keys(redis, 0, { after, last: MAX_ID }, 2));
+    expect([await keysAfter('1-0'), await keysAfter('7-0'), await keysAfter('8-0')]).toEqual([[2, 3], [8], []]);
+    for (const n of from(1, 6)) erased.add(n);
+    expect(await keysAfter(NO_ID)).toEqual([7, 8]);
+  });
+});
+
+describe('a list of events', () => {
+  test('has the entries that are trimmed while it reads', async () => {
+    const { marks, beforeLogRead, scan } = await partition();
+    beforeLogRead.mockImplementationOnce(() => (marks['trimmed'] = '12-0'));
+    expect(await scan()).toEqual({ found: from(14, 1), unreadable: [], covered: 14 });
+  });
+
+  test('has no content that has expired, although its file still has it', async () => {
+    const { marks, scan } = await partition();
+    marks['expired'] = '2-0';
+    expect((await scan()).found).toEqual(from(14, 3));
+  });
+
+  test('goes on in the file that has replaced its segment', async () => {
+    const { replaceWhenRead, scan } = await partition();
+    replaceWhenRead(1);
+    expect(await scan()).toMatchObject({ found: from(14, 1), unreadable: [] });
+  });
+
+  test('lacks only the items of a damaged block or a lost file, and the operator learns why', async () => {
+    const { files, segments, observer, scan } = await partition();
+    const segment = segments[0]!;
+    const { at } = (await openSegment(files, segment, 'parts')).table.blocks[2]!;
+    files.bytes.get(segment.name)?.fill(0, at, at + 4);
+    files.bytes.delete(segments[1]!.name);
+    expect(await scan()).toMatchObject({
+      found: [...from(14, 9), 4, 2, 1],
+      unreadable: [
+        [4, 8],
+        [2, 3],
+      ],
+    });
+    expect(observer.archiveFailed.mock.calls).toMatchObject([[{ code: 'missing' }], [{ code: 'damaged' }]]);
+  });
+
+  test('asks an archive that is away only once, and names all that it lacks', async () => {
+    const { files, scan } = await partition();
+    files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
+    const { terms } = new Query('4711', 'whole');
+    expect(await scan(terms)).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
+  });
+
+  test('counts the items that a filter rules out as searched', async () => {
+    const { scan } = await partition();
+    expect(await scan(new Query('987654321', 'whole').terms)).toMatchObject({ found: [14, 13], covered: 14 });
+  });
+});
+
+test('a catalog with more segments than one read returns is read whole', async () => {
+  const { segments, redis } = await partition();
+  for (const n of from(12, 1_100))
+    segments.push(
+      newSegment({ partition: 0, after: `${n}-0`, last: `${n + 1}-0`, version: 0, items: 1 }, Buffer.alloc(1)),
+    );
+  expect(await Array.fromAsync(new Catalog(redis, KEYSPACE, 0).allAfter(NO_ID))).toEqual(segments);
+});
+
+test('of more items than one read asks about, exactly the erased ones do not exist', async () => {
+  const { redis, erased } = await partition();
+  for (const n of [7, 1_500]) erased.add(n);
+  const found = await existing(redis, KEYSPACE, from(1, 2_100).map(itemNumber));
+  expect(numbersIn(found)).toEqual(from(1, 2_100).filter((n) => !erased.has(n)));
+});
+
+/** Each bucket has one entry, whose id is the key of the bucket. */
+const readBuckets = async (...args: string[]) => args.slice(3).map((key) => [Buffer.alloc(1), Buffer.from(key)]);
+
+test('an index with more buckets than one read takes is read whole', async () => {
+  const keyspace = { ...KEYSPACE, buckets: 40 };
+  const entries = await Array.fromAsync(indexEntries({ callBuffer: readBuckets } as unknown as Redis, keyspace, 0));
+  expect(entries.flat().map(({ id }) => id)).toEqual(from(0, 39).map((bucket) => indexKey(keyspace, 0, bucket)));
+});

@@ -1,0 +1,108 @@
+// What a page of events is made of.
+import { expect, test } from 'vitest';
+import { type Item, itemAt, type ItemPosition, parseItemId } from '../../../src/items/item.ts';
+import type { ItemStore } from '../../../src/items/ports.ts';
+import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
+import type { EventLog } from '../../../src/search/event-log.ts';
+import type { VisibleSubscriptions } from '../../../src/search/event-states.ts';
+import { Query } from '../../../src/search/query.ts';
+import { memoryEventLog } from '../../support/memory-event-log.ts';
+
+const NEVER = { emptyMs: Infinity, startedMs: Infinity };
+const END = { ms: 99, seq: 0 };
+const LIST: PageRequest = { filter: { space: '' }, visible: null, before: [END, END], limit: 50, isWanted: () => true };
+
+const itemOf = (ms: number, text = 'order', source = 'shop'): Item =>
+  itemAt(
+    { ms, seq: 0, partition: ms % 2 },
+    { content: { kind: 'string', text }, details: { dedupKey: `key-${ms}` } },
+    source,
+  );
+const logOf = (items: readonly Item[]): EventLog => memoryEventLog(2, async () => items);
+const NO_STORE = { find: async () => null };
+const pageOf = (items: readonly Item[], request: Partial<PageRequest>, times = NEVER) =>
+  new EventFinder(logOf(items), NO_STORE, { times }).page({ ...LIST, ...request });
+
+test('a row has the key, the size in bytes, the source without its space, and its own snippet', async () => {
+  const items = [itemOf(1, 'für Müller', 'acme/shop'), itemOf(2, 'Müller zahlt', 'acme/shop')];
+  const { events } = await pageOf(items, { filter: { space: 'acme' }, query: new Query('müller', 'whole') });
+  expect(events).toMatchObject([
+    { source: 'shop', dedupKey: 'key-2', sizeBytes: 13, snippet: { before: '', after: ' zahlt' } },
+    { source: 'shop', dedupKey: 'key-1', sizeBytes: 12, snippet: { before: 'für ', after: '' } },
+  ]);
+});
+
+test('a page that has something to show ends sooner than an empty one, which reads on', async () => {
+  const items = [itemOf(1), itemOf(3), itemOf(5, 'other'), itemOf(7, 'other')];
+  const { events, rest } = await pageOf(items, { query: new Query('order', 'whole') }, { ...NEVER, startedMs: 0 });
+  expect([events, rest]).toMatchObject([[{ id: '3-0-1' }], [{ ms: 0 }, { ms: 3 }]]);
+});
+
+const scanDamaged: EventLog['scan'] = async function* ({ after }) {
+  const unreadable = { sinceMs: 0, untilMs: 9, detail: 'a file is damaged' };
+  yield { items: [], before: after, covered: 3, archiveBytes: 100, unreadable };
+};
+
+test('a page adds up the work of all partitions, and names all that it could not read', async () => {
+  expect(
+    await new EventFinder({ ...logOf([]), scan: scanDamaged }, NO_STORE, { times: NEVER }).page(LIST),
+  ).toMatchObject({
+    covered: 6,
+    archiveBytes: 200,
+    unreadable: [{ untilMs: 9 }, { untilMs: 9 }],
+  });
+});
+
+test('nothing is read for a client that has left while it waited', async () => {
+  expect(await pageOf([itemOf(1)], { isWanted: () => false })).toMatchObject({ events: [], covered: 0 });
+});
+
+/** The subscription `billing` wants only the source `code`. The others are no longer in the file. */
+const subscriptionsWith = (states: Readonly<Record<string, string>>, deliveries: object = {}) =>
+  ({
+    names: Object.keys(states),
+    inFile: new Map([['billing', { name: 'billing', from: 'beginning', sources: ['code'] }]]),
+    deliveries: {
+      statesOf: async (names: readonly string[], items: readonly Item[]) =>
+        items.map(() => names.map((subscription) => ({ subscription, state: states[subscription], outcome: null }))),
+      ...deliveries,
+    },
+  }) as unknown as VisibleSubscriptions;
+
+test.each([
+  ['billing', 'unread', 'filtered'],
+  ['billing', 'waiting', null],
+  ['former', 'unread', null],
+])('only an unread event that the file does not want counts as filtered: %s, %s', async (name, state, outcome) => {
+  const { events } = await pageOf([itemOf(1)], { visible: subscriptionsWith({ [name]: state }) });
+  expect(events).toMatchObject([{ deliveries: [{ state, outcome }] }]);
+});
+
+test('an event is in a state if it is in any subscription, or in the one that is named', async () => {
+  const visible = subscriptionsWith({ crm: 'leased', erp: 'waiting' });
+  const countIn = async (subscription?: string) =>
+    (await pageOf([itemOf(1)], { visible, filter: { space: '', state: 'waiting', subscription } })).events.length;
+  expect([await countIn(), await countIn('erp'), await countIn('crm')]).toEqual([1, 1, 0]);
+});
+
+test('without subscriptions, no event is in a state', async () => {
+  expect((await pageOf([itemOf(1)], { filter: { space: '', state: 'done' } })).events).toEqual([]);
+});
+
+/** The oldest item is erased, and the next one has expired. */
+const find = async ({ ms }: ItemPosition) =>
+  ms === 2 ? null : ms === 4 ? { id: '4-0-0', source: 'shop', contentExpired: true } : itemOf(ms);
+
+test('the parked events of several subscriptions are merged, without erased and expired ones', async () => {
+  const items = Array.from({ length: 24 }, (_, n) => itemOf(48 - 2 * n));
+  const parked: Record<string, Item[]> = { crm: items.slice(12), erp: items.slice(0, 12) };
+  const newestIn = async (name: string, _state: string, partition: number, before: ItemPosition, count: number) =>
+    (parked[name] ?? [])
+      .map(({ id }) => ({ position: parseItemId(id) as ItemPosition }))
+      .filter(({ position }) => position.partition === partition && position.ms < before.ms)
+      .slice(0, count);
+  const finder = new EventFinder(logOf([]), { find } as unknown as ItemStore, { times: NEVER });
+  const visible = subscriptionsWith({ crm: 'parked', erp: 'parked' }, { newestIn });
+  const { events } = await finder.page({ ...LIST, visible, filter: { space: '', state: 'parked' } });
+  expect(events.map(({ id }) => id)).toEqual(items.slice(0, -2).map(({ id }) => id));
+});
