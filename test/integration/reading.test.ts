@@ -1,13 +1,14 @@
 // Reads in rare states: a log that is empty or ends with large items, contents that have expired, a Redis that fails once.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { countsKey, feedMarkKey, itemsKey } from '../../src/redis/data/keys.ts';
+import { countsKey, feedMarkKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { FeedTails } from '../../src/redis/read/feed-tails.ts';
 import { RedisItemFeed } from '../../src/redis/read/item-feed.ts';
-import { RedisItemStore } from '../../src/redis/read/item-store.ts';
+import { readStorage, RedisItemStore } from '../../src/redis/read/item-store.ts';
 import { redisLogs } from '../../src/redis/read/read-log.ts';
+import { event } from '../../stack/events.ts';
 import { atEnd } from '../support/ending.ts';
-import { onlyShard, redisAtMaster } from '../support/open-store.ts';
+import { command, onlyShard, redisAtMaster } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
 
@@ -17,8 +18,8 @@ function own(partitions = 1) {
   const logs = redisLogs(keyspace);
   const tails = new FeedTails(shards);
   atEnd(() => tails.close());
-  async function add(partition: number, id: string, text = 'text'): Promise<void> {
-    await redis.xadd(itemsKey(keyspace, partition), id, 'c', text, 'm', 's anonymous token');
+  async function add(partition: number, id: string, text = 'text', source = 'anonymous'): Promise<void> {
+    await redis.xadd(itemsKey(keyspace, partition), id, 'c', text, 'm', `s ${source} token`);
     await redis.hincrby(countsKey(keyspace, partition), 'saved', 1);
   }
   const items = new RedisItemStore(shards, logs, 600_000);
@@ -52,6 +53,42 @@ test('a partition with a backlog does not hold up the others in a feed', async (
   expect(await reader.next(600_000)).toMatchObject([{ item: { content: { text: 'of the other' } } }]);
 });
 
+test('a feed from the beginning goes on if items expire before it reads them', async () => {
+  const { keyspace, add, feed } = own();
+  await add(0, '1-0');
+  const reader = await feed.open('beginning');
+  await reader.next(600_000);
+  await redis.hset(countsKey(keyspace, 0), 'expired', '2-0');
+  await add(0, '3-0');
+  expect(await reader.next(600_000)).toMatchObject([{ item: { id: '3-0-0' } }]);
+});
+
+test('a feed that returns too late skips only in partitions where it has missed items', async () => {
+  const { keyspace, add, feed } = own(3);
+  for (const partition of [0, 1, 2]) await redis.hset(countsKey(keyspace, partition), 'expired', '5-0');
+  await add(2, '6-0');
+  const positions = [{ ms: 4, seq: 0 }, { ms: 9, seq: 0 }, null];
+  const skipped = await feed.skipExpired({ order: 'asc', positions });
+  expect(skipped?.positions).toMatchObject([{ ms: 5 }, { ms: 9 }, null]);
+  expect(await (await feed.open(skipped!)).next(600_000)).toMatchObject([{ item: { id: '6-0-2' } }]);
+});
+
+test('a feed has an item that is larger than one read', async () => {
+  const { add, feed } = own();
+  const text = event(0).body.padEnd(1_048_577);
+  await add(0, '1-0', text);
+  await add(0, '2-0');
+  const [first] = (await (await feed.open('beginning')).next(600_000)) ?? [];
+  expect([first?.item.id, first?.item.content.text.length]).toEqual(['1-0-0', text.length]);
+});
+
+test('a feed reads again after a read has failed', async () => {
+  const { add, feed, tails } = own();
+  await add(0, '1-0');
+  vi.spyOn(tails, 'read').mockResolvedValueOnce(null);
+  expect(await (await feed.open('beginning')).next(600_000)).toMatchObject([{ item: { id: '1-0-0' } }]);
+});
+
 test('a feed is not at its end before it has looked again', async () => {
   const { feed } = own();
   const reader = await feed.open('latest');
@@ -78,6 +115,50 @@ test('a listing names expired items only if it has missed them, and never to a s
   expect((await items.list(first.next!, 1)).expiredUntilMs).toBeUndefined();
   expect((await items.list('desc', 1)).expiredUntilMs).toBeUndefined();
   expect((await items.list('asc', 1, { space: 'acme' })).expiredUntilMs).toBeUndefined();
+});
+
+test('a space does not learn from a next page that another one has saved a large item', async () => {
+  const { add, items } = own(16);
+  await add(0, '1-0', event(0).body, 'acme/shop');
+  await add(1, '2-0', event(1).body.padEnd(600_000), 'other/shop');
+  expect(await items.list('asc', 1, { space: 'acme' })).toMatchObject({ items: [{ id: '1-0-0' }], next: null });
+});
+
+test('a lookup finds an item that was erased and saved again meanwhile, and fails if the log lacks it', async () => {
+  const { keyspace, add, items, logs } = own();
+  const { body } = event(0);
+  const { identity } = command(body);
+  const setIndex = (id: string) =>
+    redis.hset(indexKey(keyspace, 0, placeOf(keyspace, identity).bucket), identity.digest, id);
+  await setIndex('1-0');
+  await expect(items.lookup(identity)).rejects.toThrow('which the log does not have');
+  await add(0, '2-0', body);
+  vi.spyOn(logs, 'at').mockImplementationOnce(() => setIndex('2-0').then(() => null));
+  expect(await items.lookup(identity)).toMatchObject({ id: '2-0-0' });
+});
+
+test('the storage adds up the partitions and the memory of all masters', async () => {
+  const { keyspace, shards, add } = own(2);
+  await add(1, '9-0');
+  await redis.hset(countsKey(keyspace, 0), { saved: 7, archived: 4, deleted: 1, expired: '5-0', archive: 'any' });
+  const masterWith = (maxmemory: number) => {
+    const info = async () => `used_memory:30\r\nused_memory_dataset:20\r\nmaxmemory:${maxmemory}`;
+    return { ...shards.shardOf(0), commands: { info } as unknown as typeof redis };
+  };
+  expect(await readStorage({ ...shards, all: [masterWith(100), masterWith(200)] }, 1_000)).toEqual({
+    items: 5,
+    archived: 4,
+    hasArchive: true,
+    expired: 2,
+    usedBytes: 60,
+    dataBytes: 40,
+    limitBytes: 300,
+    retentionMs: 1_000,
+  });
+  expect(await readStorage({ ...own().shards, all: [masterWith(0)] }, null)).toMatchObject({
+    hasArchive: false,
+    limitBytes: null,
+  });
 });
 
 test('a read is repeated while Redis loads its data, but not after another error', async () => {

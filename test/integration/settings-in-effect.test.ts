@@ -3,11 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../src/access/key-file.ts';
+import { PUSH_HEADER, pushMarkOf } from '../../src/access/keyring.ts';
+import { event } from '../../stack/events.ts';
 import { EventStream } from '../support/event-stream.ts';
 import { post, statusOfPost } from '../support/http-load.ts';
-import { sampleOf } from '../support/metrics-text.ts';
+import { sampleOf, scrape } from '../support/metrics-text.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -30,11 +33,13 @@ const statusOf = (url: string, headers: Readonly<Record<string, string>> = {}): 
 test('limits of contents, consumers and hosts, and origins', async () => {
   const { url, service } = await start({
     MAX_CONTENT_BYTES: '2000',
+    MAX_CONTENT_LEVELS: '2',
     MAX_FEED_CONSUMERS: '1',
     ALLOWED_HOSTS: 'Items.example',
     CORS_ORIGINS: '*',
   });
   expect([await statusOfPost(url, 'x'.repeat(2_000)), await statusOfPost(url, 'x'.repeat(2_001))]).toEqual([201, 422]);
+  expect([await statusOfPost(url, [[1]]), await statusOfPost(url, [[[1]]])]).toEqual([201, 422]);
   await using feed = await EventStream.open(`${url}/v1/items/feed`);
   expect([feed.response.statusCode, await statusOf(`${url}/v1/items/feed`)]).toEqual([200, 503]);
   const withHost = (host: string) => statusOf(`${url}/v1/stats`, { host });
@@ -79,6 +84,37 @@ test('with API keys and a port for operators, clients get neither the status pag
     [404, 404, 401],
     [200, 200, 404],
   ]);
+});
+
+test('the metrics know of certificates and of REDIS_URL, and a pattern among the origins is reported', async () => {
+  const TLS = temporaryFolder('certificates');
+  writeFileSync(join(TLS, 'nginx.crt'), rootCertificates[0]!);
+  const { url, service } = await start({ TLS, CORS_ORIGINS: 'https://app.example,https://*.example' });
+  const series = await scrape(url);
+  expect(series.get('certificate_expiry_timestamp_seconds{certificate="nginx.crt"}')).toBeGreaterThan(0);
+  expect(series.get('redis_url_in_use')).toBe(1);
+  expect([...series.keys()].filter((name) => /former=|redis_shard_has_master/.test(name))).toEqual([]);
+  expect(service.stdout).toContain('CORS_ORIGINS has a pattern');
+});
+
+test('a source rejects pushes of the service itself, and one that gets the name of a client is reported', async () => {
+  const folder = temporaryFolder('files');
+  const [API_KEYS_FILE, SOURCES_FILE] = [join(folder, 'keys.json'), join(folder, 'sources.json')];
+  const { file } = createKey(EMPTY_KEY_FILE, { client: 'shop', scopes: ['items:read'], expiresAt: null }, new Date());
+  writeFileSync(API_KEYS_FILE, JSON.stringify(file));
+  const write = (name: string) =>
+    writeFileSync(SOURCES_FILE, JSON.stringify({ sources: { [name]: { verify: 'none' } } }));
+  write('payments');
+  const PUSH_KEY = 'p'.repeat(32);
+  const { url, service } = await start({ API_KEYS_FILE, SOURCES_FILE, PUSH_KEY });
+  const send = async (headers: Record<string, string>) =>
+    (await fetch(`${url}/v1/sources/payments`, { method: 'POST', headers, body: event(0, 'payments').body })).ok;
+  expect([await send({ [PUSH_HEADER]: pushMarkOf(PUSH_KEY)! }), await send({})]).toEqual([false, true]);
+
+  const report = 'an API client has the name of a webhook source';
+  expect(service.stdout).not.toContain(report);
+  write('shop');
+  await expect.poll(() => service.stdout).toContain(report);
 });
 
 test('a save beyond MAX_PENDING_SAVES is rejected at once', async () => {

@@ -141,3 +141,14 @@ test('a request that its caller does not sample has no span, but its log line ha
   await collector.trace(after.traceId, 3);
   expect(collector.spans.filter((span) => span.traceId === traceId)).toEqual([]);
 });
+
+test('the name of the service, the sampler and its share come from the settings', async () => {
+  const sampling = { OTEL_TRACES_SAMPLER: 'parentbased_traceidratio', OTEL_TRACES_SAMPLER_ARG: '0' };
+  await using own = start({ ...sampling, OTEL_SERVICE_NAME: 'inbox' });
+  const at = await own.ready();
+  expect((await postTo(at, 'without a caller')).headers.get('traceparent')).toMatch(/-00$/);
+  const { traceId, headers } = caller();
+  await postTo(at, 'with a caller', headers);
+  const [span] = await collector.trace(traceId, 1);
+  expect(span?.resource).toMatchObject({ 'service.name': 'inbox' });
+});

@@ -126,6 +126,15 @@ describe('the keeper', () => {
       expect(seen).toContain('a follows b');
     });
 
+    test('but reads a former master that responds before it redirects it', async () => {
+      const { keeper, seen } = keeperOver(async () => IN_SYNC);
+      const known = ['a', 'b', 'c'];
+      await keeper.update(poll(5_000, { known }));
+      await keeper.update(poll(5_000, { known, master: 'b', inSync: ['c'], required: ['c'] }));
+      expect(seen).toContain('a=0');
+      expect(seen).not.toContain('a follows b');
+    });
+
     test('but does not redirect a replica that only hangs', async () => {
       const { keeper, seen } = keeperOver(async () => null);
       await keeper.update(poll(5_000, missing));
@@ -157,4 +166,19 @@ test('knows the state of each node, and forgets nodes that have left', async () 
   expect([Object.fromEntries(keeper.states), keeper.isAlone]).toEqual([{ a: 'master', b: 'promotable' }, false]);
   await keeper.update(poll(5_000, { known: ['a'] }));
   expect([[...keeper.states.keys()], keeper.isAlone, keeper.canFailOver]).toEqual([['a'], true, false]);
+});
+
+test('a replica that rejects its mark is reported, and cannot replace the master', async () => {
+  const { keeper, seen } = keeperOver(
+    async () => IN_SYNC,
+    () => Promise.reject(new Error('NOPERM')),
+  );
+  await keeper.update(poll(5_000));
+  expect([seen, keeper.canFailOver]).toEqual([['failed b: NOPERM'], false]);
+});
+
+test('a master that loses its mark does not count as its own replacement', async () => {
+  const { keeper, seen } = keeperOver(async () => ({ follows: null, priority: 100, isRewriting: false }));
+  await keeper.update(poll(5_000, { known: ['a'] }));
+  expect([seen, keeper.canFailOver]).toEqual([['a=0', 'done a set_priority'], false]);
 });

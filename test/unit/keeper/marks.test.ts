@@ -75,6 +75,7 @@ describe('the priority', () => {
       { inSync: { c: 0 }, required: ['c'] },
       set(0),
     ],
+    ['stays 100 if it has just caught up', 'b', replica(100), { inSync: { b: NOW_MS, c: 0 }, required: ['c'] }, []],
     ['becomes 0 when it is not connected', 'b', replica(100), { inSync: { c: 0 }, connected: ['c'] }, set(0)],
     [
       'stays 100 for all if none is in sync, because nothing was acknowledged since',
@@ -223,4 +224,11 @@ test('a late replica loses its mark if one of several others can replace the mas
     marks.decide('c', replica(100), poll);
   }
   expect([...marks.missed]).toEqual(['b']);
+});
+
+test('a node that becomes master no longer counts as one that missed writes', () => {
+  const marks = new Marks();
+  marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
+  marks.update(seen({ master: 'c', inSync: {} }));
+  expect([...marks.missed]).toEqual([]);
 });

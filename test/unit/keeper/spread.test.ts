@@ -52,3 +52,7 @@ test('after a change, it waits again, and it repeats a promotion that did not ha
   expect(spread.update(shards('bbc'), 70_300)).toBeNull();
   expect(spread.update(shards('bbc'), 100_300)).toBe('a:1');
 });
+
+test('while a shard has no master, no later shard moves', () => {
+  expect(promoted('-bb')).toBeNull();
+});

@@ -1,6 +1,7 @@
 // What the store and the save queue report becomes the series and log lines that alerts and operators rely on.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { observeSaves, observeStore } from '../../../src/observability/metrics.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 
 test('connections are counted while they are up', async () => {
@@ -52,4 +53,29 @@ test('problems of the setup are counted by kind, until they are gone', async () 
   expect(Object.values(await series('setup_problems'))).toEqual([2, 0]);
   problems = [{ kind: 'version' }];
   expect(Object.values(await series('setup_problems'))).toEqual([0, 1]);
+});
+
+test('each failed read of the archive is counted, and one in ten seconds is logged', async () => {
+  useFakeTime();
+  const { metrics, logger, series, lines } = recordedReporting();
+  const store = observeStore(metrics, logger);
+  for (const [n, laterMs] of [0, 9_999, 1].entries()) {
+    await vi.advanceTimersByTimeAsync(laterMs);
+    store.archiveFailed(new Error(`read ${n}`, { cause: new Error('EIO') }));
+  }
+  expect(await series('archive_read')).toEqual({ archive_read_failures_total: 3 });
+  expect(lines).toMatchObject(['read 0', 'read 2'].map((reason) => ({ level: 'error', reason, cause: 'EIO' })));
+});
+
+test('contents that cannot be removed are an error in the log', () => {
+  const { metrics, logger, lines } = recordedReporting();
+  observeStore(metrics, logger).expiryFailed(new Error('NOPERM'));
+  expect(lines).toMatchObject([{ level: 'error', reason: 'NOPERM' }]);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])('alerts can tell whether REDIS_URL is in use: %s', async (usesRedisUrl, value) => {
+  expect(await recordedReporting({ usesRedisUrl }).series('redis_url')).toEqual({ redis_url_in_use: value });
 });

@@ -48,7 +48,9 @@ describe('the regular check of the store', () => {
   const logged: string[] = [];
   let stop: () => void;
   type Store = Parameters<typeof watchStore>[0];
-  const watch = (store: Partial<Store> = {}) => {
+  type Checks =
+    Parameters<typeof watchStore> extends [unknown, unknown, unknown, unknown, ...infer Rest] ? Rest : never;
+  const watch = (store: Partial<Store> = {}, ...checks: Checks) => {
     const fit: Store = {
       ping: async () => true,
       checkDataVersion: async () => null,
@@ -59,7 +61,7 @@ describe('the regular check of the store', () => {
     for (const level of ['warn', 'error'] as const) {
       vi.spyOn(logger, level).mockImplementation((_, text) => void logged.push(`${level}: ${text}`));
     }
-    stop = watchStore({ ...fit, ...store }, readiness, logger, (detail) => mismatches.push(detail));
+    stop = watchStore({ ...fit, ...store }, readiness, logger, (detail) => mismatches.push(detail), ...checks);
     return readiness;
   };
 
@@ -128,6 +130,45 @@ describe('the regular check of the store', () => {
     await becomes(readiness, 'misconfigured');
     setup.obstacles = [];
     await becomes(readiness, 'ready');
+  });
+
+  test('asks for reasons against the start only until it has started', async () => {
+    let reason: string | null = null;
+    await becomes(
+      watch({}, async () => reason),
+      'ready',
+    );
+    reason = 'the key file is lost';
+    await vi.advanceTimersByTimeAsync(3_000);
+    expect(mismatches).toEqual([]);
+  });
+
+  test('reports once that subscriptions cannot work, and keeps that until Redis says otherwise', async () => {
+    const impairment = vi.fn<() => Promise<SetupProblem | null>>().mockResolvedValue(problem('warns', 'login'));
+    const readiness = watch({}, undefined, impairment);
+    await vi.advanceTimersByTimeAsync(3_000);
+    impairment.mockRejectedValue(new Error('Command timed out'));
+    await vi.advanceTimersByTimeAsync(3_000);
+    expect(readiness.report()).toMatchObject({ status: 'misconfigured', reasons: ['login warns'] });
+    expect([logged, readiness.canServe]).toEqual([['error: login warns'], true]);
+    impairment.mockResolvedValue(null);
+    await becomes(readiness, 'ready');
+  });
+
+  test('makes it ready although the check of subscriptions fails', async () => {
+    const readiness = watch({}, undefined, () => Promise.reject(new Error('NOPERM')));
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(readiness.report().status).toBe('ready');
+  });
+
+  test('logs a problem again if it comes back', async () => {
+    const setup = { obstacles: [], problems: [] as SetupProblem[], savesForbiddenBy: null };
+    watch({ setup });
+    for (const problems of [[problem('warns')], [], [problem('warns')]]) {
+      setup.problems = problems;
+      await vi.advanceTimersByTimeAsync(2_000);
+    }
+    expect(logged).toEqual(Array(2).fill('warn: eviction warns'));
   });
 
   test('sends no queries after it was stopped', async () => {

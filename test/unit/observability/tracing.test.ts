@@ -1,8 +1,10 @@
 // Which requests are traced, and what becomes of their spans. test/integration/tracing.test.ts has a whole service.
+import { SpanStatusCode } from '@opentelemetry/api';
+import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
 import { expect, test } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { MetricSet } from '../../../src/observability/metric-set.ts';
-import type { SpanTracer } from '../../../src/observability/tracing-spans.ts';
+import { type SpanTracer, spanTracer } from '../../../src/observability/tracing-spans.ts';
 import { openTracing } from '../../../src/observability/tracing-export.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { startReceiver } from '../../support/push.ts';
@@ -29,6 +31,7 @@ test.each([
   ['always_on', 0, '00', true],
   ['always_off', 1, '01', false],
   ['traceidratio', 0, '01', false],
+  ['traceidratio', 1, '00', true],
   ['parentbased_always_on', 1, '00', false],
   ['parentbased_always_off', 0, '01', true],
 ])('with %s and the ratio %d, a caller with the flags %s is sampled: %s', async (sampler, ratio, flags, isSampled) => {
@@ -96,4 +99,28 @@ test('spans that have left the queue make room for others', async () => {
   // A span that did not fit would be counted at once.
   expect(await ended()).toBe(8_192);
   await close();
+});
+
+/** The span of a request without a route. */
+function spanOf(method: string, status: number): ReadableSpan | undefined {
+  const spans: ReadableSpan[] = [];
+  const onEnd = (span: ReadableSpan): void => void spans.push(span);
+  const spanProcessors = [{ onStart() {}, onEnd, async forceFlush() {}, async shutdown() {} }];
+  const tracer = spanTracer(new TracerProvider({ spanProcessors }).getTracer('items'));
+  tracer
+    .begin({ method, route: undefined, scheme: 'http', httpVersion: '1.1', requestId: '1', headers: {} })
+    .end(status, {});
+  return spans[0];
+}
+
+test('only a status from 500 on makes a span an error', () => {
+  expect([499, 500].map((status) => spanOf('GET', status)?.status.code)).toEqual([
+    SpanStatusCode.UNSET,
+    SpanStatusCode.ERROR,
+  ]);
+});
+
+test('a rare method creates no name of its own', () => {
+  const span = spanOf('PROPFIND', 404);
+  expect([span?.name, span?.attributes['http.request.method']]).toEqual(['HTTP', '_OTHER']);
 });

@@ -1,7 +1,7 @@
 // When API keys are required. A missing or broken file must never turn authentication off.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../../src/access/key-file.ts';
 import { isPushKey, PUSH_CALLER } from '../../../src/access/keyring.ts';
 import type { OpenStore } from '../../../src/items/ports.ts';
@@ -88,6 +88,17 @@ test('a revoked key is no longer valid for running requests, and that of the pus
   expect([callers[1], areValid()]).toEqual([PUSH_CALLER, [true, true]]);
   writeFileSync(path, JSON.stringify(EMPTY_KEY_FILE));
   await expect.poll(areValid).toEqual([false, true]);
+});
+
+test('a key that has expired is valid neither for new requests nor for running ones', () => {
+  const expiresAt = new Date('2100-01-01');
+  const expiring = createKey(EMPTY_KEY_FILE, { client: 'shop', scopes: ['items:read'], expiresAt }, new Date());
+  writeFileSync(path, JSON.stringify(expiring.file));
+  const { check } = open();
+  const caller = check.callerOf(`Bearer ${expiring.key}`);
+  expect(check.isStillValid(caller)).toBe(true);
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(expiresAt.getTime() + 1);
+  expect([check.callerOf(`Bearer ${expiring.key}`), check.isStillValid(caller)]).toEqual([null, false]);
 });
 
 test.each([

@@ -20,13 +20,14 @@ function open(subscriptions: object, deliveries: MemoryDeliveries) {
   const lines: string[] = [];
   const logger = createLogger('info', { write: (line: string) => void lines.push(line) });
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
-  const opened = openSubscriptions({ SUBSCRIPTIONS_FILE } as Config, deliveries, { metrics, logger });
+  const changed = vi.fn<() => void>();
+  const opened = openSubscriptions({ SUBSCRIPTIONS_FILE } as Config, deliveries, { metrics, logger, changed });
   atEnd(() => opened.stop());
   async function gauges(): Promise<Record<string, number>> {
     const series = readSeries(await metrics.registry.metrics());
     return Object.fromEntries([...series].filter(([name]) => name.includes('subscription="')));
   }
-  return { opened, lines, write, gauges };
+  return { opened, lines, write, gauges, changed };
 }
 
 test('a subscription whose space was changed is left out, and the log says why', async () => {
@@ -35,6 +36,39 @@ test('a subscription whose space was changed is left out, and the log says why',
   const { opened, lines } = open({ moved: { space: 'acme' }, other: {} }, deliveries);
   await expect.poll(() => [...opened.entries().keys()]).toEqual(['other']);
   expect(lines.join('')).toMatch(/"subscription":"moved".*belong to another space/);
+});
+
+test('a subscription that was left out is logged once, and used as soon as its name is free', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  const create = vi.spyOn(deliveries, 'create').mockResolvedValue(false);
+  const { opened, lines } = open({ moved: { space: 'acme' } }, deliveries);
+  await vi.advanceTimersByTimeAsync(25_000);
+  expect([opened.entries().size, lines.length]).toEqual([0, 1]);
+  create.mockRestore();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect([...opened.entries().keys()]).toEqual(['moved']);
+});
+
+test('a subscription that is added to the file is created as soon as the file is read', async () => {
+  const deliveries = new MemoryDeliveries();
+  const create = vi.spyOn(deliveries, 'create');
+  const { write, changed } = open({}, deliveries);
+  const created = new Promise((resolve) => changed.mockImplementation(() => resolve(create.mock.calls.length)));
+  write({ added: {} });
+  expect(await created).toBe(1);
+});
+
+test('the last counts stay while the store is away', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  deliveries.save('1');
+  const { opened, gauges } = open({ work: { from: 'beginning' } }, deliveries);
+  await vi.advanceTimersByTimeAsync(1);
+  deliveries.isDown = true;
+  await vi.advanceTimersByTimeAsync(25_000);
+  expect(opened.counts()).toMatchObject([{ unread: 1 }]);
+  expect(await gauges()).toMatchObject({ 'subscription_items{subscription="work",state="unread"}': 1 });
 });
 
 test('an order key is refused by a store that cannot keep the order', () => {

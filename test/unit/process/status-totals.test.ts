@@ -1,7 +1,7 @@
 // The totals of the status page come from the metrics.
 import { expect, test } from 'vitest';
 import { createMetrics } from '../../../src/observability/metrics.ts';
-import { saveTotals, sourceTotals } from '../../../src/process/status-totals.ts';
+import { fileProblems, saveTotals, sourceTotals } from '../../../src/process/status-totals.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
 const newMetrics = () => createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
@@ -25,4 +25,10 @@ test('each source has its own totals, and its times in milliseconds', async () =
     { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 },
     { name: 'chat', saved: 2, duplicate: 0, invalid: 0, failed: 0, lastAt: 7_000, expectEveryMs: 60_000 },
   ]);
+});
+
+test('only the files that are invalid are named', async () => {
+  const metrics = newMetrics();
+  metrics.fileInvalid.set({ file: 'SOURCES_FILE' }, 1);
+  expect(await fileProblems(metrics)).toEqual([expect.stringContaining('SOURCES_FILE is invalid')]);
 });

@@ -98,6 +98,13 @@ test('a record that nobody can replace delays saves only once', () => {
   expect(counts).toEqual([1, 0, 0]);
 });
 
+test('a changed record does not prolong the wait for a replica that is missing', () => {
+  const replicas = after(['a']);
+  replicas.update(seeing([]), null, 0);
+  replicas.update(seeing([]), after(['a']).record, GRACE_MS);
+  expect(replicas.count).toBe(0);
+});
+
 test('fewer replicas are usual after an hour, and a replaced one at once', () => {
   const replicas = after(['a', 'b']);
   const usual = (listed: string[], nowMs: number): number => {

@@ -48,7 +48,13 @@ class FakeSentinel extends EventEmitter {
     if (what === 'DEBUG') return this.infoPeriods.push(rest.join(' '));
     if (what === 'GET-MASTER-ADDR-BY-NAME') return this.master.split(':');
     if (what === 'MASTER')
-      return Object.entries({ ...partsOf(A), flags: this.flags, quorum: '2', 'config-epoch': this.epoch }).flat();
+      return Object.entries({
+        ...partsOf(A),
+        flags: this.flags,
+        quorum: '2',
+        'config-epoch': this.epoch,
+        'last-ok-ping-reply': '250',
+      }).flat();
     return [Object.entries({ ...partsOf(B), flags: 'slave', ...this.replica }).flat()];
   }
 
@@ -222,6 +228,7 @@ test('priority, age, failover and TILT of the nodes are passed on', async () => 
   expect(second!.nodes.get(B)).toEqual({ isDown: false, priority: 7, infoAgeMs: 4_500 });
   expect([second!.isFailingOver, third!.isFailingOver]).toEqual([false, true]);
   expect([first!.isInTilt, second!.isInTilt]).toEqual([false, true]);
+  expect(first!.masterSilentMs).toBe(250);
   expect(third!.nodes.get(A)).toEqual({ isDown: true, priority: null, infoAgeMs: null });
 });
 

@@ -182,3 +182,8 @@ test('a slot that its owner has given up belongs to no shard, although the other
   const { ownerOf } = new ShardRoster().update([report('a', without), ...all(WHOLE, 'dg')]);
   expect([0, 1, 5].map(ownerOf)).toEqual([null, 'a', 'd']);
 });
+
+test('a shard is in a failover while its master is down', () => {
+  const { shards } = new ShardRoster().update(all(WHOLE.replace('a=', 'a!='), 'dg'));
+  expect(['a', 'd'].map((name) => shards.get(name)?.get('g')?.isFailingOver)).toEqual([true, false]);
+});

@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { StoreAccess } from '../../../../src/redis/connection/connection-options.ts';
 import type { VoterAnswer } from '../../../../src/redis/masters/set-view.ts';
+import { VIEW_OF_INSTANCES } from '../../../../src/redis/masters/times.ts';
 import { isDownForMost, WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
 
 const [A, B, C] = ['10.0.0.1:6379', '10.0.0.2:6379', '10.0.0.3:6379'];
@@ -83,4 +84,51 @@ test('the report names the last failover, and how long there was no master', asy
   await poll(thrice(naming(A, A)), null);
   for (let n = 0; n < 2; n++) await poll(thrice(naming(B, A)), B);
   expect(shard.report('Sentinels').failover).toMatchObject({ from: A, to: B, withoutMasterMs: 600 });
+});
+
+test('the report names the voters that answer, a running failover, and the required nodes', async () => {
+  const answers = [{ ...naming(A, C), isFailingOver: true }, naming(A, C), null];
+  for (let n = 0; n < 2; n++) await poll(answers, A, { [B]: 120 });
+  expect(shard.report('Sentinels')).toMatchObject({
+    isFailingOver: true,
+    voters: { answering: 2, all: 3 },
+    nodes: [{ isRequired: false }, { isRequired: true, lagBytes: 0 }, { isRequired: false }],
+  });
+});
+
+test('the last report of a silent voter counts for ten seconds', async () => {
+  await poll(thrice(naming(A)), A);
+  nowMs += 9_500;
+  const counted = async () => (await poll([naming(A), naming(A), null], A)).answers.length;
+  expect([await counted(), await counted()]).toEqual([3, 2]);
+});
+
+test('the setup is judged by the last poll with a master, until there was none for five seconds', async () => {
+  await poll(thrice(naming(A)), A);
+  nowMs += 4_500;
+  await poll(thrice(naming(A)), null);
+  expect(shard.steadyPoll?.confirmed?.master).toBe(A);
+  await poll(thrice(naming(A)), null);
+  expect(shard.steadyPoll?.confirmed).toBeNull();
+});
+
+test('a node that a majority has forgotten is not required again when the majority is lost', async () => {
+  await poll(thrice(naming(A)), A);
+  const without = { ...naming(A), nodes: new Map([...naming(A).nodes].filter(([node]) => node !== C)) };
+  await poll(thrice(without), A);
+  await poll([without, null, null], A);
+  expect(shard.fresh()?.required).toEqual(new Set([B]));
+});
+
+test('an instance requires a replica that is down until the keeper has had time to bar it', async () => {
+  shard = new WatchedShard(
+    'all',
+    () => ({}) as StoreAccess,
+    VIEW_OF_INSTANCES,
+    () => nowMs,
+  );
+  for (let n = 0; n < 5; n++) await poll(thrice(naming(A, C)), A);
+  expect(shard.fresh()?.required).toEqual(new Set([B, C]));
+  await poll(thrice(naming(A, C)), A);
+  expect(shard.fresh()?.required).toEqual(new Set([B]));
 });

@@ -1,10 +1,13 @@
 // The tails and reads of a feed are valid for their connection only, because the next one may lead to another master.
 import { setImmediate } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
 import { FeedTails } from '../../../../src/redis/read/feed-tails.ts';
+import { RedisItemFeed } from '../../../../src/redis/read/item-feed.ts';
 import { waitFor } from '../../../../stack/wait.ts';
+import { atEnd } from '../../../support/ending.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { onlyShard } from '../../../support/open-store.ts';
 
 const newSocket = () => ({ writableCorked: 0, cork() {}, uncork() {} });
@@ -15,13 +18,15 @@ class StubRedis {
   hold: Promise<void> | null = null;
   confirmations = 0;
   reads = 0;
+  saved = '1';
+  tail = '5-0';
 
   reconnect(): void {
     this.stream = newSocket();
   }
 
   pipeline() {
-    return { hget() {}, exec: async () => [[null, '1']] };
+    return { hget() {}, exec: async () => [[null, this.saved]] };
   }
 
   callBuffer() {
@@ -32,7 +37,7 @@ class StubRedis {
 
   evalsha() {
     this.confirmations++;
-    return this.#answer([['1', '5-0']]);
+    return this.#answer([[this.saved, this.tail]]);
   }
 
   async hget(): Promise<null> {
@@ -132,4 +137,54 @@ test('a shard has one poll at a time, which wakes the readers and counts from it
   await setImmediate();
   expect([redis.confirmations, isAwake, tails.areCheckedSince(performance.now())]).toEqual([1, true, false]);
   await waiting;
+});
+
+test('a read after new items does not share the reply of one that ends before them', async () => {
+  await poll();
+  const release = holdReplies();
+  const earlier = tails.read(0, null);
+  await isAsked('reads', 1);
+  [redis.hold, redis.saved, redis.tail] = [null, '2', '6-0'];
+  await poll();
+  const later = tails.read(0, null);
+  release();
+  expect([(await earlier)?.tail.ms, (await later)?.tail.ms]).toEqual([5, 6]);
+});
+
+test('the newest items are those of a poll that begins later', async () => {
+  await poll();
+  [redis.saved, redis.tail] = ['2', '6-0'];
+  const fresh = tails.fresh(600_000);
+  tails.use();
+  atEnd(() => tails.close());
+  expect(await fresh).toEqual([{ ...TAIL, ms: 6 }]);
+});
+
+test('polls go on until the last reader has closed, however often another one closes', async () => {
+  useFakeTime();
+  const feed = new RedisItemFeed(tails, 0);
+  atEnd(() => feed.close());
+  const [first, last] = [await feed.open('beginning'), await feed.open('beginning')];
+  const isPolled = async (): Promise<boolean> => {
+    await vi.advanceTimersByTimeAsync(1);
+    const sinceMs = performance.now();
+    await vi.advanceTimersByTimeAsync(100);
+    return tails.areCheckedSince(sinceMs);
+  };
+  for (let n = 0; n < 2; n++) first.close();
+  expect(await isPolled()).toBe(true);
+  last.close();
+  expect(await isPolled()).toBe(false);
+});
+
+test('a partition that has moved does not keep the items of the others from the feed', async () => {
+  const moved = new Error('MOVED 1 other:6379');
+  Object.assign(redis, {
+    pipeline: () => ({ hget() {}, exec: async () => [[moved], [null, '1']] }),
+    evalsha: async () => [[], ['1', '5-0']],
+  });
+  shards = onlyShard(redis as unknown as Redis, { prefix: '', partitions: 2, buckets: 1 });
+  tails = new FeedTails(shards);
+  await poll();
+  expect(tails.all).toEqual([null, { ...TAIL, partition: 1 }]);
 });

@@ -16,6 +16,8 @@ describe('a node', () => {
     [{ redis_mode: 'cluster' }, 'mode forbids', /name its nodes in REDIS_CLUSTER/],
     [{ redis_mode: '', server_mode: 'cluster' }, 'mode forbids', /name its nodes in REDIS_CLUSTER/],
     [{ aof_enabled: '0' }, 'persistence warns', /appendonly yes/],
+    [{ aof_last_write_status: 'err' }, 'persistence warns', /check its disk/],
+    [{ aof_last_bgrewrite_status: 'err' }, 'persistence warns', /check its disk/],
     [{ redis_version: '6.2.14' }, 'version warns', /7\.0 or later/],
     [{ used_memory: '950000000' }, 'memory warns', /raise maxmemory \(954 MiB\)/],
   ])('with %j', (fields, expected, text) => {
@@ -39,6 +41,24 @@ describe('a node', () => {
     expect(brief(nodeProblems('a', node, true))).toEqual(expected);
   });
 
+  test.each<Record<string, string>>([
+    { aof_enabled: '0', master_sync_in_progress: '1' },
+    { aof_enabled: '0', loading: '1' },
+    { maxmemory: '0' },
+    { redis_version: '7.0.15' },
+    { valkey_version: '9.0.0' },
+  ])('with %j has no problem', (fields) => {
+    expect(nodeProblems('a', info(fields), false)).toEqual([]);
+  });
+
+  test.each([
+    ['7.0.15', ['version forbids']],
+    ['7.2.0', []],
+    ['7.4.6', []],
+  ])('with Redis %s and DURABILITY=disk has the problems %j', (version, expected) => {
+    expect(brief(nodeProblems('a', info({ redis_version: version }), false, true))).toEqual(expected);
+  });
+
   test('whose clock differs', () => {
     expect(brief(nodeProblems('a', info({}, -11_000), false))).toEqual(['clock warns']);
     expect(nodeProblems('a', info({}, 9_000), false)).toEqual([]);
@@ -56,6 +76,7 @@ describe('a node', () => {
 
 test.each([
   ['NOAUTH Authentication required.', false, 'login', /requires a password: set REDIS_PASSWORD/],
+  ['NOPERM this user has no permissions', false, 'login', /lacks permissions of this version/],
   ['getaddrinfo ENOTFOUND redis', false, 'unreachable', /name is not known here/],
   ['read ECONNRESET', false, 'unreachable', /set REDIS_TLS_CA/],
   [
@@ -79,4 +100,8 @@ test.each([
   ['SOMETHING else', /rejects every write \(SOMETHING else\)/],
 ])('a first write fails with %s', (message, text) => {
   expect(rejectedWrite(new Error(message)).text).toMatch(text);
+});
+
+test('a write without permission is reported at once, and one that a full Redis rejects only if that lasts', () => {
+  expect(['NOPERM', 'OOM'].map((code) => rejectedWrite(new Error(code)).isCertain)).toEqual([true, false]);
 });

@@ -110,6 +110,34 @@ describe('a set', () => {
     expect(problems[0]!.text).toMatch(/s1 watches no set named items: correct REDIS_MASTER_NAME/);
   });
 
+  test('with half of its Sentinels gone prevents the start', () => {
+    expect(brief(find({ asked: { s3: gone, s4: gone }, sentinels: 4 }))).toEqual(Array(2).fill('unreachable prevents'));
+  });
+
+  test.each([
+    [2, []],
+    [3, ['acks prevents']],
+  ])('with two replicas and ACKS=%i has the problems %j', (acks, expected) => {
+    expect(brief(setProblems(pollOf(), new Map(), { ...options, acks }))).toEqual(expected);
+  });
+
+  test.each<[string, Given]>([
+    ['whose first replica the Sentinels have yet to discover', { known: [A], replicas: [B] }],
+    ['whose Sentinels have old reports of replicas that are away', { replicas: [], seen: { infoAgeMs: 8_000 } }],
+    ['whose barred replicas are away', { replicas: [], seen: { priority: 0 } }],
+  ])('%s has no problem', (_name, given) => {
+    expect(find(given)).toEqual([]);
+  });
+
+  test('with one barred replica and one that can be promoted has no problem', () => {
+    const poll = pollOf();
+    const answers = poll.answers.map((one) => ({
+      ...one,
+      nodes: new Map(one.nodes).set(C, { ...REPLICA, priority: 0 }),
+    }));
+    expect(setProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
+  });
+
   test('without a replica in sync', () => {
     const poll = pollOf({ seen: { isDown: true } });
     expect(brief(setProblems(poll, new Map([[B, gone]]), options))).toEqual(Array(2).fill('replicas warns'));
@@ -195,6 +223,16 @@ describe('a Redis Cluster', () => {
     expect(clusterProblems({ polls, unowned: [], infos: new Map(), hasTls: false })[0]!.text).toMatch(
       /^no keeper is running/,
     );
+  });
+
+  test('whose keeper has barred the replicas that are behind has no problem', () => {
+    expect(find({}, { polls: [{ ...pollOf({ seen: { priority: 0 } }), inSync: { sinceMs: () => null } }] })).toEqual(
+      [],
+    );
+  });
+
+  test('in which half of the masters answer prevents the start', () => {
+    expect(brief(find({ asked: { s3: gone }, sentinels: 4 }))).toEqual(['cluster prevents']);
   });
 
   test('with too few masters to replace one', () => {

@@ -1,0 +1,98 @@
+// The whole keeper with the shards of a cluster: readiness, metrics, and the spreading of masters.
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { expect, test, vi } from 'vitest';
+import { loadKeeperConfig, startKeeper } from '../../../src/keeper/keeper-runtime.ts';
+import { createLogger } from '../../../src/observability/logger.ts';
+import { answerForRedis } from '../../support/answering-redis.ts';
+import { atEnd } from '../../support/ending.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { readSeries } from '../../support/metrics-text.ts';
+
+const [A, B, C] = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];
+/** Each master and its replica. Two masters are on one host, and the last one only votes. */
+const SHARDS = [[`${A}:1`, `${B}:1`], [`${A}:2`, `${B}:2`], [`${C}:3`]];
+
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+function clusterNodes(self: string, shards: readonly string[][]): string {
+  const line = (node: string, rest: string): string => `${node} ${node}@1 ${node === self ? 'myself,' : ''}${rest}`;
+  return shards
+    .flatMap(([master = '', ...replicas], slot) => [
+      line(master, `master - 0 0 ${slot} connected ${slot}`),
+      ...replicas.map((node) => line(node, `slave ${master} 0 0 ${slot} connected`)),
+    ])
+    .join('\n');
+}
+
+/** No replica is in sync, so the keeper leaves them as they are: promotable, unless they are in `barred`. */
+async function start(env: Record<string, string> = {}) {
+  useFakeTime();
+  const cluster = { shards: SHARDS, barred: [`${B}:2`], isDown: false, changes: new Set<string>() };
+  const { openNodes } = answerForRedis((command, node) => {
+    const [master] = cluster.shards.find((nodes) => nodes.includes(node)) ?? [];
+    if (cluster.isDown || master === undefined) return new Error('Command timed out');
+    if (command === 'CLUSTER NODES') return clusterNodes(node, cluster.shards);
+    if (command === 'ROLE') return node === master ? ['master', 1, []] : ['slave', ...master.split(':')];
+    if (command.endsWith('no-failover')) return ['', node === master || cluster.barred.includes(node) ? 'yes' : 'no'];
+    if (/^(CONFIG GET|INFO)/.test(command)) return ['', '0'];
+    cluster.changes.add(`${node} ${command}`);
+    return 'OK';
+  });
+  const config = loadKeeperConfig({ REDIS_CLUSTER: `${A}:1`, PORT: '0', ...env }, () => '');
+  const keeper = await startKeeper(config, '1.0.0', createLogger('silent'));
+  atEnd(() => keeper.close());
+  await pass(1_000);
+  async function read(path: string): Promise<string> {
+    const [response] = (await once(get(keeper.url + path, { agent: false }), 'response')) as [IncomingMessage];
+    return text(response);
+  }
+  return { cluster, read, openNodes, series: async () => Object.fromEntries(readSeries(await read('/metrics'))) };
+}
+
+test('is ready once each master with replicas can be replaced, and until it has seen no master for long', async () => {
+  const { cluster, read } = await start();
+  expect(await read('/readyz')).toContain('"starting"');
+  cluster.barred = [];
+  await pass(1_000);
+  expect(await read('/readyz')).toContain('"ready"');
+  cluster.isDown = true;
+  await pass(16_000);
+  expect(await read('/readyz')).toContain('"store-unreachable"');
+});
+
+test('counts no poll without a master', async () => {
+  const { cluster, series } = await start();
+  cluster.isDown = true;
+  const before = (await series())['keeper_polls_total'];
+  await pass(1_000);
+  expect(before).toBeGreaterThan(0);
+  expect(await series()).toMatchObject({ keeper_polls_total: before });
+});
+
+test('counts the nodes of each shard, and forgets a shard that has left', async () => {
+  const { cluster, series, openNodes } = await start();
+  expect(await series()).toMatchObject({
+    [`keeper_nodes{shard="${A}:1",state="promotable"}`]: 1,
+    [`keeper_nodes{shard="${A}:2",state="promotable"}`]: 0,
+    [`keeper_nodes{shard="${A}:2",state="not_promotable"}`]: 1,
+    [`keeper_nodes{shard="${C}:3",state="master"}`]: 1,
+  });
+  cluster.shards = SHARDS.slice(0, 2);
+  await pass(1_000);
+  expect(Object.keys(await series()).filter((name) => name.includes(C))).toEqual([]);
+  expect(openNodes()).not.toContain(`${C}:3`);
+});
+
+test('lets a replica take over if most masters stay on one host', async () => {
+  const { cluster } = await start();
+  expect([...cluster.changes]).toEqual([]);
+  await pass(31_000);
+  expect([...cluster.changes]).toEqual([`${B}:1 CLUSTER FAILOVER`]);
+});
+
+test('makes every node write at once with DURABILITY=disk', async () => {
+  const { cluster } = await start({ DURABILITY: 'disk' });
+  expect(cluster.changes).toEqual(new Set(SHARDS.flat().map((node) => `${node} CONFIG SET appendfsync always`)));
+});

@@ -1,0 +1,55 @@
+// What the store and the archive get from the settings.
+import { expect, test } from 'vitest';
+import { openArchiveFiles } from '../../../src/process/open-archive-files.ts';
+import { storeSettings } from '../../../src/process/runtime.ts';
+import { load, SENTINELS } from '../../support/load-config.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+test('each setting of the store reaches it', () => {
+  const config = load({
+    REDIS_SENTINELS: 'sentinel:1',
+    REDIS_MASTER_NAME: 'other',
+    REDIS_USERNAME: 'service',
+    REDIS_PASSWORD: 'one',
+    SENTINEL_USERNAME: 'watcher',
+    SENTINEL_PASSWORD: 'two',
+    REDIS_KEY_PREFIX: 'acme:',
+    PARTITIONS: '3',
+    INDEX_BUCKETS: '5',
+    ACKS: '2',
+    ACK_TIMEOUT_MS: '700',
+    REPLICA_GRACE_MS: '900',
+    DURABILITY: 'disk',
+    SAVE_DEADLINE_MS: '20000',
+    CONTENT_RETENTION: '1d',
+  });
+  expect(storeSettings(config)).toEqual({
+    access: {
+      target: { kind: 'sentinel', sentinels: [{ host: 'sentinel', port: 1 }], masterName: 'other' },
+      username: 'service',
+      password: 'one',
+      sentinelUsername: 'watcher',
+      sentinelPassword: 'two',
+    },
+    keyspace: { prefix: 'acme:', partitions: 3, buckets: 5 },
+    acks: 2,
+    ackTimeoutMs: 700,
+    replicaGraceMs: 900,
+    isOnDisk: true,
+    deadlineMs: 20_000,
+    contentRetentionMs: 86_400_000,
+  });
+});
+
+test('with Sentinels and a cluster, the items move from the set to the cluster', () => {
+  expect(storeSettings(load({ ...SENTINELS, REDIS_CLUSTER: 'node:2' })).access.target).toMatchObject({
+    kind: 'migrating',
+    from: { kind: 'sentinel' },
+    to: { kind: 'cluster', nodes: [{ host: 'node', port: 2 }] },
+  });
+});
+
+test.each(['ARCHIVE_ACCESS_KEY_ID', 'ARCHIVE_SECRET_ACCESS_KEY'])('%s alone is rejected', async (name) => {
+  const config = load({ ...SENTINELS, ARCHIVE_URL: temporaryFolder('archive'), [name]: 'half' });
+  await expect(openArchiveFiles(config.ARCHIVE_URL!, config)).rejects.toThrow('set both or neither');
+});

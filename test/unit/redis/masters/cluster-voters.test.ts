@@ -1,0 +1,37 @@
+// Which nodes of a Redis Cluster are asked.
+import { expect, test } from 'vitest';
+import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
+import { addressOf } from '../../../../src/redis/connection/connection-options.ts';
+import { ClusterVoters } from '../../../../src/redis/masters/cluster-voters.ts';
+import { answerForRedis } from '../../../support/answering-redis.ts';
+import { atEnd } from '../../../support/ending.ts';
+
+const [A, B, C] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1'];
+
+test('one node leads to all, and only a majority can drop one', async () => {
+  let [members, answering] = [
+    [A, B, C],
+    [A, B, C],
+  ];
+  const { openNodes } = answerForRedis((command, self) => {
+    if (!answering.includes(self)) return new Error('Command timed out');
+    if (command === 'ROLE') return ['master', 1, []];
+    const flagsOf = (node: string): string => (node === self ? 'myself,master' : 'master');
+    return members.map((node, slot) => `${node} ${node}@1 ${flagsOf(node)} - 0 0 1 connected ${slot}`).join('\n');
+  });
+  const target = { kind: 'cluster', nodes: [addressOf(A)] } as const;
+  const voters = new ClusterVoters(target, { target }, UNOBSERVED, () => {});
+  atEnd(() => voters.close());
+  await voters.ask();
+  expect(openNodes()).toEqual([A, B, C]);
+
+  [members, answering] = [[A], [A]];
+  await voters.ask();
+  [members, answering] = [
+    [B, C],
+    [B, C],
+  ];
+  const { roleOf } = await voters.ask();
+  expect([A, B, C].map((node) => roleOf(node, new Set())?.peer)).toEqual([undefined, B, C]);
+  await expect.poll(openNodes).toEqual([B, C]);
+});

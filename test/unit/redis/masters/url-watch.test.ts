@@ -1,0 +1,176 @@
+// The watch of the master behind REDIS_URL: what it sees, what it shares, and when connections start again.
+import { EventEmitter } from 'node:events';
+import type { Redis } from 'ioredis';
+import { describe, expect, test, vi } from 'vitest';
+import { sightingIn } from '../../../../src/redis/masters/replication-info.ts';
+import { UrlWatch } from '../../../../src/redis/masters/url-watch.ts';
+import { answerForRedis, infoText, replyError } from '../../../support/answering-redis.ts';
+import { atEnd } from '../../../support/ending.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+
+const replica = (port: number): string => `ip=192.0.2.2,port=${port},state=online`;
+const MASTER = { run_id: 'one', master_replid: 'first', role: 'master', connected_slaves: '1', slave0: replica(1) };
+const fieldsOf = (fields: Record<string, string>) => new Map(Object.entries(fields));
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+type Server = { info: Record<string, string>; waited: number | Error; record: string | null; isFull: boolean };
+
+async function start(given: Partial<Server> = {}, mayWrite = () => true) {
+  useFakeTime();
+  const server: Server = { info: MASTER, waited: 1, record: null, isFull: false, ...given };
+  const changes: string[] = [];
+  const { open } = answerForRedis((command) => {
+    const [name, , , ...value] = command.split(' ');
+    if (name === 'INFO') return infoText(fieldsOf(server.info));
+    if (name === 'WAIT') return server.waited;
+    if (name === 'HGET') return server.record;
+    if (name !== 'HSET') return 'PONG';
+    if (server.isFull) return replyError('OOM command not allowed');
+    server.record = value.join(' ');
+    return 1;
+  });
+  const watch = new UrlWatch({
+    access: { target: { kind: 'standalone', url: 'redis://redis.invalid' } },
+    graceMs: 30_000,
+    recordKey: 'counts',
+    mayWrite,
+    onMasterChange: (nodeId) => changes.push(nodeId),
+  });
+  atEnd(() => watch.close());
+  await pass(1);
+  /** Another connection of the instance. */
+  async function connect(info = server.info) {
+    const client = Object.assign(new EventEmitter(), {
+      status: 'ready',
+      info: async () => infoText(fieldsOf(info)),
+      disconnect: vi.fn<() => void>(),
+    });
+    watch.connections.add(client as unknown as Redis).emit('ready');
+    await pass(1);
+    return client;
+  }
+  return { server, watch, changes, connect, connection: () => [...open][0] };
+}
+
+test('another master is reported once, and a replica behind the address is none', async () => {
+  const { server, watch, changes } = await start();
+  server.info = { run_id: 'two', role: 'slave' };
+  await pass(2_000);
+  expect([watch.view?.nodeId, changes]).toEqual(['one', []]);
+  server.info = { ...MASTER, run_id: 'two' };
+  await pass(3_000);
+  expect([watch.view?.nodeId, changes]).toEqual(['two', ['two']]);
+});
+
+test.each([
+  [MASTER, true],
+  [{ run_id: 'one' }, false],
+])('the view of %j shows replication: %s', async (info, showsReplication) => {
+  expect((await start({ info })).watch.view).toMatchObject({ showsReplication });
+});
+
+test.each([new Error('Command timed out'), replyError('LOADING Redis is loading the dataset in memory')])(
+  'WAIT does not count as refused after %s',
+  async (error) => {
+    const { server, watch } = await start();
+    server.waited = error;
+    await pass(2_000);
+    expect(watch.view).toMatchObject({ confirming: 1, waitRefusal: null });
+  },
+);
+
+describe('the INFO after a commit', () => {
+  test('makes a new replica count at once', async () => {
+    const { watch } = await start();
+    expect([watch.accepts(fieldsOf({ ...MASTER, slave1: replica(2) })), watch.awaited]).toEqual([true, 2]);
+  });
+
+  test.each([{ role: 'slave' }, { master_replid: 'second' }])(
+    'is not accepted with %j, and the watch looks again on a new connection',
+    async (change) => {
+      const { watch, connection } = await start();
+      const before = connection();
+      expect([watch.accepts(fieldsOf({ ...MASTER, slave1: replica(2), ...change })), watch.awaited]).toEqual([
+        false,
+        1,
+      ]);
+      await pass(1);
+      expect(connection() === before).toBe(false);
+    },
+  );
+});
+
+test('the watch connects anew every five seconds, and at each look while a replica is missing', async () => {
+  const { server, connection } = await start();
+  const isNewAfter = async (ms: number): Promise<boolean> => {
+    const before = connection();
+    await pass(ms);
+    return connection() !== before;
+  };
+  expect([await isNewAfter(4_000), await isNewAfter(1_000)]).toEqual([false, true]);
+  server.waited = 0;
+  await pass(1_000);
+  expect(await isNewAfter(1_000)).toBe(true);
+});
+
+describe('the record of the replicas', () => {
+  const RECORD = 'one #1 192.0.2.2:1';
+
+  test('is not written before the layout of the data', async () => {
+    let hasLayout = false;
+    const { server } = await start({}, () => hasLayout);
+    expect(server.record).toBeNull();
+    hasLayout = true;
+    await pass(1_000);
+    expect(server.record).toBe(RECORD);
+  });
+
+  test('is not written for a master that never had one', async () => {
+    expect((await start({ info: { run_id: 'one' }, waited: 0 })).server.record).toBeNull();
+  });
+
+  test('is replaced once Redis has room again, and then left to other instances', async () => {
+    const { server } = await start({ record: 'one', isFull: true });
+    server.isFull = false;
+    await pass(1_000);
+    expect(server.record).toBe(RECORD);
+    server.record = 'one #1';
+    await pass(3_000);
+    expect(server.record).toBe('one #1');
+  });
+});
+
+describe('the other connections', () => {
+  test('start again only if they lead to another node', async () => {
+    const { connect } = await start();
+    const clients = [await connect(), await connect({ run_id: 'former' })];
+    await pass(3_000);
+    expect(clients.map(({ disconnect }) => disconnect.mock.calls.length)).toEqual([0, 1]);
+  });
+
+  test.each([
+    ['stay if one closes', MASTER, 0],
+    ['all start again if one closes and the master hides its id', {}, 1],
+  ])('%s', async (_name, info, times) => {
+    const { connect, connection } = await start({ info });
+    const [closing, other, before] = [await connect(), await connect(), connection()];
+    closing.emit('close');
+    await pass(1);
+    expect(other.disconnect).toHaveBeenCalledTimes(times);
+    expect(connection() === before).toBe(false);
+  });
+});
+
+const SERVED = { sync_full: '1', sync_partial_ok: '0', repl_backlog_active: '1' };
+
+test.each<[Record<string, string>, object]>([
+  [{ run_id: 'node', master_replid: 'history' }, { id: 'node' }],
+  [{ master_replid: 'history' }, { id: 'history' }],
+  [{ master_replid2: '0'.repeat(40) }, { wasPromoted: false }],
+  [{ master_replid2: `${'0'.repeat(39)}a` }, { wasPromoted: true }],
+  [{ ...SERVED, sync_full: '0', sync_partial_ok: '1' }, { hadReplica: true }],
+  [{ ...SERVED, sync_full: '0' }, { hadReplica: false }],
+  [{ ...SERVED, repl_backlog_active: '0' }, { hadReplica: false }],
+])('INFO with %j means %j', (fields, sighting) => {
+  expect(sightingIn(fieldsOf(fields), 0)).toMatchObject(sighting);
+});

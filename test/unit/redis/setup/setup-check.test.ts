@@ -1,0 +1,145 @@
+// The setup check over time: when it forbids saves, asks again, reports a problem, and forgets it.
+import { describe, expect, test, vi } from 'vitest';
+import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
+import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
+import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
+import { answerForRedis, infoText, replyError } from '../../../support/answering-redis.ts';
+import { atEnd } from '../../../support/ending.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+import { brief, info } from '../../../support/setup-info.ts';
+
+const VIEW: UrlView = {
+  nodeId: 'one',
+  replicationId: 'first',
+  showsReplication: true,
+  listed: 1,
+  confirming: 1,
+  awaited: 1,
+  usual: 1,
+  waitRefusal: null,
+};
+const EVICTING = { maxmemory_policy: 'allkeys-lru' };
+const AWAY = new Error('connect ECONNREFUSED');
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+/** `errors` are by command. */
+type Server = { fields: Record<string, string>; errors: Record<string, Error>; view: UrlView | null };
+type Settings = { target?: StoreTarget; isOnDisk?: boolean };
+
+async function start(given: Partial<Server> = {}, settings: Settings = {}) {
+  useFakeTime();
+  const server: Server = { fields: {}, errors: {}, view: VIEW, ...given };
+  const asked: string[] = [];
+  answerForRedis((command) => {
+    const [name = ''] = command.split(' ');
+    asked.push(name);
+    return server.errors[name] ?? (name === 'INFO' ? infoText(info(server.fields).fields) : 'OK');
+  });
+  const { target = { kind: 'standalone', url: 'redis://redis.invalid' }, isOnDisk = false } = settings;
+  const keyspace = { prefix: '', partitions: 2, buckets: 1 };
+  const check = new SetupCheck(
+    { access: { target }, keyspace, replicaGraceMs: 30_000, acks: 'all', isOnDisk },
+    { polls: () => [], unowned: () => [], urlView: () => server.view },
+  );
+  atEnd(() => check.close());
+  await pass(1);
+  return { server, check, asked };
+}
+
+describe('saves', () => {
+  test('wait for the layout of the data, and go on if a later attempt to write it fails', async () => {
+    const { check } = await start();
+    const allowed = [replyError('OOM'), null, replyError('OOM')].map((error) => {
+      check.hasLayout(error);
+      return check.allowsSaves;
+    });
+    expect(allowed).toEqual([false, true, true]);
+    await pass(1_000);
+    expect(brief(check.obstacles!)).toEqual(['write prevents']);
+    check.hasLayout(null);
+    await pass(1_000);
+    expect(check.obstacles).toEqual([]);
+  });
+
+  test('wait until a node has answered, but are not forbidden by that', async () => {
+    const { server, check } = await start({ errors: { INFO: AWAY } });
+    check.hasLayout(null);
+    expect([check.allowsSaves, check.savesForbiddenBy]).toEqual([false, null]);
+    server.errors = {};
+    await pass(1_500);
+    expect(check.allowsSaves).toBe(true);
+  });
+
+  test('are forbidden by a serious problem only until the check has passed once', async () => {
+    const { server, check } = await start({ fields: { role: 'slave' } });
+    expect(check.savesForbiddenBy?.kind).toBe('replica');
+    server.fields = {};
+    await pass(1_500);
+    server.fields = { role: 'slave' };
+    await pass(31_000);
+    expect([brief(check.obstacles!), check.savesForbiddenBy]).toEqual([['replica prevents'], null]);
+  });
+
+  test('end when Redis begins to evict items, and do not begin again while it is silent', async () => {
+    const { server, check } = await start();
+    check.hasLayout(null);
+    server.fields = EVICTING;
+    await pass(31_000);
+    expect(check.allowsSaves).toBe(false);
+    server.errors = { INFO: AWAY };
+    await pass(5_000);
+    expect(check.savesForbiddenBy?.kind).toBe('eviction');
+  });
+});
+
+test('a new master is checked and tried at once, and the same one is tried only once', async () => {
+  const { server, check, asked } = await start();
+  await pass(31_000);
+  expect(asked.filter((name) => name === 'EVALSHA')).toHaveLength(1);
+  Object.assign(server, { fields: EVICTING, errors: { EVAL: replyError('NOPERM') }, view: { ...VIEW, nodeId: 'two' } });
+  await pass(1_000);
+  expect(brief(check.obstacles!)).toEqual(['refused prevents', 'eviction forbids']);
+});
+
+test('the check does not pass before the replicas behind REDIS_URL are known', async () => {
+  const { server, check } = await start({ view: null });
+  expect(check.obstacles).toBeNull();
+  server.view = VIEW;
+  await pass(1_000);
+  expect(check.obstacles).toEqual([]);
+});
+
+test.each([
+  ['WAITAOF', replyError('ERR unknown command'), true, ['refused prevents']],
+  ['WAITAOF', replyError('ERR unknown command'), false, []],
+  ['EVAL', replyError('NOAUTH Authentication required.'), false, []],
+  ['EVAL', AWAY, false, []],
+])('a trial whose %s fails with %s, on disk %s, finds %j', async (command, error, isOnDisk, expected) => {
+  const { check } = await start({ errors: { [command]: error } }, { isOnDisk });
+  expect(brief(check.obstacles!)).toEqual(expected);
+});
+
+test('the nodes of a cluster must be new enough for DURABILITY=disk, too', async () => {
+  const target = { kind: 'cluster', nodes: [{ host: 'redis.invalid', port: 1 }] } as const;
+  const fields = { redis_mode: 'cluster', redis_version: '7.0.15' };
+  expect((await start({ fields }, { target, isOnDisk: true })).check.savesForbiddenBy?.kind).toBe('version');
+});
+
+describe('a problem', () => {
+  test('that can be temporary is reported after ten seconds, and for a while after it was last seen', async () => {
+    const { server, check } = await start({ view: { ...VIEW, confirming: 0 } });
+    const after = (ms: number) => pass(ms).then(() => brief(check.problems));
+    expect([await after(9_000), await after(1_000)]).toEqual([[], ['replicas warns']]);
+    server.view = VIEW;
+    expect([await after(10_000), await after(3_000)]).toEqual([['replicas warns'], []]);
+  });
+
+  test('with a refused command is reported for two minutes', async () => {
+    const { check } = await start();
+    check.noteRefusal(replyError('NOPERM'));
+    await pass(119_000);
+    expect(brief(check.problems)).toEqual(['refused warns']);
+    await pass(2_000);
+    expect(check.problems).toEqual([]);
+  });
+});
