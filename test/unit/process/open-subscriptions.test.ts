@@ -65,7 +65,7 @@ test('the last counts stay while the store is away', async () => {
   deliveries.save('1');
   const { opened, gauges } = open({ work: { from: 'beginning' } }, deliveries);
   await vi.advanceTimersByTimeAsync(1);
-  deliveries.isDown = true;
+  vi.spyOn(deliveries, 'state').mockRejectedValue(new Error('Command timed out'));
   await vi.advanceTimersByTimeAsync(25_000);
   expect(opened.counts()).toMatchObject([{ unread: 1 }]);
   expect(await gauges()).toMatchObject({ 'subscription_items{subscription="work",state="unread"}': 1 });
