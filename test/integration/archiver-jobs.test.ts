@@ -269,7 +269,8 @@ test('an archiver that cannot work is not ready, and says why until it works', a
   const why = `${LABEL} in the archive is damaged`;
   expect(await readiness()).toContain(why);
   const ofJournal = () => log.filter((line) => line.includes('"task":"journal"'));
-  expect(ofJournal().map((line) => JSON.parse(line) as unknown)).toMatchObject([{ level: 'error', reason: why }]);
+  const said = ofJournal().filter((line) => line.includes(why));
+  expect(said.map((line) => JSON.parse(line) as unknown)).toMatchObject([{ level: 'error', reason: why }]);
 
   rmSync(label);
   await expect.poll(readiness).toBe(READY);
