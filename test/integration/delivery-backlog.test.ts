@@ -60,6 +60,14 @@ test('a page of parked items ends after 8 MiB, and the next one continues there'
   expect([...first.items, ...second.items].map(({ item }) => item?.id)).toEqual(ids);
 });
 
+test('a full page of parked items of one partition leads to the next one', async () => {
+  const { name, deliveries, ids, taken, settle } = await backlog(numbered(3));
+  await settle(taken, PARK);
+  const { next } = await deliveries.parked(name, null, 2);
+  expect(next).toEqual(positionAt(ids[1]));
+  expect(await deliveries.parked(name, next, 2)).toMatchObject({ items: [{ item: { id: ids[2] } }], next: null });
+});
+
 test('all failing items are listed and made due', async () => {
   const { name, deliveries, taken, takeAll, settle } = await backlog(numbered(1_500));
   await settle(taken, LATER);

@@ -92,7 +92,7 @@ test('too many waiting reads are rejected as overloaded', async () => {
 
 test('a page ends at 8 MiB, and the next one continues after it', async () => {
   const target = await openTestStore();
-  for (let i = 0; i < 300; i += 50) await save(target, 50, (n) => String(i + n).padEnd(65_536, 'x'));
+  for (let i = 0; i < 300; i += 50) await save(target, 50, (n) => String(i + n).padEnd(4) + 'ü'.repeat(32_766));
   const pages = await pagesOf('asc', 1_000, { target });
   expect(pages.map(({ length }) => length)).toEqual([128, 128, 44]);
   expect(new Set(idsOf(pages.flat())).size).toBe(300);

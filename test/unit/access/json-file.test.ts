@@ -84,6 +84,10 @@ describe('a file of secrets', () => {
     expect(secretLinesIn(text)).toEqual({ secrets: [SECRET], doubts: [] });
   });
 
+  test('keeps a passphrase whole that has a # between its words', () => {
+    expect(secretLinesIn('horse #7 staple').secrets).toEqual(['horse #7 staple']);
+  });
+
   test.each(['\\#abc', 'a#b', 'Bearer abc', 'user:password', 'AB_c==', 'remote', '--abc', 'whsec_YQ=='])(
     'can have the secret %s',
     (text) => {

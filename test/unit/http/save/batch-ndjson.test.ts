@@ -190,7 +190,7 @@ describe('lines as others send them', () => {
   });
 
   test('with a byte order mark and the line ends of Windows', async () => {
-    const lines = results((await send('\ufeff{"content":"a"}\r\n{"content":"b"}\r\n')).body);
+    const lines = results((await send('\ufeff{"content":"a"}\r\n{"content":"b"}\r\n\r\n')).body);
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
   });
 

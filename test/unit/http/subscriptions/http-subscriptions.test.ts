@@ -74,11 +74,15 @@ describe('a worker', () => {
   });
 
   test('that waits gets an item that a changed filter wants, and none of another space', async () => {
+    using takes = vi.spyOn(deliveries, 'take');
     const waiting = [pull('billing', { waitSeconds: 20 }), pull('shop', { waitSeconds: 20 })];
     await expect.poll(() => deliveries.takes).toBe(2);
     changeFile({ billing: { where: { '/type': 'refunded' } }, shop: { space: 'acme' } });
     deliveries.save('{"type":"refunded"}');
     expect(await Promise.all(waiting)).toMatchObject([[{ item: { content: { type: 'refunded' } } }], []]);
+    // The store refuses a changed space, too, but not after the subscription was deleted and created again.
+    const known = takes.mock.calls.flatMap(([, { current }]) => current?.()?.name ?? []);
+    expect(known).toEqual(['billing']);
   });
 
   test('can give an item back for later, pause the subscription, and ask for fresh items only', async () => {
