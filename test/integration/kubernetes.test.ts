@@ -102,7 +102,7 @@ test.skipIf(!hasHelm())('a Job uses the volume of backups at once, beside the no
   // Kubernetes rejects a change of its pod.
   expect(backupJobOf({ images: { redis: 'redis:9' } })?.metadata.name).not.toBe(job?.metadata.name);
   expect(backupJobOf({ replicas: { api: 3 } })).toEqual(job);
-  expect(() => backupJobOf(OPTIONS['with another Redis set']!)).toThrow('helm');
+  expect(() => backupJobOf(OPTIONS['with another Redis set'])).toThrow('helm');
 });
 
 test('the images are those of docker-compose.yml', () => {
