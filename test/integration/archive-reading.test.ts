@@ -160,6 +160,7 @@ test('a subscription that begins among trimmed items knows how many are unread',
   await trimAll();
   const { state } = await subscribe(store, { from: positions[30]! });
   expect(await state()).toMatchObject({ unread: positions.length - 30 });
+  expect(await (await subscribe(store, { name: 'all' })).state()).toMatchObject({ unread: positions.length });
 });
 
 test('listings and subscriptions get the items in Redis, also if all trimmed ones before them are erased', async () => {

@@ -143,6 +143,37 @@ test('the rate counts only wanted items', async () => {
   expect(await here.state()).toMatchObject({ isAtRate: true });
 });
 
+test('the rate counts each item of a pull', async () => {
+  const { here } = await twoInstances(numbered(100));
+  const limits = { perSecond: 10 };
+  const taken = [...(await here.take({ limits })), ...(await here.take({ limits }))];
+  const seconds = (taken.at(-1)!.leasedUntilMs - taken[0]!.leasedUntilMs) / 1_000;
+  // The items of one second can come at once.
+  expect(taken.length).toBeLessThanOrEqual(Math.ceil(limits.perSecond * (1 + seconds)) + 1);
+});
+
+test('the last failure is the latest of all partitions', async () => {
+  const { here } = await twoInstances(numbered(40));
+  const taken = await here.take();
+  const [first, second] = Map.groupBy(taken, ({ item }) => positionAt(item.id).partition).values();
+  await here.settle([first![0]], { ...LATER, reason: 'earlier' });
+  // Two failures can be in the same millisecond.
+  const failAgain = async () => {
+    await here.settle([second!.pop()], { ...LATER, reason: 'later' });
+    return (await here.state())?.lastFailure?.reason;
+  };
+  await expect.poll(failAgain).toBe('later');
+});
+
+test('the history numbers an attempt as its worker saw it, also after a release', async () => {
+  const { here, ids } = await twoInstances(numbered(1));
+  await here.settle(await here.take(), { verdict: 'release' });
+  const [delivery] = await here.take();
+  await here.settle([delivery], LATER);
+  expect(delivery?.attemptNumber).toBe(1);
+  expect(await here.history(ids[0])).toMatchObject({ attempts: [{ attemptNumber: 1 }] });
+});
+
 test('`unread` is an estimate after a seek into a long log, until its end is read', async () => {
   const { here, ids, deliveries } = await twoInstances(numbered(400));
   await deliveries.seek(here.name, positionAt(ids[200]));

@@ -51,3 +51,12 @@ test('a newer format in one partition is enough to refuse', async () => {
   await redis.hset('meta:{7}', 'version', '6');
   expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 6/);
 });
+
+test('data that cannot be checked is no reason to go back', async () => {
+  const server = await startReleasedRedis('b8304e4');
+  expect(await check(server, '0.3.0')).toMatch(/^0 /);
+  const redis = new Redis(server.url);
+  onTestFinished(() => redis.disconnect());
+  await redis.hset('meta:{0}', 'version', '99');
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*could not be checked/);
+});

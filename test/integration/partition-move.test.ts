@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
 import { identityOfEvent } from '../../src/items/content.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
 import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { handOver, idOf, setSlot } from '../../src/reshard/hand-over.ts';
@@ -133,6 +133,20 @@ test('a copy that began before a failover of the source is not handed over', asy
     return /cannot confirm|not on all replicas/.test(outcome) ? null : outcome;
   };
   expect(await waitFor(attempt, { what: 'the replicas did not confirm' })).toContain('the source was replaced');
+});
+
+test('a move that fails frees the partition again', async () => {
+  const partition = 1;
+  const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
+  const masters = await moves.cluster.masters();
+  const [owner, receiver] = [true, false].map((is) => masters.find((node) => (node?.address === from.master) === is)!);
+  using _ = vi.spyOn(PartitionCopy.prototype, 'copyRest').mockRejectedValue(new Error('the copy broke off'));
+  // On a busy machine, the move can fail earlier, or be unable to take its steps back.
+  const attempt = async () => [
+    await movePartition(moves, partition, await moves.shardOf(receiver!)).catch(String),
+    await askRedis(owner!, ['EXISTS', partitionLockKey(moves.keyspace, partition)], LONGEST_MS),
+  ];
+  await expect.poll(attempt).toEqual(['Error: the copy broke off', 0]);
 });
 
 /** The target takes a slot only while a key exists that the mover has set there. */

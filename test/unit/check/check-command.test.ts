@@ -227,3 +227,9 @@ test('schemas can be written into a new folder', () => {
   expect(check('new/keys', '--schemas').exitCode).toBe(0);
   expect(existsSync(join(shell.cwd, 'new/keys/api-keys.schema.json'))).toBe(true);
 });
+
+test('a space at the end of a prefix gets no warning, also in a list', () => {
+  const subscriptions =
+    '{ "subscriptions": { "billing": { "where": { "/title": { "prefix": ["Order ", "Re: "] } } } } }';
+  expect(project({ 'subscriptions.json': subscriptions }).check('--strict').exitCode).toBe(0);
+});

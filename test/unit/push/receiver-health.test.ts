@@ -102,9 +102,14 @@ test('the service hears of each change at once, and again regularly, until the r
   ]);
   await vi.advanceTimersByTimeAsync(15_000);
   expect(bodies().slice(2)).toEqual(['{"problem":"down"}']);
+  reports.set('shop', '');
+  sent.mockClear();
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(bodies()).toContain('{"problem":""}');
   reports.forget('shop');
+  sent.mockClear();
   await vi.advanceTimersByTimeAsync(60_000);
-  expect(bodies()).toHaveLength(3);
+  expect(bodies()).toEqual([]);
 });
 
 test('a shorter Retry-After does not end a longer pause', () => {

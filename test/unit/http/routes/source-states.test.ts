@@ -4,7 +4,7 @@ import { Recorder } from '../../../../src/evidence/recorder.ts';
 import type { EvidenceStore, Rejection } from '../../../../src/evidence/store.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourcesIn } from '../../../support/sources.ts';
-import { sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
 const NOW_MS = Date.parse('2026-01-01T10:00:00Z');
 const rejection = (atMs: number, reason: string): Rejection => ({
@@ -76,4 +76,15 @@ test.each([
       { at: '2026-01-01T10:00:00.000Z', saved: 10, duplicate: 20, rejected: 0 },
     ],
   });
+});
+
+test('the traffic of a source in a space is read under its name with that space', async () => {
+  const check = keysFor({ key: ['items:read'] });
+  await using spaced = await createTestApp({
+    sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } })),
+    keys: { ...check, callerOf: (header) => ({ ...check.callerOf(header)!, client: 'acme/reader' }) },
+    evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read } },
+  });
+  expect((await spaced.get('/v1/sources/shop/traffic', { authorization: 'key' })).statusCode).toBe(200);
+  expect(read.mock.lastCall?.[0]).toEqual({ kind: 'source', name: 'acme/shop' });
 });
