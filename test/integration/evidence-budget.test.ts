@@ -113,6 +113,20 @@ describe('in a Sentinel set', async () => {
     });
   });
 
+  test('an erased item gets no late note if its id is ahead of the clock, and its partition had no notes', async () => {
+    await using store = await openTestStore({
+      keyspace: { prefix: `test-${crypto.randomUUID()}:`, partitions: 1, buckets: 8 },
+    });
+    const kept = await saveAged(redis, store.keyspace, 'kept', 0);
+    const earlier = await saveAged(redis, store.keyspace, 'earlier', -3_600_000);
+    const later = await saveAged(redis, store.keyspace, 'later', -7_200_000);
+    for (const position of [later, earlier]) await store.erasure.erase(position);
+    await store.evidence.addNotes([noteFor(kept, 'about the kept')]);
+    await store.evidence.addNotes([noteFor(earlier, 'about the erased'), noteFor(later, 'about the erased')]);
+    expect(await textOf(store)).toContain('about the kept');
+    expect(await textOf(store)).not.toContain('about the erased');
+  });
+
   test('an item that fails for ever keeps its last notes, and says that others are missing', async () => {
     await using store = await openTestStore();
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];

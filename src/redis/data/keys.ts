@@ -68,8 +68,8 @@ export const indexKey = (keyspace: Keyspace, partition: number, bucket: number):
 const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}index:{${partition}}:`;
 
 /**
- * Hash: saved, duplicates, replayed, deleted, commits; `expired` and `sourced`, see `expire-contents.lua`; `moving`, see `erase-item.lua`;
- * in partition 0 `clock`, see `save-items.lua`.
+ * Hash: saved, duplicates, replayed, deleted, commits; `expired` and `sourced`, see `expire-contents.lua`;
+ * `moving` and `erasedMs`, see `erase-item.lua`; in partition 0 `clock`, see `save-items.lua`.
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
 

@@ -52,10 +52,11 @@ end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local stored, deletedThen, erasedMs, lostMs = unpack(redis.call('HMGET', state, 'pools', 'deleted', 'erasedMs', 'lostMs'))
-local deleted, expired, trimmed = unpack(redis.call('HMGET', counts, 'deleted', 'expired', 'trimmed'))
+local deleted, expired, trimmed, newestErasedMs =
+  unpack(redis.call('HMGET', counts, 'deleted', 'expired', 'trimmed', 'erasedMs'))
 local pools, isChanged = cjson.decode(stored or '{}'), false
 deleted, expired, trimmed = deleted or '0', expired or '0-0', trimmed or '0-0'
-erasedMs, lostMs = tonumber(erasedMs or 0), tonumber(lostMs or 0)
+erasedMs, lostMs = math.max(tonumber(erasedMs or 0), tonumber(newestErasedMs or 0)), tonumber(lostMs or 0)
 
 -- Version 0.3.0 erases items without their notes, and it is not known which.
 local hasUnknownErasure = deleted ~= (deletedThen or '0')

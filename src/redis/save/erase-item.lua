@@ -7,8 +7,9 @@
 -- KEYS:
 --   1 items   stream  the log of the partition
 --   2 index   hash    digest -> stream id
---   3 counts  hash    deleted, absent, disagreed; `moving` while the partition is copied to another master, which has to
---                     erase the item, too: then `erased ID` is the digest of each erased item
+--   3 counts  hash    deleted, absent, disagreed; erasedMs, the time in the id of the newest erased item; `moving` while
+--                     the partition is copied to another master, which has to erase the item, too: then `erased ID` is
+--                     the digest of each erased item
 --   4 lock    string  of the partition, see keys.ts
 --
 -- ARGV:
@@ -37,13 +38,15 @@ end
 
 -- Notes can quote the content. A user that may not read them has written none.
 local function eraseNotes()
+  -- Also in a partition without notes, because a note about this item can still be on its way.
+  local ms = id:match('%d+')
+  if tonumber(ms) > tonumber(redis.call('HGET', counts, 'erasedMs') or 0) then redis.call('HSET', counts, 'erasedMs', ms) end
   local state = evidence .. 'state'
-  local pools, erasedMs = unpack(redis.pcall('HMGET', state, 'pools', 'erasedMs'))
+  local pools = unpack(redis.pcall('HMGET', state, 'pools'))
   if not pools then return end
   for pool, generations in pairs(cjson.decode(pools)) do
     for _, generation in ipairs(generations) do redis.call('HDEL', evidence .. pool .. '.' .. generation.slot, id) end
   end
-  if tonumber(id:match('%d+')) > tonumber(erasedMs) then redis.call('HSET', state, 'erasedMs', id:match('%d+')) end
   redis.call('HINCRBY', state, 'deleted', 1)
 end
 
