@@ -4,6 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import {
   archiveKeys,
   countsKey,
+  expiredSourcesKey,
   indexKey,
   itemsKey,
   metaKey,
@@ -132,11 +133,21 @@ describe('the copy equals the source', () => {
     await expectEqualData();
   });
 
-  test('with the layout, the repeats and the notes of the archive', async () => {
+  test('if an idempotency key ends meanwhile, before it is copied', async () => {
+    await save('any');
+    await copyWhile(async () => {
+      await claim('key-gone');
+      await source.del(recordKey(keyspace, 'key-gone'));
+    });
+    await expectEqualData();
+  });
+
+  test('with the layout, the repeats, the sources of expired items and the notes of the archive', async () => {
     await save('any');
     await copyWhile(async () => {
       await source.hset(metaKey(keyspace, 0), 'version', '5');
       await source.xadd(repeatsKey(keyspace, 0), '*', 'i', '1-1');
+      await source.xadd(expiredSourcesKey(keyspace, 0), '1-1', 's', 'acme/shop');
       await source.sadd(archiveKeys(keyspace, 0).erased, '1-1');
     });
     await expectEqualData();

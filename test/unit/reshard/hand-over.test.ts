@@ -1,0 +1,194 @@
+// The slot of a partition goes to the target, or stays with the source, whoever falls silent meanwhile.
+import { describe, expect, test, vi } from 'vitest';
+import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
+import { handOver } from '../../../src/reshard/hand-over.ts';
+import { openMove } from '../../../src/reshard/transfer.ts';
+import { replyError } from '../../support/answering-redis.ts';
+import { outcomeOf, replicaOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
+
+const SLOT = slotOf(0);
+const MOVED = replyError(`MOVED ${SLOT} ${TARGET}`);
+const CLOSED = new Error('Connection is closed.');
+const SILENCE = new Promise(() => {});
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+/** A locked partition. `replies` are by the beginning of a command, with or without the address of the node before it. */
+async function locked(replies: Record<string, unknown> = {}) {
+  const masters = scriptedMasters(
+    (command, node) =>
+      Object.entries(replies).find(
+        ([words]) => command.startsWith(words) || `${node} ${command}`.startsWith(words),
+      )?.[1],
+  );
+  const move = await openMove(masters.resharding, 0, masters.from, masters.to);
+  masters.stored.set(`${SOURCE} ${move.lock}`, move.mover);
+  masters.sent.length = 0;
+  const sentWith = (text: string): string[] => masters.sent.filter((line) => line.includes(text));
+  function start() {
+    const ended = vi.fn<() => void>();
+    const handing = handOver(move, 'new', performance.now());
+    handing.then(ended, ended);
+    return { handing, hasEnded: () => ended.mock.calls.length > 0 };
+  }
+  return { ...masters, move, replies, sentWith, start };
+}
+
+test.each([
+  ['Redis', 'redis_version:8.2.9', [`SETSLOT ${SLOT} NODE new`]],
+  ['Valkey', 'redis_version:7.2.4\r\nvalkey_version:8.1.5', [`DELSLOTS ${SLOT}`, `ADDSLOTS ${SLOT}`, 'BUMPEPOCH']],
+])('%s takes the slot in one transaction', async (_name, INFO, commands) => {
+  const { sent, start } = await locked({ INFO });
+  start();
+  await pass(0);
+  expect(sent.slice(sent.indexOf(`${TARGET} MULTI`) + 1, sent.indexOf(`${TARGET} EXEC`))).toEqual(
+    commands.map((command) => `${TARGET} CLUSTER ${command}`),
+  );
+});
+
+test('the source stays locked until it gives up the slot, and the hand-over ends when most masters know that', async () => {
+  const { watch, to, replies, sentWith, start } = await locked();
+  const { handing, hasEnded } = start();
+  await pass(500);
+  const extensions = sentWith(`${SOURCE} PEXPIRE`).length;
+  await pass(500);
+  expect(sentWith(`${SOURCE} PEXPIRE`).length).toBeGreaterThan(extensions);
+  replies['PEXPIRE'] = MOVED;
+  const movedAtMs = performance.now();
+  await pass(5_000);
+  expect(hasEnded()).toBe(false);
+  watch.shardOf = () => to;
+  expect(Number(await outcomeOf(handing)) - movedAtMs).toBeLessThan(100);
+  expect(sentWith('SETSLOT')).toHaveLength(1);
+});
+
+test('it does not end while the source still serves the slot, although the other masters name the target', async () => {
+  const { watch, to, replies, start } = await locked();
+  watch.shardOf = () => to;
+  const { handing, hasEnded } = start();
+  await pass(5_000);
+  expect(hasEnded()).toBe(false);
+  replies['PEXPIRE'] = CLOSED;
+  expect(await outcomeOf(handing)).toBeTypeOf('number');
+});
+
+test('it fails if the masters do not agree within the time of a failover', async () => {
+  const { replies, start } = await locked();
+  const { handing, hasEnded } = start();
+  await pass(0);
+  replies['PEXPIRE'] = MOVED;
+  await pass(14_000);
+  expect(hasEnded()).toBe(false);
+  await pass(2_000);
+  expect(hasEnded()).toBe(true);
+  await expect(handing).rejects.toThrow('the masters do not agree');
+});
+
+test('the target is not asked if the lock expires just before it is extended', async () => {
+  const { sentWith, start } = await locked({ PEXPIRE: 0 });
+  const { handing } = start();
+  await pass(0);
+  expect(sentWith('EXEC')).toEqual([]);
+  await expect(handing).rejects.toThrow('the lock of the partition has expired');
+});
+
+test.each([
+  ['rejects the slot', replyError('EXECABORT Transaction discarded'), 'EXECABORT'],
+  ['gets the slot too late', null, 'the hand-over took too long'],
+])('it fails at once if the target %s', async (_name, EXEC, reason) => {
+  const { handing, hasEnded } = (await locked({ EXEC })).start();
+  await pass(0);
+  expect(hasEnded()).toBe(true);
+  await expect(handing).rejects.toThrow(reason);
+});
+
+test('a target whose reply is lost can have the slot nevertheless', async () => {
+  const { move, watch, to, replies, start } = await locked({ EXEC: CLOSED });
+  move.target.status = 'end';
+  const { handing } = start();
+  await pass(500);
+  replies['PEXPIRE'] = MOVED;
+  watch.shardOf = () => to;
+  expect(await outcomeOf(handing)).toBeTypeOf('number');
+});
+
+test.each([
+  ['has given it up', MOVED, true],
+  ['still has it', 1, false],
+  ['does not respond', CLOSED, false],
+])('whether the successor of the target claims the slot if the source %s', async (_name, reply, claims) => {
+  const { to, replies, sent, start } = await locked();
+  start();
+  await pass(0);
+  const successor = replicaOf(TARGET);
+  [to.master, replies['PEXPIRE']] = [successor, reply];
+  await pass(100);
+  expect(sent.includes(`${successor} CLUSTER SETSLOT ${SLOT} NODE ${successor}`)).toBe(claims);
+});
+
+describe('if the target falls silent', () => {
+  const OF_REPLICAS = [SOURCE, TARGET].map((master) => `${replicaOf(master)} CLUSTER BUMPEPOCH`);
+
+  /** The masters were asked so long after the hand-over began. */
+  async function silent(askedAfterMs = 1_200) {
+    const masters = await locked({
+      EXEC: SILENCE,
+      [`${replicaOf(SOURCE)} CLUSTER BUMPEPOCH`]: 'BUMPED 12',
+      [`${replicaOf(TARGET)} CLUSTER BUMPEPOCH`]: 'STILL 11',
+      'CLUSTER INFO': 'cluster_current_epoch:11\r\ncluster_my_epoch:3',
+    });
+    masters.from.lastPoll.askedAtMs = performance.now() + askedAfterMs;
+    return masters;
+  }
+
+  test('the source gets a later epoch than any that the target could have', async () => {
+    const { replies, sent, sentWith, start } = await silent();
+    const { handing } = start();
+    await pass(5_000);
+    expect(sentWith('BUMPEPOCH')).toEqual(OF_REPLICAS);
+    // It stays locked meanwhile.
+    expect(sent.at(-1)).toContain(`${SOURCE} PEXPIRE`);
+    replies['CLUSTER INFO'] = 'cluster_current_epoch:12';
+    expect(await outcomeOf(handing)).toContain('the target fell silent');
+    expect(sentWith('BUMPEPOCH')).toEqual([...OF_REPLICAS, `${SOURCE} CLUSTER BUMPEPOCH`]);
+  });
+
+  test.each([
+    ['fails', CLOSED],
+    ['is silent, too', SILENCE],
+  ])('a replica that %s does not keep the source from that', async (_name, reply) => {
+    const { replies, sent, start } = await silent();
+    replies[OF_REPLICAS[0]!] = reply;
+    start();
+    await pass(5_000);
+    expect(sent.at(-1)).toBe(`${SOURCE} CLUSTER BUMPEPOCH`);
+  });
+
+  test('neither it nor its successor gets a new epoch', async () => {
+    const { to, sentWith, start } = await silent();
+    start();
+    await pass(0);
+    to.master = replicaOf(TARGET);
+    await pass(5_000);
+    expect(sentWith('BUMPEPOCH')).toEqual([OF_REPLICAS[0]]);
+  });
+
+  test('and returns with the slot, the source does not take it back', async () => {
+    const { replies, sentWith, start } = await silent();
+    const { hasEnded } = start();
+    await pass(5_000);
+    Object.assign(replies, { PEXPIRE: MOVED, 'CLUSTER INFO': 'cluster_current_epoch:12' });
+    await pass(200);
+    expect([hasEnded(), sentWith('BUMPEPOCH')]).toEqual([true, OF_REPLICAS]);
+  });
+
+  test.each([
+    ['were last asked while it could still take the slot', 900, []],
+    ['name no owner of the slot', 1_200, [0]],
+  ])('the source only stays locked while the masters %s', async (_name, askedAfterMs, unowned) => {
+    const { watch, sentWith, start } = await silent(askedAfterMs);
+    watch.unowned = unowned;
+    const { hasEnded } = start();
+    await pass(5_000);
+    expect([hasEnded(), sentWith('BUMPEPOCH')]).toEqual([false, []]);
+  });
+});
