@@ -108,6 +108,31 @@ test('a folder without the files is no success', () => {
   expect(project({}).check()).toEqual({ lines: [expect.stringMatching(/^There is none of/)], exitCode: 2 });
 });
 
+test('a folder that does not exist is no success, and one with only a misnamed file says so', () => {
+  const { check } = project({ 'sources.json.txt': '' });
+  expect(check('nowhere')).toEqual({ lines: [expect.stringMatching(/^There is none of/)], exitCode: 2 });
+  expect(check().lines[0]).toMatch(/^sources\.json\.txt: warning: this file is not read/);
+});
+
+test('a key gets no warning about its subscriptions while those cannot be read', () => {
+  const { shell, check } = project({ 'subscriptions.json': '{' });
+  runKeyCommand(['create', '--client', 'worker', '--subscriptions', 'billing'], new Date(), shell);
+  expect(check().lines.at(-1)).toMatch(/^1 mistake and 0 warnings/);
+});
+
+test.each([
+  ['an unknown option', ['--strikt'], 'Unknown option'],
+  ['a folder that cannot be made', ['keys/sources.json/schemas', '--schemas'], 'ENOTDIR'],
+])('the command ends with 2 for %s, and says why as an error', (_name, args, text) => {
+  const { cwd } = project({ 'sources.json': '' }).shell;
+  const ended = spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], {
+    cwd,
+    env: {},
+    encoding: 'utf8',
+  });
+  expect([ended.status, ended.stdout, ended.stderr]).toEqual([2, '', expect.stringContaining(text)]);
+});
+
 test('a push of original requests is checked like any other', () => {
   const subscriptions = `{ "subscriptions": {
     "crm": { "push": { "url": "https://crm.example/hooks", "as": "original", "secretFile": "crm.secret" } }
@@ -175,6 +200,26 @@ test.each<[string, Record<string, string>, RegExp[]]>([
     'no unknown client while the keys cannot be read',
     { 'api-keys.json': '{', ...billingWith({ sources: ['shop'] }) },
     [/^api-keys\.json:1: it is not valid JSON/],
+  ],
+  [
+    'nothing in a receiver on this machine, which "npm run up" allows',
+    billingWith({ push: { ...PUSH, url: 'http://127.0.0.1:8080/hooks' } }),
+    [],
+  ],
+  [
+    'an order key with several values',
+    billingWith({ orderKey: '/lines/*/id' }),
+    [/warning: .*only the first one counts/],
+  ],
+  [
+    'an unknown source beside a mistake',
+    billingWith({ sources: ['shop'], leaseSeconds: 0 }),
+    [/billing\.leaseSeconds: /, /warning: .*no source or client "shop"; add it/],
+  ],
+  [
+    'an empty name of a file only once',
+    sourcesWith({ code: { verify: { scheme: 'github', secretFile: '' } } }),
+    [/sources\.code\.verify\.secretFile: /],
   ],
   [
     'nothing in a public key',

@@ -27,12 +27,19 @@ function clusterNodes(self: string, shards: readonly string[][]): string {
 }
 
 /** No replica is in sync, so the keeper leaves them as they are: promotable, unless they are in `barred`. */
-async function start(env: Record<string, string> = {}) {
+async function start(env: Record<string, string> = {}, shards = SHARDS) {
   useFakeTime();
-  const cluster = { shards: SHARDS, barred: [`${B}:2`], isDown: false, changes: new Set<string>() };
+  const cluster = {
+    shards,
+    barred: [`${B}:2`],
+    isDown: false,
+    changes: new Set<string>(),
+    replies: new Map<string, unknown>(),
+  };
   const { openNodes } = answerForRedis((command, node) => {
     const [master] = cluster.shards.find((nodes) => nodes.includes(node)) ?? [];
     if (cluster.isDown || master === undefined) return new Error('Command timed out');
+    if (cluster.replies.has(`${node} ${command}`)) return cluster.replies.get(`${node} ${command}`);
     if (command === 'CLUSTER NODES') return clusterNodes(node, cluster.shards);
     if (command === 'ROLE') return node === master ? ['master', 1, []] : ['slave', ...master.split(':')];
     if (command.endsWith('no-failover')) return ['', node === master || cluster.barred.includes(node) ? 'yes' : 'no'];
@@ -48,7 +55,13 @@ async function start(env: Record<string, string> = {}) {
     const [response] = (await once(get(keeper.url + path, { agent: false }), 'response')) as [IncomingMessage];
     return text(response);
   }
-  return { cluster, read, openNodes, series: async () => Object.fromEntries(readSeries(await read('/metrics'))) };
+  return {
+    cluster,
+    keeper,
+    read,
+    openNodes,
+    series: async () => Object.fromEntries(readSeries(await read('/metrics'))),
+  };
 }
 
 test('is ready once each master with replicas can be replaced, and until it has seen no master for long', async () => {
@@ -60,6 +73,50 @@ test('is ready once each master with replicas can be replaced, and until it has 
   cluster.isDown = true;
   await pass(16_000);
   expect(await read('/readyz')).toContain('"store-unreachable"');
+});
+
+test('is not ready while no master has a replica', async () => {
+  const { read } = await start(
+    {},
+    SHARDS.map((nodes) => nodes.slice(0, 1)),
+  );
+  expect(await read('/readyz')).toContain('"starting"');
+});
+
+test('counts the nodes that it redirects, and the changes that fail', async () => {
+  const { cluster, series } = await start();
+  const failures = 'keeper_action_failures_total';
+  async function countedAfter(...replies: [string, unknown][]): Promise<string[]> {
+    const before = await series();
+    cluster.replies = new Map(replies);
+    await pass(5_000);
+    const after = await series();
+    return ['keeper_demotions_total', failures].filter((name) => after[name] !== before[name]);
+  }
+  const marked: [string, unknown] = [`${A}:1 CONFIG GET cluster-replica-no-failover`, ['', 'no']];
+  const refusal: [string, unknown] = [`${A}:1 CONFIG SET cluster-replica-no-failover yes`, new Error('NOPERM')];
+  expect(await countedAfter([`${B}:1 ROLE`, ['master', 1, []]])).toEqual(['keeper_demotions_total']);
+  expect(await countedAfter(marked, refusal)).toEqual([failures]);
+});
+
+test('lets a replica be promoted only if it lags by less than instances wait for', async () => {
+  const { cluster } = await start();
+  const isMarkedWithLag = async (lagMs: number): Promise<boolean> => {
+    for (let n = 0; n < 100; n++) {
+      const offset = performance.now();
+      cluster.replies.set(`${A}:2 ROLE`, ['master', offset, [[B, '2', offset - lagMs]]]);
+      await pass(100);
+    }
+    return cluster.changes.has(`${B}:2 CONFIG SET cluster-replica-no-failover no`);
+  };
+  expect([await isMarkedWithLag(2_000), await isMarkedWithLag(1_000)]).toEqual([false, true]);
+});
+
+test('leaves no connection open at its end', async () => {
+  const { keeper, openNodes } = await start();
+  await keeper.close();
+  await pass(1_000);
+  expect(openNodes()).toEqual([]);
 });
 
 test('counts no poll without a master', async () => {

@@ -23,7 +23,7 @@ function keeperOver(read: (node: string) => Promise<NodeState | null>, setPriori
     done: (node, action) => seen.push(`done ${node} ${action.kind}`),
     failed: (node, _action, error) => seen.push(`failed ${node}: ${error.message}`),
   };
-  return { keeper: new Keeper(nodes, observer, () => clock.nowMs), seen, clock };
+  return { keeper: new Keeper(nodes, observer, () => clock.nowMs), nodes, seen, clock };
 }
 
 type Look = { master?: string | null; required?: string[]; known?: string[]; inSync?: string[] };
@@ -181,4 +181,20 @@ test('a master that loses its mark does not count as its own replacement', async
   const { keeper, seen } = keeperOver(async () => ({ follows: null, priority: 100, isRewriting: false }));
   await keeper.update(poll(5_000, { known: ['a'] }));
   expect([seen, keeper.canFailOver]).toEqual([['a=0', 'done a set_priority'], false]);
+});
+
+test('the connections to nodes that have left are closed', async () => {
+  const { keeper, nodes } = keeperOver(async () => IN_SYNC);
+  const kept: string[] = [];
+  nodes.keepOnly = (some) => void kept.push(...some);
+  await keeper.update(poll(5_000, { known: ['a'] }));
+  expect(kept).toEqual(['a']);
+});
+
+test('a replica that cannot take over is no error, because another keeper may have been faster', async () => {
+  const { keeper, nodes, seen } = keeperOver(async () => IN_SYNC);
+  await keeper.promote('b');
+  nodes.promote = () => Promise.reject(new Error('ERR You should send CLUSTER FAILOVER to a replica'));
+  await keeper.promote('b');
+  expect(seen).toEqual(['b takes over', 'done b promote']);
 });

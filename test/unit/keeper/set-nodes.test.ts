@@ -101,3 +101,11 @@ test('the connection to a node that has left is closed', async () => {
   nodes.keepOnly(new Set([MASTER]));
   await expect.poll(openNodes).toEqual([MASTER]);
 });
+
+test('the keeper uses TLS if it has a CA', () => {
+  const { open } = answerForRedis(() => 'OK');
+  const nodes = new SetNodes({ target: TARGETS.set, tlsCa: 'ours' });
+  atEnd(() => nodes.close());
+  nodes.keepOnly(new Set([MASTER]));
+  expect([...open].map(({ options }) => options.tls)).toEqual([{ ca: 'ours' }]);
+});

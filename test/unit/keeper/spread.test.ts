@@ -35,6 +35,17 @@ test('with a master on each host, nothing moves', () => {
   expect(promoted('bca')).toBeNull();
 });
 
+test('a master does not move to a host that would then have as many as its own has now', () => {
+  const barred = Object.fromEntries([1, 2].map((port) => [`a:${port}`, 'not_promotable'] as const));
+  expect(promoted('bbc', barred)).toBeNull();
+});
+
+test('all keepers choose the same replica, in whichever order they have found the shards', () => {
+  const spread = new Spread();
+  const reversed = new Map([...shards('bbc')].toReversed());
+  expect([0, 30_000].map((nowMs) => spread.update(reversed, nowMs))).toEqual([null, 'a:1']);
+});
+
 test('a replica that is not in sync does not take over, but one of another shard can', () => {
   expect(promoted('bbc', { 'a:1': 'not_promotable' })).toBe('a:2');
 });

@@ -131,6 +131,26 @@ test('the last failover is the latest that any instance saw', async () => {
   expect((await after(2)).failover).toEqual(failoverAt(200));
 });
 
+test('an instance reports the latest failover of any shard', async () => {
+  open('a', undefined, { sets: () => [100, 300, 200].map((at) => ({ ...SET, failover: failoverAt(at) })) });
+  await vi.advanceTimersByTimeAsync(0);
+  expect(readReport(published[0] ?? '')?.failover).toEqual(failoverAt(300));
+});
+
+test('a board that is stopped during a reading sends nothing, because its connections may be closed', async () => {
+  open('a').stop();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(published).toEqual([]);
+});
+
+test('the history stays two minutes long beside an instance that has fallen silent', async () => {
+  const after = view(open('a'));
+  channel.publish(reportOf('other', { past: Array.from({ length: PAST_SECONDS }, () => step(7)) }));
+  const { past, instances } = await after(10);
+  expect([past.length, past.at(-11), past.at(-10)]).toEqual([PAST_SECONDS, step(7), step(0)]);
+  expect(JSON.stringify(instances)).not.toContain('past');
+});
+
 test('a new viewer gets the last two minutes of all instances', async () => {
   open('a', () => ({ waiting: 2 }));
   const board = open('b', () => ({ waiting: 3 }));

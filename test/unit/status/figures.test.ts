@@ -80,3 +80,15 @@ test('counts on an archive before its first trim, and on none without one', () =
   expect(secondsUntilFull({ ...storage, hasArchive: true }, 1)).toBe(1_999_000);
   expect(secondsUntilFull({ ...storage, hasArchive: false }, 1)).toBe(11_500);
 });
+
+test('with an archive, expired items stay in the index, and a full index leaves no time', () => {
+  const storage = {
+    items: 1_000,
+    usedBytes: 8e6,
+    dataBytes: 8e6,
+    limitBytes: 100e6,
+    retentionMs: null,
+    hasArchive: true,
+  };
+  expect([999_000, 3_000_000].map((expired) => secondsUntilFull({ ...storage, expired }, 10))).toEqual([100_000, 0]);
+});

@@ -8,6 +8,7 @@ import {
   connectOnly,
   connectToListen,
   connectToSentinel,
+  connectToWatch,
   follow,
   leave,
   reasonOf,
@@ -78,6 +79,21 @@ test('a Sentinel gets its own user and the CA, and never the password of the nod
   const [own, none] = [access, ACCESS].map((one) => connectToSentinel('127.0.0.1:7001', one, UNOBSERVED).options);
   expect(own).toMatchObject({ username: 'watcher', password: 'of Sentinels', tls: { ca: 'ours' } });
   expect(none).toMatchObject({ username: null, password: null });
+});
+
+test('a silent node or Sentinel does not delay a poll until the view has expired', () => {
+  const clients = [connectToWatch, connectToSentinel].map((open) => open('127.0.0.1:7001', ACCESS, UNOBSERVED));
+  for (const { options } of clients) expect(options).toMatchObject({ commandTimeout: 400, enableReadyCheck: false });
+});
+
+test('each attempt to connect again is reported', () => {
+  const reconnecting = vi.fn<() => void>();
+  connect('commit', ACCESS, 500, { ...UNOBSERVED, reconnecting }).emit('reconnecting');
+  expect(reconnecting.mock.calls).toEqual([['commit']]);
+});
+
+test('a listener does not subscribe again by itself, because a failure of that would end the process', () => {
+  expect(connectToListen(ACCESS).options.autoResubscribe).toBe(false);
 });
 
 test('a listener asks its server regularly, also after an outage, until it has left', async () => {

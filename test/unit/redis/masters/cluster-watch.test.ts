@@ -65,3 +65,15 @@ test('a closed watch asks nobody', async () => {
   await nextPoll();
   expect(seen).toEqual(['closed']);
 });
+
+test('connections that a poll opens while the watch is closed do not stay', async () => {
+  const reply = await voters.ask(0);
+  const late = Promise.withResolvers<typeof reply>();
+  using _ = vi.spyOn(voters, 'ask').mockReturnValueOnce(late.promise);
+  await nextPoll();
+  watch.close();
+  seen = [];
+  late.resolve(reply);
+  await nextPoll();
+  expect(seen).toEqual(['closed']);
+});

@@ -13,18 +13,26 @@ const MASTER = { run_id: 'one', master_replid: 'first', role: 'master', connecte
 const fieldsOf = (fields: Record<string, string>) => new Map(Object.entries(fields));
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
-type Server = { info: Record<string, string>; waited: number | Error; record: string | null; isFull: boolean };
+type Server = {
+  info: Record<string, string>;
+  waited: number | Error;
+  record: string | null;
+  isFull: boolean;
+  pong?: Error;
+};
 
 async function start(given: Partial<Server> = {}, mayWrite = () => true) {
   useFakeTime();
   const server: Server = { info: MASTER, waited: 1, record: null, isFull: false, ...given };
   const changes: string[] = [];
+  const asked: string[] = [];
   const { open } = answerForRedis((command) => {
     const [name, , , ...value] = command.split(' ');
+    asked.push(command);
     if (name === 'INFO') return infoText(fieldsOf(server.info));
     if (name === 'WAIT') return server.waited;
     if (name === 'HGET') return server.record;
-    if (name !== 'HSET') return 'PONG';
+    if (name !== 'HSET') return server.pong ?? 'PONG';
     if (server.isFull) return replyError('OOM command not allowed');
     server.record = value.join(' ');
     return 1;
@@ -49,7 +57,7 @@ async function start(given: Partial<Server> = {}, mayWrite = () => true) {
     await pass(1);
     return client;
   }
-  return { server, watch, changes, connect, connection: () => [...open][0] };
+  return { server, watch, changes, asked, connect, connection: () => [...open][0] };
 }
 
 test('another master is reported once, and a replica behind the address is none', async () => {
@@ -78,6 +86,19 @@ test.each([new Error('Command timed out'), replyError('LOADING Redis is loading 
     expect(watch.view).toMatchObject({ confirming: 1, waitRefusal: null });
   },
 );
+
+test.each([
+  ['the listed replicas', MASTER, 'WAIT 1 200'],
+  ['hidden replicas', { run_id: 'one' }, 'WAIT 16 200'],
+  ['nobody at a master without a backlog', { run_id: 'one', repl_backlog_active: '0' }, 'WAIT 0 200'],
+])('WAIT counts %s', async (_name, info, command) => {
+  expect((await start({ info })).asked).toContain(command);
+});
+
+test('a missing password does not count as a refused command', async () => {
+  const noPassword = replyError('NOAUTH Authentication required.');
+  expect((await start({ waited: noPassword, pong: noPassword })).watch.view).toBeNull();
+});
 
 describe('the INFO after a commit', () => {
   test('makes a new replica count at once', async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
 import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
+import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
 import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
 import { answerForRedis, infoText, replyError } from '../../../support/answering-redis.ts';
 import { atEnd } from '../../../support/ending.ts';
@@ -23,12 +24,12 @@ const AWAY = new Error('connect ECONNREFUSED');
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
 /** `errors` are by command. */
-type Server = { fields: Record<string, string>; errors: Record<string, Error>; view: UrlView | null };
-type Settings = { target?: StoreTarget; isOnDisk?: boolean };
+type Server = { fields: Record<string, string>; errors: Record<string, Error>; view: UrlView | null; polls: Poll[] };
+type Settings = { target?: StoreTarget; isOnDisk?: boolean; acks?: number; tlsCa?: string };
 
 async function start(given: Partial<Server> = {}, settings: Settings = {}) {
   useFakeTime();
-  const server: Server = { fields: {}, errors: {}, view: VIEW, ...given };
+  const server: Server = { fields: {}, errors: {}, view: VIEW, polls: [], ...given };
   const asked: string[] = [];
   answerForRedis((command) => {
     const [name = ''] = command.split(' ');
@@ -38,8 +39,14 @@ async function start(given: Partial<Server> = {}, settings: Settings = {}) {
   const { target = { kind: 'standalone', url: 'redis://redis.invalid' }, isOnDisk = false } = settings;
   const keyspace = { prefix: '', partitions: 2, buckets: 1 };
   const check = new SetupCheck(
-    { access: { target }, keyspace, replicaGraceMs: 30_000, acks: 'all', isOnDisk },
-    { polls: () => [], unowned: () => [], urlView: () => server.view },
+    {
+      access: { target, tlsCa: settings.tlsCa },
+      keyspace,
+      replicaGraceMs: 30_000,
+      acks: settings.acks ?? 'all',
+      isOnDisk,
+    },
+    { polls: () => server.polls, unowned: () => [], urlView: () => server.view },
   );
   atEnd(() => check.close());
   await pass(1);
@@ -113,6 +120,9 @@ test.each([
   ['WAITAOF', replyError('ERR unknown command'), true, ['refused prevents']],
   ['WAITAOF', replyError('ERR unknown command'), false, []],
   ['EVAL', replyError('NOAUTH Authentication required.'), false, []],
+  ['EVAL', replyError('WRONGPASS invalid username-password pair'), false, []],
+  ['EVAL', replyError('ERR DB index is out of range'), false, []],
+  ['SCRIPT', replyError('ERR unknown command'), false, ['refused prevents']],
   ['EVAL', AWAY, false, []],
 ])('a trial whose %s fails with %s, on disk %s, finds %j', async (command, error, isOnDisk, expected) => {
   const { check } = await start({ errors: { [command]: error } }, { isOnDisk });
@@ -123,6 +133,60 @@ test('the nodes of a cluster must be new enough for DURABILITY=disk, too', async
   const target = { kind: 'cluster', nodes: [{ host: 'redis.invalid', port: 1 }] } as const;
   const fields = { redis_mode: 'cluster', redis_version: '7.0.15' };
   expect((await start({ fields }, { target, isOnDisk: true })).check.savesForbiddenBy?.kind).toBe('version');
+});
+
+test('the Redis behind a URL must be new enough for DURABILITY=disk', async () => {
+  const { check } = await start({ fields: { redis_version: '7.0.15' } }, { isOnDisk: true });
+  expect(check.savesForbiddenBy?.kind).toBe('version');
+});
+
+test('a trial that was refused is repeated, and its problem ends when it passes', async () => {
+  const { server, check } = await start({ errors: { EVAL: replyError('NOPERM') } });
+  server.errors = {};
+  await pass(1_500);
+  expect([check.obstacles, check.problems]).toEqual([[], []]);
+});
+
+test.each<[Settings, boolean]>([
+  [{}, true],
+  [{ tlsCa: 'ours' }, false],
+  [{ target: { kind: 'standalone', url: 'rediss://redis.invalid' } }, false],
+])('with %j, TLS is advised after a reset connection: %s', async (settings, isAdvised) => {
+  const { check } = await start({ errors: { INFO: new Error('read ECONNRESET') } }, settings);
+  expect(check.obstacles?.map(({ text }) => text.includes('If it expects TLS'))).toEqual([isAdvised]);
+});
+
+const pollOf = (master: string, ...replicas: string[]): Poll => ({
+  askedAtMs: 0,
+  confirmed: { master, role: { offset: 1, replicas: new Map(replicas.map((node) => [node, 1])) } },
+  masterPeers: new Set(),
+  required: new Set(replicas),
+  known: new Set([master, ...replicas]),
+  answers: [],
+  voters: 3,
+  asked: [],
+  inSync: { sinceMs: () => 0 },
+});
+
+describe('a Sentinel set', () => {
+  const target = { kind: 'sentinel', sentinels: [], masterName: 'items' } as const;
+  const [A, B, C] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1'];
+
+  test.each([
+    ['after a failover', pollOf(B, A), 'eviction'],
+    ['when a node joins', pollOf(A, B, C), 'eviction'],
+    ['not without a change', pollOf(A, B), undefined],
+  ])('is checked again at once %s', async (_name, poll, kind) => {
+    const { server, check } = await start({ polls: [pollOf(A, B)] }, { target });
+    Object.assign(server, { fields: EVICTING, polls: [poll] });
+    await pass(1_000);
+    expect(check.savesForbiddenBy?.kind).toBe(kind);
+  });
+
+  test('needs as many replicas as ACKS names', async () => {
+    const { check } = await start({ polls: [pollOf(A, B)] }, { target, acks: 2 });
+    expect(brief(check.obstacles!)).toEqual(['acks prevents']);
+  });
 });
 
 describe('a problem', () => {

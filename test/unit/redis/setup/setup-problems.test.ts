@@ -74,6 +74,12 @@ describe('a set', () => {
       'persistence warns',
       /Sentinel s2 cannot store who is master.*check its disk/,
     ],
+    [
+      'whose Sentinel has the permissions of an earlier release',
+      { storeError: new Error('NOPERM User has no permissions') },
+      'persistence warns',
+      /Sentinel s2 does not allow SENTINEL FLUSHCONFIG/,
+    ],
     ['whose Sentinels are all paused', { isInTilt: true }, 'sentinels warns', /TILT mode.*addresses instead of names/],
     ['with one Sentinel gone', { asked: { s2: gone } }, 'unreachable warns', /Sentinel s2 of REDIS_SENTINELS/],
     [
@@ -136,6 +142,21 @@ describe('a set', () => {
       nodes: new Map(one.nodes).set(C, { ...REPLICA, priority: 0 }),
     }));
     expect(setProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
+  });
+
+  test('with one Sentinel that is paused has no problem', () => {
+    const poll = pollOf();
+    const answers = poll.answers.with(0, { ...poll.answers[0]!, isInTilt: true });
+    expect(setProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
+  });
+
+  test.each([A, B])('without a confirmed master names the node %s that cannot be reached', (node) => {
+    const poll = { ...pollOf(), confirmed: null };
+    expect(brief(setProblems(poll, new Map([[node, gone]]), options))).toEqual(['unreachable prevents']);
+  });
+
+  test('whose master cannot be reached on a new connection prevents the start', () => {
+    expect(brief(find({}, { [A]: new Error('WRONGPASS') }))).toEqual(['login prevents']);
   });
 
   test('without a replica in sync', () => {
@@ -233,6 +254,11 @@ describe('a Redis Cluster', () => {
 
   test('in which half of the masters answer prevents the start', () => {
     expect(brief(find({ asked: { s3: gone }, sentinels: 4 }))).toEqual(['cluster prevents']);
+  });
+
+  test('without a majority names the nodes that cannot be reached', () => {
+    const problems = find({}, { polls: [pollOf({ asked: { s2: gone, s3: gone } })], infos: new Map([[B, gone]]) });
+    expect(brief(problems)).toEqual(['cluster prevents', 'unreachable prevents']);
   });
 
   test('with too few masters to replace one', () => {

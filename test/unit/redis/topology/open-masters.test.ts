@@ -5,6 +5,7 @@ import type { AckAttempt } from '../../../../src/redis/confirm/acknowledgement.t
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
+import { UrlConnections } from '../../../../src/redis/masters/url-connections.ts';
 import { type UrlView, UrlWatch } from '../../../../src/redis/masters/url-watch.ts';
 import { WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
 import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
@@ -82,4 +83,20 @@ test('each purpose has one connection of its own, and all are closed at the end'
   const quit = vi.spyOn(Redis.prototype, 'quit');
   await topology.close(0);
   expect(all.difference(new Set(quit.mock.contexts)).size).toBe(0);
+});
+
+test('the watch of a URL ends with the rest', async () => {
+  const { topology } = open(BY_URL);
+  await topology.close(0);
+  await vi.advanceTimersByTimeAsync(10_000);
+  const connect = vi.spyOn(Redis.prototype, 'connect').mockClear();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(connect).not.toHaveBeenCalled();
+});
+
+test('with a URL, the listener of the status page follows the master like the other connections', () => {
+  const { topology } = open(BY_URL);
+  const add = vi.spyOn(UrlConnections.prototype, 'add');
+  topology.statusChannel.listen(() => {})();
+  expect(add.mock.calls.map(([{ options }]) => options.connectionName)).toEqual(['items-status']);
 });

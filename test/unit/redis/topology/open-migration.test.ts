@@ -28,7 +28,11 @@ function sideOf(name: string, mget?: () => Promise<Locks>) {
       savesForbiddenBy: problem as object | null,
       hasLayout: vi.fn<() => void>(),
     },
-    statusChannel: { publish: vi.fn<() => void>() },
+    statusChannel: {
+      publish: vi.fn<() => void>(),
+      listen: (onText: (text: string) => void) => (onText(`from the ${name}`), () => onText(`left the ${name}`)),
+    },
+    setReports: () => [{ name }],
     close: vi.fn<() => Promise<void>>(),
   };
 }
@@ -113,4 +117,12 @@ test('both sides learn of the layout, get the figures of the status page, and ar
     ]);
   }
   expect([topology.shards.isCluster, vi.getTimerCount()]).toEqual([true, 0]);
+});
+
+test('the status page shows the masters and the instances of both sides', async () => {
+  const { topology } = await migrating(async () => [null, null]);
+  const texts: string[] = [];
+  topology.statusChannel.listen((text) => texts.push(text))();
+  expect(texts).toEqual(['from the set', 'from the cluster', 'left the set', 'left the cluster']);
+  expect(topology.setReports()).toEqual([{ name: 'set' }, { name: 'cluster' }]);
 });
