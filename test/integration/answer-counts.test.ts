@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/item.ts';
-import { countsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, placeOf, repeatsKey } from '../../src/redis/data/keys.ts';
 import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, DECIDES_AT_ONCE, onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
@@ -47,6 +47,17 @@ test('an item shows when it was sent again, and how often with another content',
   await expect
     .poll(() => store.deliveries.repeatsOf(position), { timeout: 20_000 })
     .toEqual([{ atMs: expect.any(Number), count: 3, differing: 1 }]);
+});
+
+test('a partition keeps only about its last 10,000 notes of repeats', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  const key = repeatsKey(keyspace, 0);
+  await redis.eval("for n = 1, 10500 do redis.call('XADD', KEYS[1], '*', 'i', '1-0', 'n', 1, 'd', 0) end", 1, key);
+  const tally = new RedisAnswerTally(onlyShard(redis, keyspace));
+  tally.add(command('x').identity, 'duplicates', { id: '2-0-0', contentDiffers: false });
+  tally.close();
+  // Redis removes them a hundred at a time.
+  expect(Math.floor((await redis.xlen(key)) / 200)).toBe(50);
 });
 
 test('failed writes are retried', async () => {

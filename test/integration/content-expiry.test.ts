@@ -96,6 +96,25 @@ test('archived contents expire once although two instances report them, and only
   };
   for (let n = 0; n < 2; n++) expect(await report('1000-0', '2000-0')).toEqual(['3', '2000-0']);
   expect(await report('3000-0', `${Date.now() + 600_000}-0`)).toEqual(['3', '2000-0']);
+  for (let n = 0; n < 2; n++) expect(await report('3000-0')).toEqual(['2', '3000-0']);
+  expect(await report('3000-0', '4000-0')).toEqual(['2', '3000-0']);
+});
+
+test('after archived contents have expired, more may be left, also if another instance was faster', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 8 };
+  const keys = vi.fn<() => Promise<object[]>>(async () => [{ id: '1000-0' }]);
+  const expiry = new ContentExpiry(onlyShard(redis, keyspace), 60_000, undefined, keys as never);
+  expect([await expiry.expireSome(), await expiry.expireSome()]).toEqual([true, true]);
+  keys.mockResolvedValue([]);
+  expect(await expiry.expireSome()).toBe(false);
+});
+
+test('details that Redis cannot decode do not keep a content from expiring', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  const details = JSON.stringify({ dedupKey: 'half of \ud83d' });
+  await redis.xadd(itemsKey(keyspace, 0), '1-0', 'c', 'old', 'm', 's shop token', 'd', details);
+  await expire(redis, keyspace, DAY_MS);
+  expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(0);
 });
 
 test('an instance removes contents by itself, and reads by id, by content and in listings report it', async () => {

@@ -1,7 +1,7 @@
 // What only subscriptions in Redis have: several instances, connections that break, and limited memory. See
 // delivery-examples.test.ts for the states of an item.
-import type { Redis } from 'ioredis';
-import { describe, expect, test } from 'vitest';
+import { Redis } from 'ioredis';
+import { describe, expect, test, vi } from 'vitest';
 import { ServiceFailure } from '../../src/items/errors.ts';
 import { itemAt } from '../../src/items/item.ts';
 import {
@@ -25,8 +25,17 @@ import {
   positionAt,
   subscribe,
 } from '../support/delivery-examples.ts';
-import { onlyShard, openTestStore, openUncheckedStore, redisAtMaster, singleShard } from '../support/open-store.ts';
+import { atEnd } from '../support/ending.ts';
+import {
+  onlyShard,
+  openTestStore,
+  openUncheckedStore,
+  redisAtMaster,
+  saveAged,
+  singleShard,
+} from '../support/open-store.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
+import { RedisServer } from '../support/redis-server.ts';
 
 const WAITS = { waitMs: 600_000 };
 
@@ -194,6 +203,30 @@ describe('a connection', () => {
     lost = 3;
     expect(await take()).toMatchObject(ids.map((id) => ({ item: { id }, attemptNumber: 1, isRetry: false })));
     expect(lost).toBeLessThan(0);
+  });
+
+  test('that loses a reply takes nothing away from the consumers of another instance', async () => {
+    const { redis, save, instance } = await openRedisStore();
+    const other = await subscribe({ deliveries: await instance() });
+    const beforeReply = vi.fn<() => Promise<void>>();
+    const evalsha = async (...args: Parameters<Redis['evalsha']>) => {
+      const reply = await redis.evalsha(...args);
+      await beforeReply();
+      return reply;
+    };
+    const breaking = new Proxy(redis, {
+      get: (target, name) => (name === 'evalsha' ? evalsha : Reflect.get(target, name, target)),
+    });
+    const { take } = await subscribe({ deliveries: await instance({ deadlineMs: 600_000 }, breaking) });
+    beforeReply.mockImplementationOnce(async () => {
+      // So that it has sent more batches.
+      for (let n = 0; n < 5; n++) await other.take();
+      await save(numbered(1));
+      await other.take();
+      throw new Error('Connection is closed.');
+    });
+    expect(await take()).toEqual([]);
+    expect(await other.state()).toMatchObject({ leased: 1 });
   });
 
   test('that breaks before a call takes nothing away from consumers', async () => {
@@ -402,6 +435,40 @@ test('an item with the same time in another partition stays parked', async () =>
   await settle(await take(), PARK);
   expect(await deliveries.dropParked(name, [positionAt('1000-0-1')])).toBe(1);
   expect((await deliveries.parked(name, null, 9)).items).toMatchObject([{ position: positionAt('1000-0-0') }]);
+});
+
+test('the pages of parked items have those of all partitions in order, and no content that has expired', async () => {
+  const { here, ids, deliveries, expireAll } = await twoInstances(numbered(12));
+  await here.settle(await here.take(), PARK);
+  const first = await deliveries.parked(here.name, null, 7);
+  await expireAll();
+  const second = await deliveries.parked(here.name, first.next, 7);
+  expect([...first.items, ...second.items].map(({ position }) => position)).toEqual(ids.map(positionAt));
+  expect(second.items.map(({ item }) => item)).toEqual([null, null, null, null, null]);
+});
+
+test('a failing and a parked item are listed with their last failure', async () => {
+  const store = await openRedisStore(1);
+  await store.save(numbered(2));
+  const { name, take, settle } = await subscribe(store);
+  await settle(await take(), { ...AT_ONCE, reason: 'the first' });
+  const [failing, parked] = await take();
+  await settle([failing], LATER);
+  await settle([parked], PARK);
+  const newestIn = (state: 'failing' | 'parked') => store.deliveries.newestIn(name, state, 0, null, 9);
+  expect(await newestIn('failing')).toMatchObject([{ failure: { reason: LATER.reason } }]);
+  expect(await newestIn('parked')).toMatchObject([{ failure: { reason: PARK.reason } }]);
+});
+
+test('a full Redis still hands out items, and takes their reports', async () => {
+  const server = await RedisServer.started();
+  const own = new Redis(server.url, { protocol: 2, maxRetriesPerRequest: null }).on('error', () => {});
+  atEnd(() => own.disconnect());
+  const { keyspace, instance } = await openRedisStore(1);
+  await saveAged(own, keyspace, 'the last that went in', 0);
+  const { take, settle } = await subscribe({ deliveries: await instance({}, own) });
+  await own.config('SET', 'maxmemory', '1');
+  expect(await settle(await take(), DONE)).toEqual(['settled']);
 });
 
 test('an item that an operator parks lets the next one with its key go, on request', async () => {

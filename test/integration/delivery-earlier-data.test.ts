@@ -1,5 +1,6 @@
 // Subscriptions on logs and queues in the shape that earlier releases gave them.
 import { describe, expect, test } from 'vitest';
+import { expiredItemAt } from '../../src/items/item.ts';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
 import {
   AT_ONCE,
@@ -159,5 +160,41 @@ describe('what earlier versions have left', () => {
       await settle(taken, DONE);
     }
     expect(await outcomes(ids)).toEqual([null, null, 'done', 'filtered', 'done']);
+  });
+});
+
+/** The first item with its key has failed, and the second one waits for it. */
+async function queued() {
+  const store = await openRedisStore(1);
+  const ids = await store.save(numbered(2, { order: 1 }));
+  const subscription = await subscribe(store, ORDERED);
+  await subscription.settle(await subscription.take(), LATER);
+  const keys = keysOfSubscription(store.keyspace, 0, subscription.name);
+  await store.redis.del(keys.keys, keys.marks);
+  await store.redis.hdel(keys.state, 'own', 'filter');
+  return { ...store, ...subscription, first: positionAt(ids[0]), second: positionAt(ids[1]), id: ids[1]! };
+}
+
+describe('an item that 0.3.0 has queued is found by the first call that looks for it', () => {
+  test('in a list', async () => {
+    const { deliveries, name, second } = await queued();
+    expect(await deliveries.statesOf([name], [expiredItemAt(second)])).toMatchObject([[{ isQueued: true }]]);
+  });
+
+  test('to drop it', async () => {
+    const { deliveries, name, second } = await queued();
+    expect(await deliveries.drop(name, second)).toBe('dropped');
+  });
+
+  test('to erase it', async () => {
+    const { erase, state, id } = await queued();
+    await erase(id);
+    expect(await state()).toMatchObject({ waiting: 1 });
+  });
+
+  test('and so is the one before it, to park it or send it again', async () => {
+    const [parking, resending] = [await queued(), await queued()];
+    expect(await parking.deliveries.park({ name: parking.name }, parking.first)).toBe('parked');
+    expect(await resending.deliveries.resendUnfinished(resending.name, [resending.first])).toEqual([resending.first]);
   });
 });

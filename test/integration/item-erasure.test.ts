@@ -1,11 +1,11 @@
 // Erasing: index and log stay consistent, and the replicas confirm it.
 import { randomUUID } from 'node:crypto';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { identityOfEvent } from '../../src/items/content.ts';
 import type { ServiceFailure } from '../../src/items/errors.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { PARK, subscribe } from '../support/delivery-examples.ts';
@@ -17,6 +17,7 @@ import {
   openTestStore,
   recordingObservers,
   redisAtMaster,
+  saveAged,
   saved,
   singleShard,
 } from '../support/open-store.ts';
@@ -140,6 +141,42 @@ test('an index that disagrees only for a moment, as during a failover, is no err
     return undefined;
   });
   expect(await erasure.erase(position)).toBe('erased');
+});
+
+test('an erasure is repeated if the item cannot be read', async () => {
+  const position = await save(command(randomUUID()));
+  using _ = vi.spyOn(redis, 'xrangeBuffer').mockRejectedValueOnce(new Error('Connection is closed.'));
+  expect(await doubting([]).erase(position)).toBe('erased');
+});
+
+/** One partition with an old item, and an erasure that waits for no replica. */
+async function withOldItem(deadlineMs = 600_000) {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  const position = await saveAged(redis, keyspace, 'old', 7_200_000);
+  const deps = { shards: onlyShard(redis, keyspace), observer: recordingObservers([]), trimmedKeys: async () => [] };
+  const erase = () => new RedisItemErasure({ ...deps, deadlineMs }).erase(position);
+  return { keyspace, position, erase, counts: countsKey(keyspace, 0), erased: archiveKeys(keyspace, 0).erased };
+}
+
+test('an erasure whose turn comes after its deadline leaves the item', async () => {
+  const { keyspace, erase } = await withOldItem(0);
+  await expect(erase()).rejects.toMatchObject({ code: 'store-unavailable' });
+  expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
+});
+
+test('without an archive or a move, neither the id nor the digest of an erased item is kept', async () => {
+  const { erase, counts, erased } = await withOldItem();
+  await erase();
+  expect([await redis.hgetall(counts), await redis.exists(erased)]).toEqual([{ saved: '1', deleted: '1' }, 0]);
+});
+
+test('the archiver is told about the newest expired item, which it does not count as archived', async () => {
+  const { keyspace, position, erase, counts, erased } = await withOldItem();
+  await expire(redis, keyspace, 3_600_000);
+  await redis.hset(counts, { archive: 'any', archived: 4 });
+  await erase();
+  expect(await redis.hmget(counts, 'archived', 'noted')).toEqual(['4', '1']);
+  expect(await redis.smembers(erased)).toEqual([`${position.ms}-${position.seq}`]);
 });
 
 test('a post is erased beside an event with the same source and content, which stays', async () => {

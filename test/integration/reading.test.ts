@@ -1,6 +1,7 @@
 // Reads in rare states: a log that is empty or ends with large items, contents that have expired, a Redis that fails once.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
+import { RedisEventLog } from '../../src/redis/archive/event-log.ts';
 import { countsKey, feedMarkKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { FeedTails } from '../../src/redis/read/feed-tails.ts';
 import { RedisItemFeed } from '../../src/redis/read/item-feed.ts';
@@ -95,6 +96,40 @@ test('a feed is not at its end before it has looked again', async () => {
   expect([reader.isAtEnd(0), reader.isAtEnd(performance.now())]).toEqual([true, false]);
 });
 
+test('a feed is not at its end while it has items left', async () => {
+  const { shards, tails, add, feed } = own();
+  await add(0, '1-0');
+  await tails.poll(shards.shardOf(0));
+  const reader = await feed.open('beginning');
+  expect(reader.isAtEnd(0)).toBe(false);
+  await reader.next(600_000);
+  expect(reader.isAtEnd(0)).toBe(true);
+});
+
+test('a feed that catches up reads no item that was saved after the last confirmation', async () => {
+  const { shards, tails, add } = own();
+  await add(0, '1-0');
+  await tails.poll(shards.shardOf(0));
+  await add(0, '2-0');
+  expect((await tails.read(0, null))?.entries.map(([id]) => id)).toEqual(['1-0']);
+});
+
+test('feeds that read different partitions at once do not get the items of each other', async () => {
+  const { shards, tails, add } = own(2);
+  for (const partition of [0, 1]) await add(partition, `${partition + 1}-0`);
+  await tails.poll(shards.shardOf(0));
+  const parts = await Promise.all([tails.read(0, null), tails.read(1, null)]);
+  expect(parts.map((part) => part?.entries.map(([id]) => id))).toEqual([['1-0'], ['2-0']]);
+});
+
+test('a large item that is erased while a feed reads it is left out', async () => {
+  const { shards, logs, add } = own();
+  await add(0, '1-0', event(0).body.padEnd(1_048_577));
+  const tails = new FeedTails(shards, { ...logs, at: async () => null });
+  await tails.poll(shards.shardOf(0));
+  expect(await tails.read(0, null)).toMatchObject({ entries: [], isLast: true });
+});
+
 test.each([
   ['a small one', 'x'],
   ['another large one', 'x'.repeat(100)],
@@ -113,7 +148,9 @@ test('a listing names expired items only if it has missed them, and never to a s
   const first = await items.list('asc', 1);
   expect(first.expiredUntilMs).toBe(5);
   expect((await items.list(first.next!, 1)).expiredUntilMs).toBeUndefined();
-  expect((await items.list('desc', 1)).expiredUntilMs).toBeUndefined();
+  const newest = await items.list('desc', 1);
+  expect(newest.expiredUntilMs).toBeUndefined();
+  expect(await items.list(newest.next!, 1)).toMatchObject({ next: null, expiredUntilMs: 5 });
   expect((await items.list('asc', 1, { space: 'acme' })).expiredUntilMs).toBeUndefined();
 });
 
@@ -183,4 +220,38 @@ test('a feed that cannot begin leaves no poll running', async () => {
   const release = vi.spyOn(tails, 'release');
   await expect(new RedisItemFeed(tails, 0).open('latest')).rejects.toMatchObject({ code: 'store-unavailable' });
   expect(release).toHaveBeenCalledOnce();
+});
+
+test('no item counts as expired in a partition where none has, whatever its other counts say', async () => {
+  const { keyspace, items } = own(2);
+  await redis.hset(countsKey(keyspace, 0), { saved: 3 });
+  await redis.hset(countsKey(keyspace, 1), { saved: 1, deleted: 2, expired: '5-0' });
+  expect(await items.counts()).toMatchObject({ expired: 0 });
+});
+
+function ownEvents() {
+  const { keyspace, shards, add } = own(4);
+  const events = new RedisEventLog({ shards, files: null, observer: { archiveFailed() {} }, deadlineMs: 600_000 });
+  return { events, add, mark: (partition: number, marks: object) => redis.hset(countsKey(keyspace, partition), marks) };
+}
+
+test('a list of events begins just after the newest item of each partition, also if that is in the archive', async () => {
+  const { events, add, mark } = ownEvents();
+  for (const id of ['6-0', '7-3']) await add(0, id);
+  await mark(0, { trimmed: '5-0' });
+  await add(1, '8-0', '');
+  await mark(2, { expired: '2-0', trimmed: '9-1' });
+  expect(await events.ends()).toEqual([
+    { ms: 7, seq: 4 },
+    { ms: 8, seq: 1 },
+    { ms: 9, seq: 2 },
+    { ms: 0, seq: 1 },
+  ]);
+});
+
+test('a search learns of the newest expired content of all partitions', async () => {
+  const { events, mark } = ownEvents();
+  expect(await events.expiredUntilMs()).toBeNull();
+  for (const [partition, ms] of [5, 9, 7].entries()) await mark(partition, { expired: `${ms}-0` });
+  expect(await events.expiredUntilMs()).toBe(9);
 });

@@ -4,11 +4,12 @@ import { describe, expect, test } from 'vitest';
 import { identityOfEvent, type NewItem, NO_DETAILS, type Original } from '../../src/items/content.ts';
 import type { ItemPosition } from '../../src/items/item.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
-import { countsKey, itemsKey, partitionOf, recordKey } from '../../src/redis/data/keys.ts';
+import { countsKey, itemsKey, partitionOf, recordKey, recordKeyInSet } from '../../src/redis/data/keys.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
 import { newItem } from '../support/new-item.ts';
 import {
   command,
+  confirmed,
   decided,
   DECIDES_AT_ONCE,
   expire,
@@ -143,4 +144,23 @@ test('in a cluster, a commit uses neither the record of its key nor a common clo
   await saved({ saves: new RedisSaveStore({ shards, data: sameData, observer }) }, keyed);
   expect(await redis.exists(recordKey(keyspace, keyed.token))).toBe(0);
   expect(await redis.hget(countsKey(keyspace, 0), 'clock')).toBeNull();
+});
+
+test('in data of the first release, an idempotency key is looked up where that release has recorded it', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 1, records: 'k' } as const;
+  const keyed = command('keyed', { isIdempotencyKey: true });
+  await redis.set(recordKeyInSet(keyspace, keyed.token), command('another').identity.digest);
+  const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
+  expect(await confirmed({ saves }, [keyed])).toEqual([{ kind: 'key_reused' }]);
+});
+
+test('the time of an item is that of Redis, to the millisecond', async () => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
+  const timeMs = async (): Promise<number> => {
+    const [seconds, micros] = await redis.time();
+    return Number(seconds) * 1_000 + Math.floor(Number(micros) / 1_000);
+  };
+  const times = [await timeMs(), (await saved({ saves }, command('now')))[0]!.ms, await timeMs()];
+  expect(times).toEqual(times.toSorted((a, b) => a - b));
 });

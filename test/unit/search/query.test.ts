@@ -55,6 +55,11 @@ describe('what a support desk types', () => {
     ['{"b":10.5,"a":"ü","c":10}', String.raw`{"a":"\u00fc","b":10.50,"c":10.0}`],
     [String.raw`{"a":"\u00fc","b":10.50,"c":10.0}`, '{"b":10.5,"a":"ü","c":10}'],
     ['<a>\r\n  <b>1</b>\r\n</a>', '<a><b>1</b></a>'],
+    ['"<b>" isn\'t', '<a>&quot;&lt;b&gt;&quot; isn&apos;t</a>'],
+    ['order 4711', String.raw`{"note":"order\t4711"}`],
+    ['jo@example.com', 'payload=%7B%22url%22%3A%22%3Fto%3Djo%5Cu002540example.com%22%7D'],
+    ['[{"b":2,"a":1}]', '{"a":1,"b":2}'],
+    ['{"order":4711,"pai', '{"order":4711,"paid":true}'],
   ])('%s finds %s, also through a filter', async (typed, content) => {
     expect(await find(typed, content)).not.toBeNull();
     expect(passesFilter(new Query(typed, 'whole'), itemOf(content))).toBe(true);
@@ -65,6 +70,9 @@ describe('what a support desk types', () => {
     ['4711', '{"order":14711}'],
     ['ORD-471', '{"ref":"ORD-4711"}'],
     ['k7q2xz', '{"code":"AK7Q2XZ9"}'],
+    ['k7q2xz', '{"code":"AK7Q2XZ"}'],
+    ['k7q2xz', '{"code":"K7Q2XZA"}'],
+    ['471', '{"order":1471}'],
   ])('%s is found in %s only anywhere, and the query says so', async (typed, content) => {
     expect(await find(typed, content)).toBeNull();
     expect(new Query(typed, 'whole').match).toBe('whole');
@@ -76,6 +84,11 @@ describe('what a support desk types', () => {
     ['47 11', '4711'],
     ['{"order":4711}', '{"order":47110}'],
     ['{"order":4711,"paid":true}', '{"order":4711,"paid":false}'],
+    ['a-b', 'a - b'],
+    ['a b', '{"sum":"a+b"}'],
+    ['[1,2]', '[2,1]'],
+    ['["a",4711]', '["a",14711]'],
+    ['{"total":100}', '{"total":1}'],
   ])('%s never finds %s', async (typed, content) => {
     expect(await find(typed, content, 'anywhere')).toBeNull();
   });
@@ -89,6 +102,20 @@ describe('what a support desk types', () => {
     expect(await find('jo', item)).toEqual({ place: 'content', before: '{ "to": "', text: 'Jo', after: '", "n": 1 }' });
     const places = await Promise.all(['KEY-1', 'north end', 'x-topic: paid', 'b7'].map((text) => find(text, item)));
     expect(places.map((snippet) => snippet?.place)).toEqual(['key', 'request', 'request', 'request']);
+  });
+
+  test('a snippet has 60 characters on each side of the first member, and no half of one', async () => {
+    const side = '😀'.repeat(100);
+    expect(await find('{"n":1,"m":2}', `{"m":2,"a":"${side}x","n":1,"bc":"${side}"}`)).toEqual({
+      place: 'content',
+      before: `\uFFFD${'😀'.repeat(28)}x",`,
+      text: '"n":1',
+      after: `,"bc":"${'😀'.repeat(26)}\uFFFD`,
+    });
+  });
+
+  test('pasted JSON is not searched again anywhere, because its members are always whole', () => {
+    expect(new Query('{"order":4711}', 'whole').match).toBe('anywhere');
   });
 
   test('the headers of an item without an original request are searched too', async () => {

@@ -5,6 +5,7 @@ import type { NewItem } from '../../../src/items/content.ts';
 import { eventTypeOf } from '../../../src/search/event-type.ts';
 import { previewOf } from '../../../src/search/preview.ts';
 import { event } from '../../../stack/events.ts';
+import { newItem } from '../../support/new-item.ts';
 
 function rowOf(text: string, headers: Record<string, string> = {}) {
   const content = { kind: /^[[{]/.test(text) ? 'json' : 'string', text } as const;
@@ -29,8 +30,33 @@ test.each([
   ['stock.low', '{"event":"stock.low","type":"warehouse"}', { 'x-event-id': 'e1' }],
   [null, '{"type":7,"event":"<b>hello</b>"}', {}],
   [null, 'only words', {}],
+  ['Issue.create', '{"action":"create"}', { 'linear-event': 'Issue' }],
+  ['repo:push', '{"action":"sync"}', { 'x-event-key': 'repo:push' }],
+  ['com.example.paid', '{"action":"sync"}', { 'ce-type': 'com.example.paid' }],
+  ['exists', '{}', { 'x-goog-resource-state': 'exists' }],
+  ['follow', '{}', { 'twitch-eventsub-subscription-type': 'follow' }],
+  ['paid', '{"type":"paid"}', { 'x-event': '4711', 'x-prevent': 'retries' }],
+  ['opened', '{"event-data":{"event":"opened"}}', {}],
+  ['OBJECT_FINALIZE', '{"message":{"attributes":{"eventType":"OBJECT_FINALIZE"}}}', {}],
+  ['/deploy', 'command=%2Fdeploy&text=now', {}],
+  [null, `{"type":"${'a'.repeat(101)}","event":true}`, {}],
 ])('the type is %s for %s', (type, text, headers) => {
   expect(rowOf(text, headers).type).toBe(type);
+});
+
+test('of the members that name a type, the more specific one counts', () => {
+  const names = [
+    'event_type eventType event_name eventName detail-type webhookEvent subscriptionType topic event type Type',
+    'changeType MessageStatus SmsStatus CallStatus command action kind',
+  ].flatMap((line) => line.split(' '));
+  const typeFrom = (first: number) =>
+    rowOf(JSON.stringify(Object.fromEntries(names.slice(first).map((name) => [name, name])))).type;
+  expect(names.map((_, first) => typeFrom(first))).toEqual(names);
+});
+
+test('an item of an earlier release has the type in its stored headers', () => {
+  const item = { ...newItem('order'), details: { headers: { 'x-topic': 'orders/paid' } } };
+  expect(eventTypeOf(item, null)).toBe('orders/paid');
 });
 
 test('the preview of an order has its number, also where that is nested', () => {
@@ -45,6 +71,13 @@ test.each([
   ['name=J%C3%BCrgen+M&n=2', 'name: Jürgen M · n: 2'],
   ['{"lines":[{"title":"VAT"}],"a":1,"b":2,"total":5}', 'total: 5 · a: 1 · b: 2'],
   ['{"lines":[{"tax":{"title":"VAT"}}],"a":1,"b":2,"total":5}', 'total: 5 · a: 1 · b: 2'],
+  [
+    '{"a":1,"state":"open","amount":5,"subject":"Hi","recipient":"jo","reference":"R1"}',
+    'reference: R1 · recipient: jo · subject: Hi · amount: 5 · state: open',
+  ],
+  ['[{"a":1,"b":2,"c":3,"total":5},{"title":"second"}]', 'total: 5 · a: 1 · b: 2'],
+  ['{"title":"","subject":"Hi","a":1,"b":2,"c":3}', 'subject: Hi · a: 1 · b: 2'],
+  [`{"text":"${'😀'.repeat(100)}","n":1}`, `text: ${'😀'.repeat(29)}\uFFFD… · n: 1`],
   ['two\n  lines', 'two lines'],
   ['[1,2]', '[1,2]'],
   ['x '.repeat(500), `${'x '.repeat(79)}x…`],

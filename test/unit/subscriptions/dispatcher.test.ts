@@ -97,3 +97,44 @@ test('a pull does not fail because such an item cannot be parked', async () => {
   expect(await take()).toEqual([]);
   expect(settle).toHaveBeenCalledOnce();
 });
+
+test('a pull that has parked such an item waits only for the rest of its time', async () => {
+  useFakeTime();
+  const { deliveries, take } = await afterSilence();
+  const settle = deliveries.settle.bind(deliveries);
+  using _ = vi.spyOn(deliveries, 'settle').mockImplementation((...args) => {
+    vi.advanceTimersByTime(4_000);
+    return settle(...args);
+  });
+  using takes = vi.spyOn(deliveries, 'take');
+  const waiting = take(604_000);
+  await vi.advanceTimersByTimeAsync(0);
+  deliveries.save('next');
+  await waiting;
+  expect(takes.mock.lastCall?.[1]).toMatchObject({ waitMs: 600_000 });
+});
+
+test('the store gets the times of a report, or else those of the subscription for that attempt', async () => {
+  const deliveries = new MemoryDeliveries();
+  const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 1 });
+  const shop = { from: 'beginning', leaseSeconds: 7, retryAfter: ['1s', '10s'] };
+  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop } })).get('shop')!;
+  const take = () => dispatcher.take(consumer, { max: 1, leaseMs: 1_000, waitMs: 0 });
+  deliveries.save('1');
+  await take();
+  deliveries.nowMs += 2_000;
+  const { receipt } = (await take())[0]!;
+  using settle = vi.spyOn(deliveries, 'settle');
+  await dispatcher.report(consumer, [
+    { receipt, verdict: 'extend' },
+    { receipt, verdict: 'extend', leaseMs: 500 },
+    { receipt, verdict: 'retry', reason: 'down' },
+    { receipt, verdict: 'retry', reason: 'down', afterMs: 0 },
+  ]);
+  expect(settle.mock.lastCall?.[1]).toMatchObject([
+    { leaseMs: 7_000 },
+    { leaseMs: 500 },
+    { afterMs: 11_000 },
+    { afterMs: 0 },
+  ]);
+});

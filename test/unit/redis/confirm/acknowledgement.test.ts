@@ -54,6 +54,11 @@ describe('a commit', () => {
       { sent: { required: new Set() }, now: { ...GOOD.now, required: new Set() }, after: role(120, {}) },
       'short_wait',
     ],
+    [
+      'no replica is required and the only one is behind',
+      { sent: { required: new Set() }, now: { ...GOOD.now, required: new Set() }, after: role(120, { [B]: 99 }) },
+      'short_wait',
+    ],
   ])('does not count when %s', (_name, change, reason) => {
     expect(judge({ ...GOOD, ...change })).toBe(reason);
   });
@@ -143,6 +148,13 @@ describe('on disk', () => {
     if (typeof attempt === 'string') throw new Error(attempt);
     const found = [replies(0, 2), replies(1, 1), replies(1, 2)].map((reply) => attempt.judge(reply));
     expect(found).toEqual(['not_on_disk', 'not_on_disk', null]);
+  });
+
+  test('a commit for a number of replicas counts when the master and so many have written it', () => {
+    const attempt = countRule(2, 700, true)(connection);
+    if (typeof attempt === 'string') throw new Error(attempt);
+    const onDisks = (here: number, there: number) => attempt.judge([2, [here, there], 'PONG']);
+    expect([onDisks(0, 2), onDisks(1, 1), onDisks(1, 2)]).toEqual(['not_on_disk', 'not_on_disk', null]);
   });
 
   test('a commit on a single node counts when its disk has it', () => {

@@ -86,6 +86,21 @@ test('a subscription that only some partitions have is known, and is created in 
   expect(await deliveries.create({ ...BILLING, space: 'acme', from: 'now' })).toBe(true);
 });
 
+test('a subscription is not created while one partition has it in another space', async () => {
+  const { deliveries } = deliveriesWith(({ partition }) => [partition === 0 ? 'acme' : 'former']);
+  expect(await deliveries.create({ ...BILLING, space: 'acme', from: 'now' })).toBe(false);
+});
+
+test('each of many reports has its own outcome, in the order of the reports', async () => {
+  const { deliveries } = deliveriesWith((call) =>
+    (call as Call & { settlements: { serial: number }[] }).settlements.map(({ serial }) => serial % 3),
+  );
+  const serials = Array.from({ length: 250 }, (_, n) => n);
+  const reports = serials.map((n) => ({ attempt: `${n % 2}-1000-0.${n}.0.`, verdict: 'done' as const }));
+  const outcomes = ['taken-over', 'settled', 'too-many-parked'];
+  expect(await deliveries.settle(BILLING, reports)).toEqual(serials.map((n) => outcomes[n % 3]));
+});
+
 test('a sweep begins once, goes on until all masters are done, and begins anew after an error', async () => {
   const sweeps = [FAILED, 1, 1, 0, 1, 1];
   const { deliveries, calls } = deliveriesWith(({ kind }) => {
@@ -154,5 +169,11 @@ describe('the state', () => {
     expect(await deliveries.state('billing')).toMatchObject({ oldestUnfinishedMs: 3_000 });
     after.mockRejectedValue(new Error('the archive is away'));
     expect(await deliveries.state('billing')).toMatchObject({ oldestUnfinishedMs: 1_000 });
+  });
+
+  test('has no time if the first item of all cannot be read', async () => {
+    const { deliveries, after } = withParts({ unread: 1 });
+    after.mockRejectedValue(new Error('the archive is away'));
+    expect(await deliveries.state('billing')).toMatchObject({ unread: 1, oldestUnfinishedMs: null });
   });
 });

@@ -1,8 +1,10 @@
 // The calls of subscriptions for one master: how they become batches, and what a caller gets if a batch goes wrong.
-import { expect, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, test, vi } from 'vitest';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { DeliveryQueue, PartitionMoved } from '../../../../src/redis/deliver/delivery-queue.ts';
 import type { DeliveryScript } from '../../../../src/redis/deliver/delivery-script.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 
 type Call = { readonly kind: string; readonly name?: string; readonly since?: number };
 type Result = Awaited<ReturnType<DeliveryScript['run']>>;
@@ -46,6 +48,25 @@ test('a call fails after its deadline, is not sent again, and its items are stil
   const { batches, call } = queueWith(lose(3));
   await expect(call('a', 0)).rejects.toMatchObject({ code: 'store-unavailable' });
   await expect.poll(() => batches.slice(1)).toEqual([[{ kind: 'undo', since: 3 }]]);
+});
+
+test.each([
+  ['after the queue is closed, so that the process can end', true, 100],
+  ['after a minute, when leases end by themselves', false, 60_000],
+])('nothing is given back %s', async (_, isClosed, ms) => {
+  useFakeTime();
+  const { queue, batches, call } = queueWith(lose(3));
+  await expect(call('a', 0)).rejects.toMatchObject({ code: 'store-unavailable' });
+  if (isClosed) queue.close();
+  vi.advanceTimersByTime(ms);
+  for (let turn = 0; turn < 5; turn++) await setImmediate();
+  expect(batches).toHaveLength(1);
+});
+
+test('a batch that is sent again stays before the calls that did not fit into it', async () => {
+  const { batches, call } = queueWith(lose(null));
+  await Promise.all(Array.from({ length: 201 }, (_, n) => call(`${n}`)));
+  expect(batches.map(([first]) => first?.name)).toEqual(['0', '0', '200']);
 });
 
 test('an error ends only its own call, and says what is wrong', async () => {

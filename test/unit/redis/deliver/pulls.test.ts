@@ -126,6 +126,21 @@ describe('with several masters', () => {
     expect(result.ids).toEqual(['1-0-1']);
   });
 
+  test.each([
+    ['its rate allows the next item', { limit: 'rate', waitMs: 200 }, NEWS.none],
+    ['a lease ends', { limit: 'concurrency' }, NEWS.freed],
+  ])('a pull looks again when at one of them %s, while the other has nothing', async (_, obstacle, news) => {
+    const [idle, limited] = [masterOf(0), masterOf(1)];
+    Object.assign(limited.script, obstacle);
+    const { pulls, pull } = pullsAt(idle, limited);
+    const result = pull({ ...WAITS, limits: { leased: 2 } });
+    await pass();
+    Object.assign(limited.script, { limit: '', due: ['1-0'] });
+    pulls.tell(news);
+    await pass(300);
+    expect(result.ids).toEqual(['1-0-1']);
+  });
+
   test('a pull waits at all of them, until its time is over', async () => {
     const masters = [masterOf(0), masterOf(1)];
     const result = pullsAt(...masters).pull({ waitMs: 1_000 });
@@ -235,6 +250,24 @@ test('pulls of one round have their own items, in the order of ids, and their ow
   ]);
 });
 
+test('a round has the limits of its latest pull, because the file may have changed since the first', async () => {
+  const { calls, pull } = atOneMaster();
+  for (const leased of [5, 2]) {
+    pull({ ...WAITS, limits: { leased } });
+    await pass();
+  }
+  expect(calls.at(-1)).toMatchObject({ pulls: { length: 2 }, leased: 2 });
+});
+
+test('a round has the subscription of its latest pull', async () => {
+  const { calls, pull } = atOneMaster();
+  for (const subscription of [BILLING, { ...BILLING, orderKey: '/order' }]) {
+    pull({ ...WAITS, current: () => subscription });
+    await pass();
+  }
+  expect(calls.at(-1)).toMatchObject({ pulls: { length: 2 }, isOrdered: true });
+});
+
 test('the filter is sent again when the script asks for it', async () => {
   const { script, calls, pull } = atOneMaster();
   const isSentAfter = async (flags: string): Promise<boolean> => {
@@ -301,4 +334,13 @@ test('a pull fails only if the log cannot be read three times in a row', async (
     await pass();
   }
   expect(results).toMatchObject([{ ids: [] }, { ids: [] }, { error: { code: 'store-unavailable' } }]);
+});
+
+test('a pull fails at once if the archive is away', async () => {
+  const { log, pull } = atOneMaster();
+  const failure = new ServiceFailure('store-unavailable', 'the archive is away');
+  log.after.mockRejectedValueOnce(failure);
+  const result = pull();
+  await pass();
+  expect(result).toEqual({ error: failure });
 });

@@ -88,10 +88,20 @@ test('each subscription is woken by its own count, also after a count has failed
 test('subscriptions that need several scripts are all counted', async () => {
   const { counts, woken, add } = watching();
   const logs = Array.from({ length: 128 }, (_, partition) => ({ ...LOG, partition }));
-  counts['third'] = 1;
-  for (const name of ['first', 'second', 'third']) add(name, { logs });
+  Object.assign(counts, { second: 1, third: 1 });
+  for (const name of ['first', 'second', 'third', 'fourth']) add(name, { logs });
+  await vi.advanceTimersByTimeAsync(200);
+  expect(woken).toEqual([
+    ['second', false],
+    ['third', false],
+  ]);
+});
+
+test('a master without partitions wakes nobody', async () => {
+  const { woken, add } = watching();
+  add('billing', { logs: [] });
   await pass();
-  expect(woken).toEqual([['third', false]]);
+  expect(woken).toEqual([]);
 });
 
 test('reading and counting begin again after nobody has waited', async () => {

@@ -188,3 +188,45 @@ test('a partition that has moved does not keep the items of the others from the 
   await poll();
   expect(tails.all).toEqual([null, { ...TAIL, partition: 1 }]);
 });
+
+test('a poll does not count if a partition that was known has moved, because it may have new items there', async () => {
+  useFakeTime();
+  await poll();
+  vi.advanceTimersByTime(10);
+  const sinceMs = performance.now() - 5;
+  Object.assign(redis, { saved: '2', evalsha: async () => [[]] });
+  await poll();
+  expect(tails.areCheckedSince(sinceMs)).toBe(false);
+});
+
+const fail = () => Promise.reject(new Error('LOADING Redis is loading the dataset in memory'));
+
+test('errors of Redis end no feed: a read has no result, and no item is known to be missed', async () => {
+  await poll();
+  Object.assign(redis, { callBuffer: fail, hget: fail });
+  expect(await tails.read(0, null)).toBeNull();
+  expect(await new RedisItemFeed(tails, 0).skipExpired({ order: 'asc', positions: [TAIL] })).toBeNull();
+});
+
+test('a feed from the newest item fails after its deadline if nothing is confirmed', async () => {
+  useFakeTime();
+  Object.assign(shards.shardOf(0).feeds, { ackRule: () => 'no_view' });
+  const feed = new RedisItemFeed(tails, 1_000);
+  atEnd(() => feed.close());
+  const errors: unknown[] = [];
+  feed.open('latest').catch((error: unknown) => errors.push(error));
+  await vi.advanceTimersByTimeAsync(900);
+  expect(errors).toEqual([]);
+  await vi.advanceTimersByTimeAsync(200);
+  expect(errors).toMatchObject([{ code: 'store-unavailable' }]);
+});
+
+test('a reader that closes during a read gets no items', async () => {
+  const feed = new RedisItemFeed(tails, 0);
+  atEnd(() => feed.close());
+  await poll();
+  const reader = await feed.open('beginning');
+  const reading = reader.next(600_000);
+  reader.close();
+  expect(await reading).toBeNull();
+});
