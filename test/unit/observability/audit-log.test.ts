@@ -1,7 +1,7 @@
 // The file of the audit log.
-import { readFileSync, statSync } from 'node:fs';
+import fs, { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { openAuditLog } from '../../../src/observability/audit-log.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -29,4 +29,20 @@ test('counts a line that it cannot keep', async () => {
   log.record({ ...EVENT, requestId: 'x'.repeat(64 * 1_048_576) });
   await log.close();
   expect(await series('audit_lines_lost_total')).toEqual({ audit_lines_lost_total: 1 });
+});
+
+test('a full disk is logged, and the line is written when there is room again', async () => {
+  const path = join(temporaryFolder('audit'), 'audit.log');
+  const { metrics, logger, lines } = recordedReporting();
+  const log = openAuditLog(path, metrics, logger);
+  const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  using write = vi.spyOn(fs, 'write').mockImplementation((...args: unknown[]) => {
+    setImmediate(args.at(-1) as (error: Error) => void, full);
+  });
+  log.record({ ...EVENT, requestId: 'first' });
+  await expect.poll(() => lines[0]).toMatchObject({ level: 'error', reason: 'ENOSPC' });
+  write.mockRestore();
+  log.record({ ...EVENT, requestId: 'second' });
+  await log.close();
+  expect(readFileSync(path, 'utf8')).toMatch(/^.*"first".*\n.*"second".*\n$/);
 });

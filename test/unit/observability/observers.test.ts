@@ -79,3 +79,17 @@ test.each([
 ])('alerts can tell whether REDIS_URL is in use: %s', async (usesRedisUrl, value) => {
   expect(await recordedReporting({ usesRedisUrl }).series('redis_url')).toEqual({ redis_url_in_use: value });
 });
+
+test('confirmations are measured for each shard, and notices about the data keep their level', async () => {
+  const { metrics, logger, series, lines } = recordedReporting();
+  const store = observeStore(metrics, logger);
+  store.acknowledged(0.5, 'b');
+  store.unconfirmed('timeout', 'b');
+  expect(await series('shard="b"')).toMatchObject({
+    'replication_ack_seconds_sum{shard="b"}': 0.5,
+    'replication_ack_failures_total{reason="timeout",shard="b"}': 1,
+  });
+  const levels = ['info', 'warn', 'error'] as const;
+  for (const level of levels) store.dataNoticed(level, 'noticed');
+  expect(lines).toMatchObject(levels.map((level) => ({ level, msg: 'noticed' })));
+});

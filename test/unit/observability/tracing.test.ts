@@ -124,3 +124,32 @@ test('a rare method creates no name of its own', () => {
   const span = spanOf('PROPFIND', 404);
   expect([span?.name, span?.attributes['http.request.method']]).toEqual(['HTTP', '_OTHER']);
 });
+
+test('the address of a collector can end with a slash', async () => {
+  using collector = await startReceiver();
+  const { tracer, close } = tracingTo(`${collector.url}/`);
+  // On a busy machine, a batch can be too late.
+  const received = (): number => {
+    begin(tracer).end(200, {});
+    return collector.received.length;
+  };
+  await expect.poll(received).toBeGreaterThan(0);
+  await close();
+  expect(collector.received[0]?.url).toBe('/hooks/v1/traces');
+});
+
+test('the log says when a collector accepts spans again', async () => {
+  let status = 400;
+  using collector = await startReceiver((response) => response.writeHead(status).end());
+  const { tracer, close, lines, counts } = tracingTo(collector.url);
+  for (let n = 0; n < 1_024; n++) begin(tracer).end(200, {});
+  await expect.poll(() => lines).toHaveLength(1);
+  status = 200;
+  const sent = async () => {
+    begin(tracer).end(200, {});
+    return (await counts())['sent'];
+  };
+  await expect.poll(sent).toBeGreaterThan(0);
+  await close();
+  expect(lines[1]).toContain('accepts traces again');
+});

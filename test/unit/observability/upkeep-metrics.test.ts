@@ -1,9 +1,11 @@
 // Metrics of certificates, backups and the disk; and all metrics on one page.
 import { X509Certificate } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync, type StatsFs, writeFileSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { withLabels } from '../../../src/http/routes/all-metrics-route.ts';
 import { MetricSet } from '../../../src/observability/metric-set.ts';
 import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
@@ -44,6 +46,16 @@ test.each([undefined, '/missing'])('has the other metrics with the folder %s', a
   expect(series.get('backup_timestamp_seconds')).toBe(17);
   expect(series.get('disk_free_ratio')).toBeGreaterThan(0);
   expect(series.get('disk_free_ratio')).toBeLessThanOrEqual(1);
+});
+
+test('the free share of the disk leaves out the blocks for root, as df does', async () => {
+  const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ blocks: 100, bfree: 40, bavail: 20 } as StatsFs);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect((await metricsOf(undefined)).get('disk_free_ratio')).toBe(0.25);
 });
 
 test('adds labels to series with and without labels, and leaves out comments', () => {

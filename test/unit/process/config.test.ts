@@ -37,6 +37,15 @@ test.each<[string, string, unknown]>([
     ],
   ],
   ['TRUST_PROXY', 'loopback, 10.0.0.0/8', ['loopback', '10.0.0.0/8']],
+  [
+    'METRICS_TARGETS',
+    'items=api:9464, keeper=keeper-1:3000',
+    [
+      { job: 'items', host: 'api', port: 9_464 },
+      { job: 'keeper', host: 'keeper-1', port: 3_000 },
+    ],
+  ],
+  ['PUSH_KEY', 'p'.repeat(32), 'p'.repeat(32)],
   ['METRICS_PORT', '0', 0],
   ['METRICS_PORT', '65535', 65_535],
   ['ACKS', '2', 2],
@@ -64,6 +73,13 @@ describe('an invalid value is rejected by name', () => {
     ['TRUST_PROXY', 'loopback,'],
     ['PUBLISH', 'localhost'],
     ['AUTH', 'on'],
+    ['METRICS_TARGETS', 'api:9464'],
+    ['METRICS_TARGETS', 'items=api'],
+    // The job becomes the value of a label.
+    ['METRICS_TARGETS', 'a"b=api:9464'],
+    ['PUSH_KEY', 'p'.repeat(31)],
+    ['OTEL_EXPORTER_OTLP_ENDPOINT', 'collector:4318'],
+    ['ARCHIVE_URL', 'ftp://host/archive'],
     ['CONTENT_RETENTION', '30'],
     ['CONTENT_RETENTION', '1.5d'],
     // Shorter than the lifetime of an idempotency key.
@@ -106,6 +122,12 @@ describe('an invalid value is rejected by name', () => {
 describe('contradictions', () => {
   test.each<[string, Env, ...string[]]>([
     ['a node and Sentinels', { ...STANDALONE, ...SENTINELS }, 'REDIS_URL', 'REDIS_SENTINELS'],
+    ['a node and a cluster', { ...STANDALONE, REDIS_CLUSTER: 'a:6379' }, 'REDIS_URL', 'REDIS_CLUSTER'],
+    [
+      'one port for two',
+      { ...SENTINELS, PORT: '9000', METRICS_PORT: '9001', STREAM_PORT: '9000' },
+      'STREAM_PORT and PORT',
+    ],
     ['neither', {}, 'REDIS_URL', 'REDIS_SENTINELS'],
     ['no replica with Sentinels', { ...SENTINELS, ACKS: '0' }, 'ACKS', 'REDIS_URL'],
     [

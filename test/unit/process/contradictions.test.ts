@@ -25,3 +25,8 @@ test('a retention counts in days or hours', () => {
   const hours = ['1d', '30d', '36h'].map((text) => load({ ...SENTINELS, CONTENT_RETENTION: text }).CONTENT_RETENTION);
   expect(hours).toEqual([24, 720, 36].map((count) => count * 3_600_000));
 });
+
+test('a share of traces above 1 is rejected, also for a sampler that takes one', () => {
+  const env = { ...SENTINELS, OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: '1.5' };
+  expect(refusal(env)).toContain('must be a number from 0 to 1');
+});

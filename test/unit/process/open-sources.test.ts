@@ -65,3 +65,8 @@ test('a source must say how it is verified if other machines can post without an
   expect(() => open(published)).toThrow(/verify/);
   expect([open(published, true).names(), open().names()]).toEqual([['shop'], ['shop']]);
 });
+
+test('a warning about a source is logged with its name', () => {
+  write({ shop: { verify: 'none', headers: ['authorization'] }, other: { verify: 'none' } });
+  expect(open().lines).toMatchObject([{ level: 'warn', source: 'shop', msg: expect.stringContaining('not stored') }]);
+});

@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
-import { keysFor, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, keysFor, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
 
 const events: AuditEvent[] = [];
 const service = await sharedTestApp({
@@ -71,4 +71,11 @@ test('a rejected key and a missing scope have a line, without the key', async ()
     { event: 'authentication', outcome: 'forbidden', client: 'acme' },
   ]);
   expect(JSON.stringify(events)).not.toContain('items_wrong');
+});
+
+test('wrong keys that get 429 have no line, so that they cannot fill the disk', async () => {
+  const auditLog = { record: (event: AuditEvent) => void events.push(event), close: async () => {} };
+  await using own = await createTestApp({ keys: keysFor({}), auditLog, nowMs: () => 0 });
+  for (let n = 0; n < 55; n++) await own.get('/v1/items', { authorization: 'wrong' });
+  expect(events).toHaveLength(50);
 });

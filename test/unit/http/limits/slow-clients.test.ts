@@ -2,7 +2,12 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { describe, expect, test, vi } from 'vitest';
-import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
+import {
+  HEADERS_TIMEOUT_MS,
+  KEEP_ALIVE_TIMEOUT_MS,
+  MAX_BODY_BYTES,
+  MAX_CONNECTIONS,
+} from '../../../../src/http/limits/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
 import { CLOSE, HEAD, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { settle } from '../../../support/virtual-clock.ts';
@@ -137,5 +142,28 @@ describe('the memory that slow clients hold is limited', () => {
     expect([await statusOfPage(), await save(10)]).toEqual([503, 201]);
     await leave();
     expect(await statusOfPage()).toBe(200);
+  });
+});
+
+test('a client that leaves a large response unread is disconnected after two minutes', async () => {
+  for (let i = 0; i < 128; i++) await service.save(`${i} `.padEnd(65_000, 'x'));
+  holdTimers();
+  const requested = once(service.app.server, 'request');
+  const { socket } = await open();
+  socket.pause().write('GET /v1/items?limit=1000 HTTP/1.1\r\nHost: x\r\n\r\n');
+  const [, response] = (await requested) as [IncomingMessage, ServerResponse];
+  // Without `soon`, which moves the clock.
+  while (!response.headersSent) await settle();
+  vi.advanceTimersByTime(119_999);
+  expect(response.destroyed).toBe(false);
+  vi.advanceTimersByTime(1);
+  expect(response.destroyed).toBe(true);
+});
+
+test('the server has the limits for connections and headers that nginx relies on', () => {
+  expect(service.app.server).toMatchObject({
+    maxConnections: MAX_CONNECTIONS,
+    headersTimeout: HEADERS_TIMEOUT_MS,
+    keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
   });
 });

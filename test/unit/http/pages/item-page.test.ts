@@ -120,3 +120,22 @@ test('a search finds the same content of each sender, and a pasted id with space
   expect(await search(body)).toMatchObject(ids);
   expect(await search(` ${ids[1]?.id}\n`)).toMatchObject([ids[1]]);
 });
+
+const listsIn = async (path: string) => (await service.get(path)).body.match(/(?<=<h2>Parked in )\w+/g);
+
+test('the next page of parked items is that of one subscription', async () => {
+  deliveries.save('1', 'payments');
+  for (const name of ['shop', 'audit']) await settle(name, { park: [{ receipt: (await take(name)).receipt }] });
+  expect([await listsIn('/item'), await listsIn('/item?parked=shop')]).toEqual([['audit', 'shop'], ['shop']]);
+});
+
+test('an item whose content has expired has a page that says so', async () => {
+  const id = await saved({ content: 1 });
+  service.items.isExpired = true;
+  expect((await service.get(`/item/${id}`)).body).toContain('Its content has expired.');
+});
+
+test('a content is shown as it is, also if it looks like HTML that is escaped already', async () => {
+  const id = await saved({ content: 'Tom &amp; Jerry' });
+  expect((await service.get(`/item/${id}`)).body).toContain('&quot;Tom &amp;amp; Jerry&quot;');
+});

@@ -1,6 +1,7 @@
 // Bodies with a Content-Encoding: accepted ones, and limits for hostile ones.
 import zlib from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -53,4 +54,10 @@ test.each<[string, (bytes: Buffer) => Buffer]>([
   // Its end is missing, so complete decompression would be a 400.
   const bomb = half(pack(Buffer.alloc(64 * 2 ** 20, ' ')));
   problemOf(await service.post(bomb, { 'content-encoding': encoding }), 413, 'payload-too-large');
+});
+
+test('a body reserves memory for its unpacked size', async () => {
+  using hold = vi.spyOn(MemoryShare.prototype, 'hold');
+  await service.post(gzip, { 'content-encoding': 'gzip' });
+  expect(hold.mock.calls.map(([bytes]) => bytes)).toEqual([Buffer.byteLength(BODY)]);
 });

@@ -37,6 +37,7 @@ const find: ItemStore['find'] = async (position, space) =>
   deliveries.items.find(
     ({ id, source }) => id === formatItemId(position) && (space ?? spaceOf(source)) === spaceOf(source),
   ) ?? null;
+const store = { ...new MemoryItems().store, find };
 const log = memoryEventLog(PARTITIONS, async () => deliveries.items);
 let unreadable: Unreadable | undefined;
 let expiredUntilMs: number | null = null;
@@ -47,7 +48,7 @@ const read = vi.fn<EvidenceStore['read']>((...asked) => NO_EVIDENCE.read(...aske
 const notesOf = vi.fn<EvidenceStore['notesOf']>((position) => NO_EVIDENCE.notesOf(position));
 const service = await sharedTestApp({
   keys: KEYS,
-  store: { ...new MemoryItems().store, find },
+  store,
   events: new EventFinder(
     { ...log, scan, expiredUntilMs: async () => expiredUntilMs },
     { find },
@@ -278,4 +279,16 @@ test('the traffic of a subscription is that of the range that was asked for', as
   await get('subscriptions/billing/traffic?range=week');
 
   expect(read.mock.lastCall?.[1]).toBe('week');
+});
+
+test('a search without a beginning shows its progress by the number of items, over all its pages', async () => {
+  for (let n = 0; n < 4; n++) save('shop');
+  using _ = vi.spyOn(store, 'counts').mockResolvedValue({ ...(await store.counts()), stored: 4 });
+  const shown: number[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: SearchPage = (await search({ text: 'order', limit: 1, cursor })).json();
+    shown.push(page.progress);
+    cursor = page.nextCursor;
+  }
+  expect([...shown.slice(0, 3), shown.at(-1)]).toEqual([0.25, 0.5, 0.75, 1]);
 });

@@ -1,12 +1,13 @@
 // GET /v1/items/feed over a socket: start, events, end and slow consumers.
 import { get } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { event } from '../../../../stack/events.ts';
 import { waitFor } from '../../../../stack/wait.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { itemAt, itemJson } from '../../../../src/items/item.ts';
 import { encodeCursor } from '../../../../src/items/list-cursor.ts';
-import type { ListCursor } from '../../../../src/items/ports.ts';
+import type { FeedReader, ListCursor } from '../../../../src/items/ports.ts';
 import { EventStream } from '../../../support/event-stream.ts';
 import { MemoryFeed } from '../../../support/memory-feed.ts';
 import { newItem } from '../../../support/new-item.ts';
@@ -267,4 +268,42 @@ test('a consumer that loses its place to another client is disconnected', async 
 
   await becomes(() => newest !== undefined && !feed.readers.has(newest), 'it was not disconnected');
   expect(feed.readers.size).toBe(4);
+});
+
+test('an item that was saved with line breaks is one event', async () => {
+  await using stream = await EventStream.open(url);
+  const content = JSON.parse(event(1, 'payments').body) as unknown;
+  const sent = newItem({ kind: 'json', text: JSON.stringify(content, null, 2) });
+  await push({ item: itemAt({ ms: 1, seq: 0, partition: 7 }, sent, 'anonymous'), cursor: cursorAt(0) });
+  expect(await stream.nextItem()).toMatchObject({ content });
+});
+
+test('items that are left out neither delay the next heartbeat nor hasten it, and each heartbeat begins a new wait', async () => {
+  let nowMs = 0;
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  await using stream = await EventStream.open(`${url}?source=orders`);
+  await stream.next();
+  const source = await reader();
+  await becomes(() => source.asked === 1, 'it does not read');
+  const next = vi.spyOn<FeedReader, 'next'>(source, 'next');
+  for (const [n, atMs] of [10_000, 15_000].entries()) {
+    nowMs = atMs;
+    source.push(eventAt(n));
+    await becomes(() => source.asked === n + 2, 'it does not read on');
+  }
+  expect(next.mock.calls).toEqual([[5_000], [15_000]]);
+  expect(await stream.next()).toEqual({ id: encodeCursor(cursorAt(1)) });
+});
+
+test('a feed that fails is cut, and logged as an error', async () => {
+  await using stream = await EventStream.open(url);
+  await stream.next();
+  const source = await reader();
+  await becomes(() => source.asked === 1, 'it does not read');
+  vi.spyOn(source, 'next').mockRejectedValue(new RangeError('oops'));
+  source.push();
+  await expect(stream.next()).rejects.toThrow('aborted');
+  await expect
+    .poll(() => service.lines().filter(({ msg }) => msg === 'request'))
+    .toMatchObject([{ level: 'error', err: { message: expect.stringContaining('the feed failed: RangeError') } }]);
 });

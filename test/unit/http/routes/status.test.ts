@@ -1,6 +1,6 @@
 // /status over a socket: the page, its events, the limit of viewers, and shutdown.
 import { hash } from 'node:crypto';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
 import { MAX_STATUS_VIEWERS } from '../../../../src/http/pages/status-routes.ts';
@@ -123,4 +123,23 @@ test.each([
     expect((await without.get(path)).statusCode).toBe(404);
     problemOf(await withIt.get(path, { host: 'evil.example' }), 400, 'bad-request');
   }
+});
+
+test('HEAD returns the headers of the events, and is no viewer', async () => {
+  using watch = vi.spyOn(board, 'watch').mockReturnValue(null);
+  const { statusCode, headers } = await service.app.inject({ method: 'HEAD', url: '/status/events' });
+  expect([statusCode, headers['content-type']]).toEqual([200, 'text/event-stream']);
+  expect(watch).not.toHaveBeenCalled();
+});
+
+test.each([
+  ['/', "connect-src 'self'"],
+  ['/item', "form-action 'self'"],
+  ['/problems', "form-action 'none'"],
+  ['/docs', "script-src 'self'"],
+  ['/docs', "connect-src 'self'"],
+])('%s has %s, and does not tell other websites its address', async (path, directive) => {
+  const { headers } = await service.get(path);
+  expect(String(headers['content-security-policy']).split('; ')).toContain(directive);
+  expect(headers['referrer-policy']).toBe('no-referrer');
 });

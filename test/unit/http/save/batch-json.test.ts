@@ -224,3 +224,21 @@ test('a batch that fails as a whole claims no preference, and its items are not 
   const counted = (await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0);
   expect(counted).toMatchObject([{ labels: { outcome: 'failed', mode: 'batch' }, value: 1 }]);
 });
+
+test('a batch or stream that is rejected as a whole counts as one invalid item of its mode', async () => {
+  await using own = await createTestApp();
+  await own.post('{"items":[', {}, '/v1/items/batch');
+  await own.post('{"content":1}\n', { 'content-type': 'application/x-ndjson' }, '/v1/items/batch?first=0');
+  const counted = (await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0);
+  expect(counted).toEqual(['batch', 'stream'].map((mode) => ({ labels: { outcome: 'invalid', mode }, value: 1 })));
+  expect(own.lines()).toMatchObject([{ outcome: 'invalid' }, { outcome: 'invalid' }]);
+});
+
+test('an item with too many levels can be sent again if the store cannot tell whether it is saved already', async () => {
+  await using own = await createTestApp({ maxContentLevels: 1 });
+  own.items.onRead = () => Promise.reject(new ServiceFailure('store-unavailable', 'x'));
+  const answer = await own.post('{"items":[{"content":[[]]},{"content":[]}]}', {}, '/v1/items/batch');
+  expect(answer.json()).toMatchObject({ results: [{ status: 503 }, { status: 201 }] });
+  const counted = (await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0);
+  expect(counted.map(({ labels }) => labels.outcome)).toEqual(['saved', 'failed']);
+});

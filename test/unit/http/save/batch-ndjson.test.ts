@@ -47,7 +47,7 @@ test('each line has a result, in order: saved, duplicate or invalid', async () =
     Buffer.concat(lines.flatMap((line, i) => [Buffer.from(i === 0 ? '' : '\n'), Buffer.from(line)])),
   );
   expect(answer.statusCode).toBe(200);
-  expect(answer.headers['content-type']).toBe('application/x-ndjson');
+  expect(answer.headers).toMatchObject({ 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' });
   expect(answer.headers['x-request-id']).toMatch(/./);
   expect(results(answer.body)).toEqual([
     { status: 201, item: expect.objectContaining({ content: 'a' }) as unknown },
@@ -191,6 +191,11 @@ describe('lines as others send them', () => {
 
   test('with a byte order mark and the line ends of Windows', async () => {
     const lines = results((await send('\ufeff{"content":"a"}\r\n{"content":"b"}\r\n\r\n')).body);
+    expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
+  });
+
+  test('with several byte order marks, after an empty file was joined to them', async () => {
+    const lines = results((await send('{"content":"a"}\n\ufeff\ufeff{"content":"b"}\n')).body);
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
   });
 

@@ -75,6 +75,11 @@ describe('a content with 97 levels', () => {
 const post = (content: unknown, dedupKey: unknown) => service.post(JSON.stringify({ content, dedupKey }));
 const lookup = (body: object) => service.post(JSON.stringify(body), {}, '/v1/items/lookup');
 
+const differs = async (content: string) => {
+  const answer = await service.post(JSON.stringify({ content, dedupKey: 'k' }), { prefer: 'handling=lenient' });
+  return answer.json<{ contentDiffers?: boolean }>().contentDiffers;
+};
+
 describe('a deduplication key', () => {
   test('makes two items the same whatever their contents, and comes back with the original', async () => {
     const first = await post({ id: 1, sentAt: 1 }, 'order 1');
@@ -82,6 +87,11 @@ describe('a deduplication key', () => {
     const second = problemOf(await post({ id: 1, sentAt: 2 }, 'order 1'), 409, 'duplicate-item');
     expect([second.contentDiffers, second.item]).toEqual([true, first.json()]);
     expect(problemOf(await post({ sentAt: 1, id: 1 }, 'order 1'), 409, 'duplicate-item').contentDiffers).toBe(false);
+  });
+
+  test('says whether the content differs with handling=lenient, too', async () => {
+    await post('one', 'k');
+    expect([await differs('one'), await differs('two')]).toEqual([false, true]);
   });
 
   test('is looked up like an item is saved', async () => {

@@ -1,13 +1,15 @@
 // The pace of streams, with an input and an output that the test controls.
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { BatchAdmission, MIN_LINE_BYTES } from '../../../../src/http/save/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/save/batch-result.ts';
 import { NdjsonLines, TOO_LONG } from '../../../../src/http/save/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/save/ndjson-results.ts';
 import { NdjsonStream } from '../../../../src/http/save/ndjson-stream.ts';
-import { MAX_BODY_BYTES, STREAM_UNREAD_MS } from '../../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../../../src/http/limits/limits.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+import { settle } from '../../../support/virtual-clock.ts';
 
 const RESULT: BatchResult = { status: 201, id: 'x'.repeat(50_000) };
 
@@ -73,6 +75,59 @@ test('a client that sends everything before it reads gets the results so far, an
   });
   expect(results).toHaveLength(counts.saved);
   expect(counts.saved).toBeLessThan(100);
+});
+
+const pass = async (ms: number): Promise<void> => {
+  await settle();
+  await vi.advanceTimersByTimeAsync(ms);
+};
+
+/** A stream whose output has less room than one result. */
+function unreadStream() {
+  useFakeTime();
+  const [input, output] = [new PassThrough(), new PassThrough({ highWaterMark: 1_000 })];
+  const { stream, counts } = streamOf(input, output, Infinity);
+  const ends: string[] = [];
+  void stream.over.then((end) => ends.push(end));
+  return { input, output, stream, counts, ends };
+}
+
+describe('a client that does not read its results', () => {
+  const LINE = '{"content":1}\n';
+
+  test('is given up after the idle time, and no further line is saved', async () => {
+    const { input, counts, ends } = unreadStream();
+    input.end(LINE.repeat(100));
+    await pass(STREAM_IDLE_MS - 1);
+    const { saved } = counts;
+    expect(ends).toEqual([]);
+    await pass(1);
+    expect([ends, counts.saved]).toEqual([['gone'], saved]);
+  });
+
+  test('loses no line if it has sent all, and then reads late', async () => {
+    const { input, output, stream, counts } = unreadStream();
+    input.end(LINE.repeat(100));
+    await pass(STREAM_UNREAD_MS);
+    output.resume();
+    expect([await stream.over, counts.saved]).toEqual(['complete', 100]);
+  });
+
+  test('can go on sending once it has caught up', async () => {
+    const { input, output, stream, counts } = unreadStream();
+    input.write(LINE);
+    await pass(STREAM_UNREAD_MS - 1);
+    output.resume();
+    await pass(STREAM_UNREAD_MS);
+    input.end(LINE);
+    expect([await stream.over, counts.saved]).toEqual(['complete', 2]);
+  });
+});
+
+test('a stream that has ended leaves no timer, which would write into its response', async () => {
+  useFakeTime();
+  const { stream } = streamOf(new PassThrough().end('{"content":1}\n'), new PassThrough().resume(), 0);
+  expect([await stream.over, vi.getTimerCount()]).toEqual(['complete', 0]);
 });
 
 test('a stream of invalid lines lets other requests have their turn', async () => {

@@ -31,6 +31,22 @@ test('the thirteenth concurrent stream of a client gets 503, until another one e
   await left(11);
 });
 
+test('results keep the order of their lines, also if a later line is saved first', async () => {
+  const decide = service.items.onSave;
+  const resolve = service.items.hold();
+  using client = new LineClient(url);
+  await client.read();
+  client.sendContent('slow');
+  await vi.waitFor(() => expect(service.items.saves).toHaveLength(1), SOON);
+  service.items.onSave = decide;
+  client.sendContent('quick');
+  await vi.waitFor(() => expect(service.items.saves).toHaveLength(2), SOON);
+  resolve();
+  client.outgoing.end();
+  await vi.waitFor(() => expect(client.end).toBe('complete'), SOON);
+  expect(client.lines.map(({ item }) => item?.content)).toEqual(['slow', 'quick']);
+});
+
 describe('a slow side slows the other', () => {
   test('while nobody reads the results, only the lines of one window are saved', async () => {
     using client = new LineClient(url);

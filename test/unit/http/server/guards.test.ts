@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { contentCodingOf } from '../../../../src/http/request/content-coding.ts';
 import { cursorsFor } from '../../../../src/http/request/cursors.ts';
 import { toProblem } from '../../../../src/http/response/error-handler.ts';
+import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { limitBodies, MemoryShare } from '../../../../src/http/limits/memory-share.ts';
 import { preferenceApplied, readPreferences } from '../../../../src/http/request/prefer.ts';
 import { originForm } from '../../../../src/http/request/request-headers.ts';
@@ -47,6 +48,25 @@ test('while unread responses fill their share, no page is read and no large resp
   expect((await service.get('/v1/stats')).statusCode).toBe(200);
   unread.emit('close');
   expect((await service.get(`/v1/items/${id}`)).statusCode).toBe(200);
+});
+
+test('a page for which the share has no room is a 503, without a link that would skip the page', async () => {
+  await using service = await createTestApp();
+  for (const start of ['a', 'b']) await service.save(start.padEnd(60_000, '\n'));
+  service.app.responseShare.hold(134_217_728 - 1_000, responseThat(false));
+  const refused = await service.get('/v1/items?limit=1');
+  problemOf(refused, 503, 'overloaded');
+  expect(refused.headers).not.toHaveProperty('link');
+});
+
+test('a body in chunks counts as the largest one, because its length is not known', () => {
+  const share = new MemoryShare(MAX_BODY_BYTES);
+  const request = {
+    headers: { 'transfer-encoding': 'chunked' },
+    routeOptions: { config: { bodyShareOf: () => share } },
+  } as unknown as FastifyRequest;
+  limitBodies()(request, { raw: responseThat(false) } as FastifyReply);
+  expect(() => share.rejectWhenFull()).toThrow('too much memory');
 });
 
 test('a client that has left holds no memory', () => {

@@ -1,6 +1,6 @@
 // The durations of requests: alerts need their series from the start, and clients must not be able to invent new ones.
 import { expect, test } from 'vitest';
-import { readSeries } from '../../../support/metrics-text.ts';
+import { readSeries, sumOf } from '../../../support/metrics-text.ts';
 import { createTestApp, type TestApp } from '../../../support/test-app.ts';
 
 const COUNT = 'http_request_duration_seconds_count';
@@ -34,4 +34,19 @@ test('requests are counted by their route, without probes and without the method
     'other unknown 404': 1,
     'other /v1/items 405': 1,
   });
+});
+
+test('requests and saves are measured in seconds', async () => {
+  let nowMs = 1_000;
+  await using service = await createTestApp({ nowMs: () => nowMs });
+  const decide = service.items.onSave;
+  service.items.onSave = (request) => {
+    nowMs += 250;
+    return decide(request);
+  };
+  await service.save('hello');
+  const series = readSeries(await service.metrics.registry.metrics());
+  expect(series.get('item_save_duration_seconds_sum{outcome="saved"}')).toBe(0.25);
+  const loggedMs = service.lines()[0]?.['durationMs'] as number;
+  expect(sumOf(series, 'http_request_duration_seconds_sum')).toBeCloseTo(loggedMs / 1_000, 5);
 });

@@ -58,6 +58,16 @@ describe('a body that cannot be parsed', () => {
     await ended;
     expect(received().match(/HTTP\/1\.1 .*(?=\r)/g)).toEqual([status]);
   });
+
+  test('gets no second response if its connection had other requests before, either', async () => {
+    const { socket, received, ended } = await open('GET /livez HTTP/1.1\r\nHost: x\r\n\r\n');
+    await soon(() => expect(received()).toContain('alive'));
+    socket.write(chunked('/nowhere', 'application/json'));
+    await soon(() => expect(received()).toContain('not-found'));
+    socket.write('zz\r\n');
+    await ended;
+    expect(received().match(/(?<=HTTP\/1\.1 )\d+/g)).toEqual(['200', '404']);
+  });
 });
 
 test('two Idempotency-Keys are rejected, and two X-Request-Ids are replaced', async () => {
@@ -130,4 +140,9 @@ test('large responses for clients that have disconnected hold no memory', async 
   resolve();
   await settle();
   expect(() => service.app.responseShare.rejectWhenFull(128 * 2 ** 20)).not.toThrow();
+});
+
+test('headers can be as long as nginx forwards them', async () => {
+  const headers = [1, 2, 3, 4].map((n) => `X-${n}: ${'a'.repeat(8_000)}\r\n`).join('');
+  expect((await exchange(post('{"content":"a"}', headers + CLOSE))).statusCode).toBe(201);
 });

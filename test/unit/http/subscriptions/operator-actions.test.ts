@@ -109,6 +109,16 @@ describe('the audit log', () => {
     ]);
   });
 
+  test('has each item of a group of errors that is sent again, and no other', async () => {
+    const ids = [await failed('park'), await failed('park')];
+    await failed('park', 'the receiver is down');
+    const { groups } = (await read('subscriptions/shop/errors')) as { groups: { id: string; parked: number }[] };
+    await post('shop/resend', { group: groups.find(({ parked }) => parked === 2)?.id });
+    expect(audited.map(({ outcome, itemId }) => `${outcome} ${itemId}`).toSorted()).toEqual(
+      ids.map((id) => `resend ${id}`),
+    );
+  });
+
   test('has an action that the store did not confirm, because it can have an effect', async () => {
     const id = await failed('park');
     using _ = vi.spyOn(deliveries, 'drop').mockRejectedValue(new ServiceFailure('not-replicated', 'no replica'));
@@ -268,4 +278,19 @@ test('the pages of parked items have each one once, and no content that has expi
     parked: [{ id: ids[2], item: null }],
     next: null,
   });
+});
+
+test('an action gets its response although its notes cannot be written', async () => {
+  const id = await failed('retry');
+  using _ = vi.spyOn(recorder, 'writeNotes').mockReturnValue(new Promise(() => {}));
+  expect((await post('shop/park', { ids: [id] })).json()).toEqual({ results: [{ id, outcome: 'parked' }] });
+});
+
+test.each(['release', 'retry', 'park'])('what a worker says about an attempt is kept with %s', async (verdict) => {
+  save();
+  const [taken] = await pull('shop');
+  const details = { error: 'status 429', durationMs: 12, status: 429, answer: 'slow down' };
+  await post('shop/settle', { [verdict]: [{ receipt: taken?.receipt, ...details }] });
+  await recorder.flush();
+  expect(written).toMatchObject([{ note: details }]);
 });

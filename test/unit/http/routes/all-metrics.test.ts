@@ -1,0 +1,92 @@
+// GET /metrics/all: the metrics of several processes on one page. Names and processes are made up, so nothing is sent.
+import { Resolver } from 'node:dns/promises';
+import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { buildOpsApp } from '../../../../src/http/app.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
+import { Readiness } from '../../../../src/observability/readiness.ts';
+import { problemOf } from '../../../support/problem-of.ts';
+import { recordedReporting } from '../../../support/reporting.ts';
+
+const targets = [
+  { job: 'items', host: 'api', port: 9_464 },
+  { job: 'keeper', host: 'keeper', port: 3_000 },
+];
+const { metrics, logger, lines } = recordedReporting();
+const deps = { metrics, logger, readiness: new Readiness(15_000), isTrustedProxy: () => false };
+const settings = { status: null, allowedHosts: ['monitored.example'], times: ENDLESS_TIMES };
+const app = await buildOpsApp(deps, { ...settings, targets });
+afterAll(() => app.close());
+const get = (host = 'localhost') => app.inject({ url: '/metrics/all', headers: { host } });
+
+type Process = (signal?: AbortSignal | null) => Promise<Response>;
+const showing =
+  (value: number): Process =>
+  async () =>
+    new Response(`# TYPE up gauge\nup ${value}\n`);
+
+const SECOND_URL = 'http://192.0.2.2:9464/metrics';
+const FIRST = 'up{job="items",instance="192.0.2.1:9464"} 1\n';
+const SECOND = 'up{job="items",instance="192.0.2.2:9464"} 2\n';
+const KEEPER = 'up{job="keeper",instance="192.0.2.3:3000"} 3\n';
+
+let addresses: Record<string, string[]>;
+let processes: Record<string, Process>;
+beforeEach(() => {
+  addresses = { api: ['192.0.2.1', '192.0.2.2'], keeper: ['192.0.2.3'] };
+  processes = {
+    'http://192.0.2.1:9464/metrics': showing(1),
+    [SECOND_URL]: showing(2),
+    'http://192.0.2.3:3000/metrics': showing(3),
+  };
+  vi.spyOn(Resolver.prototype, 'resolve4').mockImplementation(
+    async (host) => addresses[host] ?? Promise.reject(new Error('ENOTFOUND')),
+  );
+  vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => processes[url as string]!(init?.signal));
+});
+afterEach(() => void vi.restoreAllMocks());
+
+const page = async (): Promise<string> => (await get()).body;
+
+test('has the series of every container of every target, each with its job and address', async () => {
+  const { headers, body } = await get();
+  expect([headers['content-type'], body]).toEqual([
+    'text/plain; version=0.0.4; charset=utf-8',
+    FIRST + SECOND + KEEPER,
+  ]);
+  expect(lines).toEqual([]);
+});
+
+test.each<[string, Process]>([
+  ['is down', () => Promise.reject(new TypeError('fetch failed'))],
+  ['responds with an error', async () => new Response('Service unavailable\n', { status: 503 })],
+])('leaves out a process that %s', async (_name, process) => {
+  processes[SECOND_URL] = process;
+  expect(await page()).toBe(FIRST + KEEPER);
+});
+
+test('leaves out a target without containers', async () => {
+  delete addresses['api'];
+  expect(await page()).toBe(KEEPER);
+});
+
+test('gives up on a silent process before Prometheus gives up on all', async () => {
+  const late = new AbortController();
+  const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValue(late.signal);
+  processes[SECOND_URL] = (signal) => {
+    late.abort();
+    signal?.throwIfAborted();
+    return showing(2)();
+  };
+  expect(await page()).toBe(FIRST + KEEPER);
+  expect(timeout.mock.lastCall?.[0]).toBeLessThan(9_000);
+});
+
+test('is for known host names only', async () => {
+  problemOf(await get('rebound.example'), 400, 'bad-request');
+  expect((await get('monitored.example')).statusCode).toBe(200);
+});
+
+test('does not exist without targets', async () => {
+  await using without = await buildOpsApp(deps, settings);
+  problemOf(await without.inject('/metrics/all'), 404, 'not-found');
+});
