@@ -6,6 +6,7 @@ import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
 import type { Resharding } from '../../src/reshard/transfer.ts';
 import { answerForRedis } from './answering-redis.ts';
 import { useFakeTime } from './fake-time.ts';
+import { settle } from './virtual-clock.ts';
 
 export const [SOURCE, TARGET, THIRD] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1'];
 export const KEYSPACE: Keyspace = { prefix: 'own:', partitions: 1, buckets: 2 };
@@ -17,8 +18,8 @@ export const replicaOf = (master: string): string => master.replace(/1$/, '2');
 export async function outcomeOf<T>(work: Promise<T>): Promise<T | string> {
   const state = { hasEnded: false };
   const outcome = work.catch(String).finally(() => (state.hasEnded = true));
-  await vi.advanceTimersByTimeAsync(0);
-  while (!state.hasEnded) await vi.advanceTimersToNextTimerAsync();
+  await settle();
+  while (!state.hasEnded) await vi.advanceTimersToNextTimerAsync().then(settle);
   return outcome;
 }
 

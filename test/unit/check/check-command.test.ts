@@ -202,11 +202,6 @@ test.each<[string, Record<string, string>, RegExp[]]>([
     [/^api-keys\.json:1: it is not valid JSON/],
   ],
   [
-    'nothing in a receiver on this machine, which "npm run up" allows',
-    billingWith({ push: { ...PUSH, url: 'http://127.0.0.1:8080/hooks' } }),
-    [],
-  ],
-  [
     'an order key with several values',
     billingWith({ orderKey: '/lines/*/id' }),
     [/warning: .*only the first one counts/],

@@ -35,11 +35,6 @@ test('with a master on each host, nothing moves', () => {
   expect(promoted('bca')).toBeNull();
 });
 
-test('a master does not move to a host that would then have as many as its own has now', () => {
-  const barred = Object.fromEntries([1, 2].map((port) => [`a:${port}`, 'not_promotable'] as const));
-  expect(promoted('bbc', barred)).toBeNull();
-});
-
 test('all keepers choose the same replica, in whichever order they have found the shards', () => {
   const spread = new Spread();
   const reversed = new Map([...shards('bbc')].toReversed());

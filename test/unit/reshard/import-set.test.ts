@@ -13,6 +13,8 @@ const LOCK = partitionLockKey(KEYSPACE, 0);
 const [IN_SET, AT_TARGET] = [`${SOURCE} ${LOCK}`, `${TARGET} ${LOCK}`];
 const DONE = 'The cluster has all items';
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+/** A reply that takes long, so that few attempts are made until the command gives up. */
+const slowly = (reply: unknown): unknown => (vi.advanceTimersByTime(20_000), reply);
 
 /**
  * The source is the master of the set. The target gets partition 0, and the third master the others. `steps` has what was
@@ -94,7 +96,7 @@ describe('a repeated import', () => {
 
   test('removes nothing if another one has finished, and the set does not say so', async () => {
     const { steps, start } = importing((command, node) =>
-      `${node} ${command}` === `${TARGET} GET ${LOCK}` ? null : undefined,
+      `${node} ${command}` === `${TARGET} GET ${LOCK}` ? slowly(null) : undefined,
     );
     expect([await outcomeOf(start()), steps]).toEqual([expect.stringContaining('has the partition already'), []]);
   });
@@ -112,7 +114,7 @@ test('after a failed copy, the set saves again, and the next attempt begins with
 
 test('a master of the cluster that fails holds up no other, and the import does not count as done', async () => {
   const { stored, said, start } = importing((command, node) =>
-    node === TARGET && command.includes('GETKEYSINSLOT') ? replyError('OOM') : undefined,
+    node === TARGET && command.includes('GETKEYSINSLOT') ? slowly(replyError('OOM')) : undefined,
   );
   expect(await outcomeOf(start(3))).toContain('partition 0 was not moved: OOM');
   const locks = [0, 1, 2].map((partition) => stored.get(`${SOURCE} ${partitionLockKey(KEYSPACE, partition)}`));
@@ -125,7 +127,7 @@ const clientsNamed = (...names: string[]): string => names.map((name) => `id=1 n
 describe('nothing is moved', () => {
   test('while an instance is not connected to one master of the cluster', async () => {
     const { steps, start } = importing((command, node) =>
-      command === 'CLIENT LIST' && node !== THIRD ? clientsNamed('items-migrating-commit') : undefined,
+      command === 'CLIENT LIST' && node !== THIRD ? slowly(clientsNamed('items-migrating-commit')) : undefined,
     );
     expect([await outcomeOf(start(2)), steps]).toEqual([expect.stringContaining('not all instances'), []]);
   });
@@ -133,7 +135,7 @@ describe('nothing is moved', () => {
   test('while an instance runs that has started with the set only just before it was closed', async () => {
     const { steps, stored, start } = importing((command): unknown =>
       command === 'CLIENT LIST' && stored.has(`${SOURCE} ${setLockKey(KEYSPACE)}`)
-        ? clientsNamed('items-commit')
+        ? slowly(clientsNamed('items-commit'))
         : undefined,
     );
     expect([await outcomeOf(start()), steps]).toEqual([expect.stringContaining('not all instances'), []]);

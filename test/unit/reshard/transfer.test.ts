@@ -15,6 +15,7 @@ import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET } from '../../supp
 
 const CLOSED = new Error('Connection is closed.');
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const failAfter = (ms: number, error: Error) => new Promise<never>((_, reject) => setTimeout(reject, ms, error));
 
 async function opened(answer?: (command: string, node: string) => unknown) {
   const masters = scriptedMasters(answer);
@@ -39,7 +40,7 @@ describe('a move that fails', () => {
   test('is given up after two minutes', async () => {
     const { resharding } = scriptedMasters();
     const startedAtMs = performance.now();
-    const outcome = await outcomeOf(moveWithRetries(resharding, 7, () => Promise.reject(new Error('no master'))));
+    const outcome = await outcomeOf(moveWithRetries(resharding, 7, () => failAfter(20_000, new Error('no master'))));
     expect(outcome).toContain('partition 7 was not moved: no master. Repeat the command');
     expect(Math.floor((performance.now() - startedAtMs) / 1_000)).toBe(120);
   });
@@ -156,7 +157,7 @@ describe('the hand-over', () => {
 
   test('is preceded by reports of a long copy, which end when it fails', async () => {
     const { copyMost, said, run } = await copying();
-    copyMost.mockImplementation(() => new Promise((_, reject) => setTimeout(reject, 25_000, CLOSED)));
+    copyMost.mockImplementation(() => failAfter(25_000, CLOSED));
     await run();
     await pass(60_000);
     expect(said).toEqual(Array(2).fill('partition 0: 0 items copied so far'));
