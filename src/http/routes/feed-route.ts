@@ -127,10 +127,17 @@ async function* eventText(
     }
     yield `retry: ${drainRetryMs}\n\n`;
   } catch (error) {
-    // The original message may contain content of items.
-    request.failure = new Error(`the feed failed: ${(error as Error).name}`, { cause: error });
+    request.failure = withoutMessage(error as Error);
     throw error;
   }
+}
+
+/** The message may quote an item, and the log would also have that of a `cause`. The stack says where it failed. */
+function withoutMessage({ name, message, stack = '' }: Error): Error {
+  const failure = new Error(`the feed failed: ${name}`);
+  const at = stack.indexOf(`${message}\n    at `);
+  if (at !== -1) failure.stack = `${String(failure)}${stack.slice(at + message.length)}`;
+  return failure;
 }
 
 /** The item must be on one line: a line feed ends the data of an event. */

@@ -295,15 +295,21 @@ test('items that are left out neither delay the next heartbeat nor hasten it, an
   expect(await stream.next()).toEqual({ id: encodeCursor(cursorAt(1)) });
 });
 
-test('a feed that fails is cut, and logged as an error', async () => {
+test('a feed that fails is cut, and logged as an error without the message, which can quote an item', async () => {
   await using stream = await EventStream.open(url);
   await stream.next();
   const source = await reader();
   await becomes(() => source.asked === 1, 'it does not read');
-  vi.spyOn(source, 'next').mockRejectedValue(new RangeError('oops'));
+  vi.spyOn(source, 'next').mockRejectedValue(new RangeError('a secret of an item'));
   source.push();
   await expect(stream.next()).rejects.toThrow('aborted');
   await expect
     .poll(() => service.lines().filter(({ msg }) => msg === 'request'))
-    .toMatchObject([{ level: 'error', err: { message: expect.stringContaining('the feed failed: RangeError') } }]);
+    .toMatchObject([
+      {
+        level: 'error',
+        err: { message: 'the feed failed: RangeError', stack: expect.stringContaining('feed.test.ts') },
+      },
+    ]);
+  expect(JSON.stringify(service.lines())).not.toContain('a secret');
 });
