@@ -74,7 +74,7 @@ const SMALL_ANSWER_LENGTH = 65_536;
 export function installResponseShare(app: FastifyInstance): void {
   const answers = new MemoryShare(MAX_RESPONSES_BYTES);
   app.decorate('responseShare', answers);
-  app.addHook('onSend', (_request, reply, payload, done) => {
+  app.addHook('onSend', (request, reply, payload, done) => {
     const isLarge = (typeof payload === 'string' || Buffer.isBuffer(payload)) && payload.length > SMALL_ANSWER_LENGTH;
     // If the client has disconnected, nothing would clear the timer.
     if (!isLarge || reply.raw.destroyed) return done(null, payload);
@@ -82,8 +82,11 @@ export function installResponseShare(app: FastifyInstance): void {
       answers.hold(payload.length, reply.raw);
     } catch (error) {
       // They describe the response that is not sent. With its ETag, a client could get 304 and keep the problem.
-      void reply.removeHeader('etag').removeHeader('link');
-      return done(error as Error);
+      void reply.removeHeader('etag').removeHeader('link').removeHeader('location');
+      // `overloaded` would tell the client that nothing was saved.
+      const hasSaved = request.saveLog !== null && reply.statusCode < 300;
+      const failure = new ServiceFailure('store-unavailable', 'slow clients hold too much memory to send the result');
+      return done(hasSaved ? failure : (error as Error));
     }
     const timer = setTimeout(() => reply.raw.destroy(), RESPONSE_TIMEOUT_MS).unref();
     reply.raw.once('close', () => clearTimeout(timer));

@@ -59,6 +59,19 @@ test('a page for which the share has no room is a 503, without a link that would
   expect(refused.headers).not.toHaveProperty('link');
 });
 
+test('a save whose response has no room does not claim that it was not started', async () => {
+  await using service = await createTestApp();
+  service.app.responseShare.hold(134_217_728, responseThat(false));
+  const single = await service.save('\n'.repeat(60_000));
+  problemOf(single, 503, 'store-unavailable');
+  expect(single.headers).not.toHaveProperty('location');
+  const items = Array.from({ length: 1_000 }, (_, n) => ({ content: `item ${n}` }));
+  const batch = await service.app.inject({ method: 'POST', url: '/v1/items/batch', payload: { items } });
+  problemOf(batch, 503, 'store-unavailable');
+  // A duplicate has changed nothing.
+  problemOf(await service.save('\n'.repeat(60_000)), 503, 'overloaded');
+});
+
 test('a body in chunks counts as the largest one, because its length is not known', () => {
   const share = new MemoryShare(MAX_BODY_BYTES);
   const request = {
