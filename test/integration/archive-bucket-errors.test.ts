@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -148,17 +149,21 @@ test.each([
   await expect(Array.fromAsync(files.list('journal'))).rejects.toMatchObject(UNAVAILABLE);
 });
 
-test('without keys, it signs with those of the role of its container', async () => {
-  const Expiration = new Date(Date.now() + 3_600_000).toISOString();
-  const role = { AccessKeyId: 'OFROLE', SecretAccessKey: 'secret', Token: 'session', Expiration };
-  const agent = await serverWith([answer(200, JSON.stringify(role))]);
-  // The SDK must find nothing of this machine, and ask no other host.
+/** The SDK must find nothing of this machine, and ask no other host. */
+function useOnly(settings: Readonly<Record<string, string>>): void {
   for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
   const none = join(temporaryFolder('aws'), 'none');
   for (const name of ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE']) vi.stubEnv(name, none);
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
-  vi.stubEnv('AWS_CONTAINER_CREDENTIALS_FULL_URI', agent.url);
+  for (const [name, value] of Object.entries(settings)) vi.stubEnv(name, value);
   atEnd(() => vi.unstubAllEnvs());
+}
+
+test('without keys, it signs with those of the role of its container', async () => {
+  const Expiration = new Date(Date.now() + 3_600_000).toISOString();
+  const role = { AccessKeyId: 'OFROLE', SecretAccessKey: 'secret', Token: 'session', Expiration };
+  const agent = await serverWith([answer(200, JSON.stringify(role))]);
+  useOnly({ AWS_CONTAINER_CREDENTIALS_FULL_URI: agent.url });
 
   const { files, requests } = await bucketWith([answer(200)], { region: 'eu-central-1' });
   await files.write('one', BYTES);
@@ -166,4 +171,30 @@ test('without keys, it signs with those of the role of its container', async () 
     authorization: expect.stringMatching(/Credential=OFROLE\/\d+\/eu-central-1\/s3\//),
     'x-amz-security-token': 'session',
   });
+});
+
+test('a bucket of AWS is found although ARCHIVE_REGION names another region', async () => {
+  const moved = answer(301, '<Error><Code>PermanentRedirect</Code></Error>', { 'x-amz-bucket-region': 'eu-west-1' });
+  const { url, requests } = await serverWith([moved, answer(200)]);
+  useOnly({ AWS_ENDPOINT_URL: url });
+  using _ = vi.spyOn(https, 'request').mockImplementation(() => expect.fail('the request is not for our server'));
+  const files = await openFileStore(parsePlace('s3://events/a')!, KEYS);
+  atEnd(() => files.close());
+
+  await files.write('one', BYTES);
+
+  const regions = requests.map(({ headers }) => /([\w-]+)\/s3\//.exec(headers.authorization ?? '')?.[1]);
+  expect([...new Set(regions)]).toEqual(['eu-central-1', 'eu-west-1']);
+  expect([requests.at(-1)?.url.pathname, requests.at(-1)?.body]).toEqual(['/events/a/one', BYTES]);
+});
+
+test('a listing leaves out the earlier names of a server that does not know start-after', async () => {
+  const { files } = await bucketWith([page(['a', 'b', 'c'], false)]);
+  expect(await Array.fromAsync(files.list('journal', 'journal/b'))).toEqual([{ name: 'journal/c', size: 7 }]);
+});
+
+test('an upload has none of the newer checksums, which many servers reject', async () => {
+  const { files, requests } = await bucketWith([answer(200)]);
+  await files.write('one', BYTES);
+  expect(Object.keys(requests[0]!.headers).filter((name) => name.includes('checksum'))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 // The archive is a backup: an empty or older Redis gets from the files all that they have, and nothing that was erased.
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FolderStore } from '../../src/archive/folder-store.ts';
@@ -18,6 +18,7 @@ import {
   openArchiver,
   openStoreAt,
   pathsIn,
+  patiently,
   textOfFiles,
   webhook,
   webhooks,
@@ -390,6 +391,61 @@ test('a Redis that only lacks its catalog keeps its subscriptions, and its erasu
   for (const partition of [0, 1, 2]) await redis.del(archiveKeys(place.keyspace, partition).catalog);
   expect((await states())[1]).toMatchObject({ deleted: 1, noted: 0 });
   expect(await state()).toMatchObject({ done });
+});
+
+test('a restored backup needs no consent for a lost file whose items it has itself', async () => {
+  const { place, store, journal, sealAll, sweep } = await begun();
+  await sealAll();
+  await journal();
+  await sweep();
+  const backup = await backUp(place);
+  await saved(store, ...webhooks(12, 3));
+  await journal();
+  rmSync(pathsIn(place.files, 'items')[0]!);
+
+  expect(await listAll(await rebuilt(backup))).toEqual(await listAll(store));
+  expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+});
+
+test('a restored backup catches up while a file with its trimmed items is away, and reads it when it is back', async () => {
+  const { place, store, journal, trimAll } = await begun();
+  await trimAll();
+  await journal();
+  const backup = await backUp(place);
+  await saved(store, ...webhooks(12, 3));
+  await journal();
+  const [path = ''] = pathsIn(place.files, 'items');
+  renameSync(path, `${path}.away`);
+
+  const restored = await rebuilt(backup);
+  renameSync(`${path}.away`, path);
+
+  expect(await listAll(restored)).toEqual(await listAll(store));
+});
+
+test('the subscriptions of a rebuilt Redis are in its journal before any instance has run', async () => {
+  const { place, store, journal } = await begun();
+  const { name } = await subscribe(store);
+  await journal();
+
+  const { states, archiver } = await openArchiver(newArchivePlace(place.files), { rebuilds: true });
+  await states();
+
+  const { states: journaled } = await patiently(() => archiver.journal.checkpoint());
+  expect(journaled.map(({ subscriptions }) => Object.keys(subscriptions))).toEqual([[name], [name], [name]]);
+});
+
+test('a restored backup keeps its data version if that is newer than the one in the archive', async () => {
+  const { place, store, journal } = await begun();
+  await journal();
+  const backup = await backUp(place);
+  await redis.hset(metaKey(backup.keyspace, 0), 'version', 7);
+  await saved(store, ...webhooks(12, 12));
+  await journal();
+
+  await (await openArchiver(backup)).states();
+
+  expect(await versionOf(backup.keyspace)).toBe('7');
 });
 
 test('a copy is a whole archive, and a second run removes what was erased', async () => {

@@ -151,3 +151,22 @@ test('catching up with an erasure leaves the item that was saved again', async (
   expect(await redis.hget(indexKey(keyspace, 0, bucket), digest)).toBe(ids[0]);
   expect(await look()).toMatchObject({ deleted: 0, erasures: 1 });
 });
+
+test('an entry that is erased while it is read is left out, and is no error', async () => {
+  const { keyspace, state, ids } = await sealed();
+  const { hex, digest } = webhook(0).identity;
+  await redis.hdel(indexKey(keyspace, 0, bucketOf(keyspace, hex)), digest);
+  using _ = vi.spyOn(state.connection.redis, 'hget').mockImplementationOnce(async () => {
+    await redis.xdel(itemsKey(keyspace, 0), ids[0]!);
+    return null;
+  });
+
+  const reads = await Array.fromAsync(new PartitionReader(keyspace, state).items({ after: NO_ID, last: state.tail }));
+  expect(reads.flatMap(({ items }) => items.map(({ id }) => id))).toEqual(ids.slice(1));
+});
+
+test('of more keys than a segment takes, it gets the oldest ones in its range', async () => {
+  const { keyspace, state, ids } = await sealed();
+  const keys = await new PartitionReader(keyspace, state).indexedKeys({ after: ids[0]!, last: state.tail }, 2);
+  expect(keys.map(({ id }) => id)).toEqual(ids.slice(1, 3));
+});

@@ -8,7 +8,8 @@ import { verifyArchive } from '../../src/archive/verify.ts';
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import type { Job } from '../../src/archiver/archiver.ts';
-import { LIMITS } from '../../src/archiver/context.ts';
+import { LIMITS, type Limits } from '../../src/archiver/context.ts';
+import type { ItemPosition } from '../../src/items/item.ts';
 import { createLogger } from '../../src/observability/logger.ts';
 import { isReadByInstances } from '../../src/redis/archive/archive-watch.ts';
 import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';
@@ -214,9 +215,13 @@ test('a sweep removes nothing if the master has changed since it chose the files
 });
 
 /** The whole program, with 12 items in Redis. */
-async function running({ files, keyspace }: ArchivePlace, journalMs: number) {
-  const store = await openStoreAt({ files, keyspace });
+async function running(place: ArchivePlace, journalMs: number, limits: Partial<Limits> = {}) {
+  const store = await openStoreAt(place);
   await saved(store, ...webhooks(0, 12));
+  return { store, ...(await programAt(place, { journalMs, ...limits })) };
+}
+
+async function programAt({ files, keyspace }: ArchivePlace, own: Partial<Limits>, rebuilds = false) {
   const { username, password } = loginAs(inject('secrets'), 'archiver');
   const env = {
     ARCHIVE_URL: files.place,
@@ -234,16 +239,16 @@ async function running({ files, keyspace }: ArchivePlace, journalMs: number) {
   };
   const log: string[] = [];
   const logger = createLogger('info', { write: (line) => void log.push(line) });
-  const limits = { ...LIMITS, journalMs, erasureDelayMs: LIMITS.sweepMs, memoryShare: Infinity };
+  const limits = { ...LIMITS, erasureDelayMs: LIMITS.sweepMs, memoryShare: Infinity, ...own };
   const program = await startArchiver(
     loadArchiverConfig(env, () => ''),
     '1.2.3',
     logger,
-    { rebuilds: false, limits },
+    { rebuilds, limits },
   );
   const close = atEnd(() => program.close());
   const readiness = async (): Promise<string> => (await fetch(`${program.url}/readyz`)).text();
-  return { store, log, close, readiness, sample: (series: string) => sampleOf(program.url, series) };
+  return { log, close, readiness, sample: (series: string) => sampleOf(program.url, series) };
 }
 
 const READY = JSON.stringify({ status: 'ready', storeReachable: true });
@@ -275,4 +280,35 @@ test('an archiver that cannot work is not ready, and says why until it works', a
   rmSync(label);
   await expect.poll(readiness).toBe(READY);
   expect(ofJournal().join('')).toContain('works again');
+});
+
+test('an archiver counts what each of its jobs has done', async () => {
+  const limits = { sealAfterMs: 300, sweepMs: 500, erasureDelayMs: 100, memoryShare: 0 };
+  const { store, sample } = await running(newArchivePlace(), 100, limits);
+  const names = [
+    'archive_journaled_items_total',
+    'archive_sealed_bytes_total',
+    'archive_trimmed_items',
+    ...['sealed', 'trimmed', 'erasure'].map((one) => `archive_segments_total{event="${one}"}`),
+  ];
+  const positions: ItemPosition[] = [];
+  let next = 100;
+  // A step that Redis confirms too late is not counted, so the work goes on.
+  const uncounted = async (): Promise<string[]> => {
+    positions.push(...(await saved(store, ...webhooks(next++, 1))));
+    if (positions.length > 10) await store.erasure.erase(positions.shift()!).catch(() => {});
+    const counts = await Promise.all(names.map(sample));
+    return names.filter((_, i) => !(counts[i]! > 0));
+  };
+  await expect.poll(uncounted, { interval: 200 }).toEqual([]);
+});
+
+test('an archiver that is told to rebuild fills an empty Redis', async () => {
+  const { files, journal } = await opened();
+  await journal();
+  const empty = newArchivePlace(files);
+  const { readiness } = await programAt(empty, { journalMs: 100 }, true);
+
+  await expect.poll(readiness).toBe(READY);
+  expect(await (await openStoreAt(empty)).items.counts()).toMatchObject({ stored: 12 });
 });

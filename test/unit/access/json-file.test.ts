@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
+import { doubtsAbout } from '../../../src/access/file-findings.ts';
 import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
 import { secretLinesIn } from '../../../src/access/secret-file.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -142,4 +143,27 @@ test.each([
   ],
 ])('a wrong member is told what it can be (%#)', (schema, a, message) => {
   expect(() => parseFile(z.object({ a: schema }), JSON.stringify({ a }))).toThrow(new FileError(`a: ${message}`));
+});
+
+test('a file can have 8 MiB, and no more', () => {
+  const path = join(dir, 'large');
+  writeFileSync(path, ' '.repeat(8 * 1_048_576));
+  expect(readTextFile(path).length).toBe(8 * 1_048_576);
+  writeFileSync(path, ' ', { flag: 'a' });
+  expect(() => readTextFile(path)).toThrow(new FileError('it is larger than 8388608 bytes'));
+});
+
+const doubtsIn = (text: string) => doubtsAbout({ path: 'a.json', texts: new Map([['a.json', text]]) });
+
+test.each([
+  ['a space in a name', '{"type ":"paid"}', 1],
+  ['a space without width', '{"type":"pa\u200bid"}', 1],
+  ['a no-break space', '{"type":"not\u00a0paid"}', 1],
+  ['a control character', String.raw`{"path":"keys\new"}`, 1],
+  ['a long negative number', '{"id":-12345678901234567891}', 1],
+  ['a fraction, or the longest exact number', '{"a":1.5,"b":9007199254740991}', 0],
+  ['an entry that comes twice, but not each of its members', '{"a":{"b":1},"a":{"b":1}}', 1],
+  ['hundreds of doubts', JSON.stringify(Array(300).fill(' ')), 100],
+])('the warnings about %s', (_name, text, count) => {
+  expect(doubtsIn(text)).toHaveLength(count);
 });

@@ -245,6 +245,8 @@ test.each([
   [['list'], 0, /^There are no keys\.\n$/, /Read /],
   [['revoke', 'a'.repeat(12)], 1, /^$/, /there is no such file/],
   [['renew'], 2, /^$/, /expected create/],
+  [['create', '--help'], 0, /--expires-days/, /^$/],
+  [[], 2, /--expires-days/, /^$/],
 ])('the command %j ends with %i, and only its result is on standard output', (args, status, stdout, stderr) => {
   const options = { cwd: dir, env: {}, encoding: 'utf8' } as const;
   const ended = spawnSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], options);

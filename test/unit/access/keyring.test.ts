@@ -115,3 +115,20 @@ test('each service marks its pushes differently, and not with its key', () => {
   expect(one).not.toContain('aaaaaaaa');
   expect(pushMarkOf(undefined)).toBeNull();
 });
+
+test('a file can have 10,000 keys, and a key 100 subscriptions', () => {
+  const { record } = create();
+  const parse = (count: number, more = {}) => {
+    const keys = Array.from({ length: count }, (_, n) => ({
+      ...record,
+      id: `${n}`.padStart(12, '0'),
+      client: `c${n}`,
+      ...more,
+    }));
+    return parseKeyFile(JSON.stringify({ version: 1, keys }), nowMs).keys.length;
+  };
+  const subscriptions = Array.from({ length: 101 }, (_, n) => `s${n}`);
+  expect([parse(10_000), parse(1, { subscriptions: subscriptions.slice(1) })]).toEqual([10_000, 1]);
+  expect(() => parse(10_001)).toThrow('keys: can have at most 10000');
+  expect(() => parse(1, { subscriptions })).toThrow('subscriptions: can have at most 100');
+});

@@ -1,10 +1,11 @@
 // One request to a receiver: connections, the address guard, certificates and proxies. Every name leads to loopback.
+import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, createServer as createTcpServer, type LookupFunction, type Socket } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ProblemError, UnreachableError } from '../../../client/errors.ts';
 import { Connection } from '../../../src/push/connection.ts';
 import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
@@ -12,6 +13,7 @@ import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { agentFor, type Network } from '../../../src/push/receiver-agent.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { certifyIn } from '../../support/certificates.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { listenOn, receiverOf, startReceiver } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -76,6 +78,104 @@ describe('a response', () => {
     using to = await startReceiver((response) => response.socket?.end('220 mail server\r\n'));
     expect(await senderTo({ url: to.url })()).toMatch(/^reached: the response is not valid HTTP/);
   });
+});
+
+/** Accepts connections, and says nothing. */
+async function startSilent() {
+  const silent = createTcpServer((socket) => socket.on('error', () => {}).resume());
+  onTestFinished(() => void silent.close());
+  const address = `127.0.0.1:${await listenOn(silent)}`;
+  return { address, connected: once(silent, 'connection') as Promise<[Socket]> };
+}
+
+describe('the time limit', () => {
+  test('blames no item if the handshake never ends', async () => {
+    const { address, connected } = await startSilent();
+    useFakeTime();
+    const answer = senderTo({ url: `https://${address}`, timeoutSeconds: 10 })();
+    await connected;
+    vi.advanceTimersByTime(10_000);
+    expect(await answer).toBe('unreached: no connection within 10 s');
+  });
+
+  test.each([
+    ['a new connection', 0],
+    ['one that was used before', 1],
+  ])('can be due to the item on %s, and closes it', async (_name, answered) => {
+    const hanging = Promise.withResolvers<Socket>();
+    using to = await startReceiver((response, _, count) =>
+      count > answered ? hanging.resolve(response.socket as Socket) : response.end(),
+    );
+    useFakeTime();
+    const send = senderTo({ url: to.url, timeoutSeconds: 10 });
+    for (let n = 0; n < answered; n++) await send();
+    const answer = send();
+    const socket = await hanging.promise;
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    vi.advanceTimersByTime(10_000);
+    expect(await answer).toBe('reached: no answer within 10 s');
+    await closed;
+  });
+
+  test('does not begin again when a request is repeated on a new connection', async () => {
+    const repeated = Promise.withResolvers<void>();
+    using to = await startReceiver((response, _, count) => {
+      if (count === 1) return response.end();
+      if (count === 3) return repeated.resolve();
+      vi.advanceTimersByTime(6_000);
+      return response.socket?.resetAndDestroy();
+    });
+    to.server.keepAliveTimeout = 0;
+    useFakeTime();
+    const send = senderTo({ url: to.url, timeoutSeconds: 10 });
+    await send();
+    const answer = send();
+    await Promise.race([repeated.promise, answer]);
+    vi.advanceTimersByTime(4_000);
+    expect(await answer).toMatch(/within 10 s$/);
+  });
+
+  test('names a proxy that does not answer', async () => {
+    using to = await startReceiver(undefined, server);
+    const { address, connected } = await startSilent();
+    useFakeTime();
+    const answer = senderTo({ url: to.url, timeoutSeconds: 10 }, proxyIn(address))();
+    await connected;
+    vi.advanceTimersByTime(9_500);
+    expect(await answer).toBe('unreached: the proxy does not answer');
+  });
+
+  test('leaves a slow proxy most of the time', async () => {
+    using to = await startReceiver(undefined, server);
+    const { address, connected } = await startSilent();
+    useFakeTime();
+    const answer = senderTo({ url: to.url, timeoutSeconds: 10 }, proxyIn(address))();
+    const [socket] = await connected;
+    vi.advanceTimersByTime(8_500);
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    expect(await answer).toMatch(/\(status 403\)$/);
+  });
+});
+
+test.each([
+  ['is whole although it comes in pieces', ['no ', 'such ', 'order'], 'no such order'],
+  [
+    'is kept far beyond what is shown, and no further',
+    ['a'.repeat(3_000), 'b'.repeat(3_000)],
+    'a'.repeat(3_000) + 'b'.repeat(1_096),
+  ],
+])('the body of a response %s', async (_name, pieces, kept) => {
+  using to = await startReceiver((response) => {
+    response.writeHead(500);
+    for (const piece of pieces) response.write(piece);
+    response.end();
+  });
+  useFakeTime();
+  const receiver = receiverOf({ url: to.url }, files);
+  const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+  onTestFinished(() => connection.close());
+  const answer = await connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+  expect(answer.status !== null && String(answer.body)).toBe(kept);
 });
 
 describe('a connection', () => {

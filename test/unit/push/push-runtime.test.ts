@@ -1,7 +1,9 @@
 // The push workers as a whole, while their files change.
 import { renameSync, writeFileSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
+import { type ListenOptions, Server } from 'node:net';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
@@ -11,6 +13,7 @@ import { readSubscriptions } from '../../../src/subscriptions/subscription-file.
 import { event } from '../../../stack/events.ts';
 import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { scrape, sumOf } from '../../support/metrics-text.ts';
 import { type Received, secretOf, startReceiver } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -21,7 +24,19 @@ const to = (url: string, secretFile = 'a.secret', more = {}) => ({
   push: { url, secretFile, allow: ['127.0.0.1'], concurrency: 1, timeoutSeconds: 300, ...more },
 });
 // Each is for one test: an ended pull of the last one could still take items.
-const names = ['moved', 'mended', 'gone', 'added', 'shared', 'signed'];
+const names = [
+  'moved',
+  'mended',
+  'gone',
+  'added',
+  'shared',
+  'signed',
+  'counted',
+  'stopped',
+  'proxied',
+  'public',
+  'unsigned',
+];
 // Leases never end here, so that of a replaced worker must not use up the places.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
 const file = { subscriptions: Object.fromEntries(names.map((name) => [name, entry])) };
@@ -51,7 +66,7 @@ function write(name: string, text: string): void {
 }
 const subscribe = (subscriptions: object): void => write('subscriptions.json', JSON.stringify({ subscriptions }));
 
-async function start(subscriptions: object): Promise<void> {
+async function start(subscriptions: object, settings = {}) {
   for (const name of Object.keys(subscriptions)) await deliveries.create({ name, from: 'beginning' });
   subscribe(subscriptions);
   const env = {
@@ -60,10 +75,11 @@ async function start(subscriptions: object): Promise<void> {
     ITEMS_URL: `${urlOf(service.app)}/`,
     SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json'),
     SOURCES_FILE: join(dir, 'sources.json'),
+    ...settings,
   };
   const config = loadPushConfig(env, () => '');
   const running = await startPush(config, '1', createLogger('silent'));
-  atEnd(() => running.close());
+  return { url: running.url, close: atEnd(() => running.close()) };
 }
 
 const save = (): string => deliveries.save(event(deliveries.items.length, 'small').body).id;
@@ -133,4 +149,65 @@ test('original requests go on while the sources file has a mistake', async () =>
   subscribe({ signed: to(after.url, 'a.secret', { as: 'original' }) });
   await reach(after);
   expect(deliveries.items.map(({ content }) => content.text)).toContain(String(after.received[0]?.body));
+});
+
+test('no original request goes out unsigned if the sources file has had a mistake from the start', async () => {
+  using receiver = await startReceiver();
+  write('sources.json', '{"sources":');
+  save();
+  await start({ unsigned: to(receiver.url, 'a.secret', { as: 'original' }) });
+
+  await expect.poll(problemOf('unsigned')).toMatch(/^Nothing can be signed/);
+  expect(receiver.received).toEqual([]);
+});
+
+test('the workers are ready, and count the attempts of each subscription', async () => {
+  using receiver = await startReceiver();
+  save();
+  const { url } = await start({ counted: to(receiver.url) });
+
+  const labels = ['subscription="counted"', 'outcome="delivered"'];
+  await expect.poll(async () => sumOf(await scrape(url), 'push_attempts_total', ...labels)).toBeGreaterThan(0);
+  expect((await fetch(`${url}/readyz`)).status).toBe(200);
+});
+
+test('a shutdown waits for a request that runs, so that its item does not come again', async () => {
+  const running = Promise.withResolvers<ServerResponse>();
+  using receiver = await startReceiver((response) => running.resolve(response));
+  save();
+  const { url, close } = await start({ stopped: to(receiver.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const response = await running.promise;
+
+  const closed = close();
+  expect((await fetch(`${url}/metrics`)).status).toBe(200);
+  response.end();
+  await closed;
+
+  await expect.poll(async () => (await deliveries.state('stopped'))?.done).toBe(1);
+});
+
+const reasonOf = (name: string) => async () => (await deliveries.state(name))?.lastFailure?.reason ?? '';
+
+test('requests go through the proxy of the environment', async () => {
+  using receiver = await startReceiver();
+  using proxy = await startReceiver();
+  proxy.server.on('connect', (_request, socket) => socket.on('error', () => {}).end('HTTP/1.1 403 Forbidden\r\n\r\n'));
+  save();
+  await start({ proxied: to(`https://127.0.0.1:${receiver.port}`) }, { HTTPS_PROXY: `127.0.0.1:${proxy.port}` });
+
+  await expect.poll(reasonOf('proxied')).toMatch(/^the proxy does not connect/);
+});
+
+test('workers that other machines can reach push nothing to their own machine', async () => {
+  using receiver = await startReceiver();
+  // The test stays on loopback.
+  using listen = vi.spyOn(Server.prototype, 'listen');
+  listen.mockImplementationOnce(function (this: Server, options: unknown) {
+    return this.listen({ ...(options as ListenOptions), host: '127.0.0.1' });
+  });
+  save();
+  await start({ public: to(receiver.url) }, { HOST: '0.0.0.0' });
+
+  await expect.poll(reasonOf('public')).toMatch(/^the address of the receiver is not allowed/);
+  expect(receiver.received).toEqual([]);
 });

@@ -211,3 +211,20 @@ test.each([
   const files = { 'a.url': 'https://token@a.example/', login: 'Bearer abc' };
   expect(receiverOf({ urlFile: 'a.url', ...more }, files).headers).toEqual({ authorization });
 });
+
+test('the second secret of a subscription is not for another one either', () => {
+  const files = { both: `${secretOf(2)}\n${secretOf(3)}`, second: secretOf(3) };
+  const found = receiversIn(
+    { a: { push: { url, secretFile: 'both' } }, b: { push: { url, secretFile: 'second' } } },
+    files,
+  );
+  expect(found.get('b')).toEqual({ mistake: expect.stringMatching(/^the subscription a has the same/) as string });
+});
+
+test('a password without a user is a login, and leaves the address', () => {
+  const receiver = receiverOf({ urlFile: 'a.url' }, { 'a.url': 'https://:token@a.example/' });
+  expect([receiver.url.href, receiver.headers]).toEqual([
+    'https://a.example/',
+    { authorization: `Basic ${btoa(':token')}` },
+  ]);
+});

@@ -1,5 +1,5 @@
 // A stored webhook, signed anew three days later. test/unit/sources/sender-packages.test.ts has the checks of the senders.
-import { createHmac } from 'node:crypto';
+import { createHmac, hash } from 'node:crypto';
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
@@ -283,4 +283,21 @@ test('a secret that does not fit is passed over, and without any other the reque
   const signedWith = (...secrets: string[]) => signedLater(item, { signer: { ways, secrets, publicKeys: [] } });
   expect(signedWith('00ff', 'user:new', 'ff00').headers['authorization']).toBe(`Basic ${btoa('user:new')}`);
   expect(signedWith('00ff').unsigned).toMatch(/^the secret does not fit/);
+});
+
+test('the outdated signature of Square is renewed beside the other one', async () => {
+  const sent = sentBy('square');
+  const item = await itemOf('square', { ...sent, headers: { ...sent.headers, 'x-square-signature': 'AA==' } });
+  const { headers } = signedLater(item, sourceNamed('square'));
+  expect(headers['x-square-signature']).toBe(hmac(RECEIVER + sent.body, 'base64', 'sha1'));
+});
+
+test('an imported event of Twilio in JSON is covered by its hash in the address', () => {
+  const { searchParams } = new URL(signedImport('twilio', '{"a":1}').url);
+  expect(searchParams.get('bodySHA256')).toBe(hash('sha256', '{"a":1}'));
+});
+
+test('a token in the query replaces one in the address of the receiver', async () => {
+  const { url } = signedLater(await itemOf('monday'), sourceNamed('monday'), `${RECEIVER}?token=former`);
+  expect(new URL(url).searchParams.getAll('token')).toEqual([SECRET]);
 });

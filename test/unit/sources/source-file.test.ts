@@ -162,3 +162,21 @@ test('durations can be in seconds, minutes, hours and days', () => {
   const durations = ['2s', '2m', '2h', '2d'].map((expectEvery) => sourceWith({ expectEvery }).expectEveryMs);
   expect(durations).toEqual([2_000, 120_000, 7_200_000, 172_800_000]);
 });
+
+const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `x-${n}`);
+
+test('a file can have 200 sources, and no more', () => {
+  const [most, more] = [200, 201].map((count) => mistakes(Object.fromEntries(names(count).map((name) => [name, {}]))));
+  expect([most, more]).toEqual([[], ['sources: must be at most 200']]);
+});
+
+test.each([
+  ['dedupKey', 8, 'header:'],
+  ['ignore', 32, '/'],
+  ['headers', 16, ''],
+])('%s can have %i entries, and no more', (member, count, start) => {
+  const [most, more] = [count, count + 1].map((one) =>
+    mistakes({ a: { [member]: names(one).map((name) => start + name) } }),
+  );
+  expect([most, more]).toEqual([[], [`sources.a.${member}: can have at most ${count} entries`]]);
+});

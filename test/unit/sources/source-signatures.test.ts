@@ -375,3 +375,12 @@ test('the outdated signature of Square is not enough alone', () => {
   const headers = { 'x-square-signature': createHmac('sha1', 'secret').update(`${url}{}`).digest('base64') };
   expect(isGenuine({ scheme: 'square', url }, 'secret', { headers, body: '{}' })).toBe(false);
 });
+
+test('a webhook can have 100 payments; more are not checked, because each has its own signature', () => {
+  const hmacSignature = createHmac('sha256', Buffer.from('00ff', 'hex')).update('7:::::::').digest('base64');
+  const payment = { NotificationRequestItem: { pspReference: '7', additionalData: { hmacSignature } } };
+  const bodies = [100, 101].map((length) =>
+    JSON.stringify({ notificationItems: Array.from({ length }, () => payment) }),
+  );
+  expect(bodies.map((body) => isGenuine({ scheme: 'adyen' }, '00ff', { body }))).toEqual([true, false]);
+});

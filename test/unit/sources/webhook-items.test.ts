@@ -31,6 +31,13 @@ describe('the stored request', () => {
     'transfer-encoding',
     'connection',
     'expect',
+    'content-length',
+    'keep-alive',
+    'proxy-connection',
+    'te',
+    'trailer',
+    'upgrade',
+    'http2-settings',
   ])('lacks the header %s, which is that of a proxy or a connection', (name) => {
     const [item] = itemsIn({}, { body, headers: { [name]: 'a', 'x-topic': 'paid' } });
     expect(item?.original?.headers).toEqual({ 'x-topic': 'paid' });

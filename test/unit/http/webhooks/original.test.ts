@@ -2,10 +2,11 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
 import { urlOf } from '../../../../src/http/app.ts';
 import { identityOfEvent } from '../../../../src/items/content.ts';
+import { SourceWatch } from '../../../../src/sources/source-watch.ts';
 import { anyBodies } from '../../../support/bodies.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -279,4 +280,21 @@ test('a duplicate with another query counts for the alert of its source, and a p
   expect((await repeats()) ?? '0').toBe('0');
   expect((await put('order=2')).json()).toMatchObject({ isDuplicate: true });
   expect(await repeats()).toBe('1');
+});
+
+test.each(['original', 'request'])('a cache must ask again for /%s, so that an erasure reaches it', async (part) => {
+  const path = `/v1/items/${(await send('open', '{}')).id}/${part}`;
+  const { headers } = await service.get(path);
+  expect(headers['cache-control']).toContain('no-cache');
+});
+
+test('a duplicate with another content under the same key is reported as that, and not as one with another query', async () => {
+  await using own = await createTestApp({ sources });
+  using accepted = vi.spyOn(SourceWatch.prototype, 'accepted');
+  for (const n of [1, 1, 2]) await own.post(`{"status":"paid","n":${n}}`, {}, '/v1/sources/printer?order=A');
+  expect(accepted.mock.calls.flatMap(([, , found]) => found)).toMatchObject([
+    { isDuplicate: false, differs: false },
+    { isDuplicate: true, differs: false },
+    { isDuplicate: true, differs: true, hasOtherQuery: false },
+  ]);
 });

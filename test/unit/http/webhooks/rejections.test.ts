@@ -125,3 +125,15 @@ test('the watch of a source hears of rejected webhooks, but not of those that th
 
   expect(rejected.mock.calls).toEqual([['one']]);
 });
+
+test('a rejection names its method and address, and is small however large the headers are', async () => {
+  const many = Object.fromEntries(Array.from({ length: 50 }, (_, n) => [`x-${n}`.padEnd(90, 'x'), '1']));
+  const kept = await keptOf(STRIPE, '{}', { 'user-agent': 'a'.repeat(500), ...many });
+  expect(kept).toMatchObject({
+    method: 'POST',
+    address: '127.0.0.1',
+    userAgent: `${'a'.repeat(119)}…`,
+    headerNames: { length: 30 },
+  });
+  expect(kept?.headerNames.at(-1)).toHaveLength(40);
+});

@@ -219,3 +219,8 @@ test('an imported event has the same limit of levels as any posted item', async 
 
   expect(await importInto('orders', { content: { id: 1, deep } })).toMatchObject({ results: [{ status: 422 }] });
 });
+
+test('an element can have just the size of an item', async () => {
+  expect(await deliverAll('batches', [1, 'x'.repeat(MAX_CONTENT_BYTES - 2)])).toEqual([201, [false, false]]);
+  problemOf(await deliver('batches', JSON.stringify([1, 'x'.repeat(MAX_CONTENT_BYTES - 1)])), 413, 'payload-too-large');
+});

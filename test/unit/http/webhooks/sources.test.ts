@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { PUSH_HEADER } from '../../../../src/access/keyring.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, outcomeOf, sign, sources } from '../../../support/source-app.ts';
@@ -286,4 +287,15 @@ test('200 for a new event if each webhook is one, because a sender that wants 20
   const answer = await own.post('{}', {}, '/v1/sources/one');
 
   expect([answer.statusCode, outcomeOf(answer)]).toEqual([200, 'saved']);
+});
+
+test.each([
+  ['a sender that waits a second leaves most of it to the save', '1s', 12_000, 800],
+  ['a patient sender does not extend the time of a save', '60s', 2_000, 2_000],
+])('if each webhook is an event, %s', async (_name, timeout, saveDeadlineMs, leftMs) => {
+  const each = sourceWith({ verify: 'none', dedupKey: 'delivery', timeout });
+  await using own = await createTestApp({ sources: new Map([['one', each]]), saveDeadlineMs });
+  useFakeTime();
+  await own.post('{}', {}, '/v1/sources/one');
+  expect(own.items.saves[0]?.deadlineMs).toBeCloseTo(performance.now() + leftMs);
 });

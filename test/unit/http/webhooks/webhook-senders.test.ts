@@ -1,6 +1,7 @@
 // Each well-known sender, with webhooks that are signed by its published rule.
 import { createHmac } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
 import {
   FORM,
   hmac,
@@ -13,7 +14,7 @@ import {
   senderSources,
   sentBy,
 } from '../../../support/senders.ts';
-import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
+import { type Headers, MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 
 const sources = senderSources({
   okta: `${SECRET}\nBearer another secret of Okta`,
@@ -95,6 +96,7 @@ test.each<[string, string, string, Headers]>([
     '{}',
     { 'x-docusign-signature-1': 'AA==', 'x-docusign-signature-2': hmac('{}', 'base64') },
   ],
+  ['docusign', 'its hundredth key', '{}', { 'x-docusign-signature-100': hmac('{}', 'base64') }],
   ['gitlab', 'its secret token', '{}', { 'x-gitlab-token': `whsec_${btoa(SECRET)}` }],
   ['mailgun', 'a form', MAILGUN_FORM, FORM],
   ['mailgun', 'the key of a parent account', JSON.stringify({ signature: OF_SUBACCOUNT }), {}],
@@ -237,4 +239,48 @@ test.each([
   const sent = sentBy('hubspot', undefined, `${scheme}://${HOST}/v1/sources/hubspot`);
 
   expect((await post('hubspot', { ...sent, headers: { ...sent.headers, ...headers } })).statusCode).toBe(201);
+});
+
+test.each([
+  ['adyen', '[accepted]'],
+  ['twilio', '<Response/>'],
+  ...['airtable', 'mailgun', 'meta', 'okta', 'xero', 'zoom'].map((name) => [name, '']),
+])('%s gets the response %j that it expects', async (name, text) => {
+  expect((await post(name, sentBy(name))).body).toBe(text);
+});
+
+test('senders that do not wait five seconds have their own time limit', () => {
+  const others = [...sources.values()].filter(({ timeoutMs }) => timeoutMs !== 5_000);
+  expect(Object.fromEntries(others.map(({ name, timeoutMs }) => [name, timeoutMs / 1_000]))).toEqual({
+    dropbox: 10,
+    github: 10,
+    'microsoft-graph': 3,
+    okta: 3,
+    slack: 3,
+    woocommerce: 60,
+    zoom: 3,
+  });
+});
+
+test('Xero gets no 401 for a save that fails, because it would take its key for wrong', async () => {
+  service.items.onSave = () => Promise.reject(new ServiceFailure('not-replicated', 'no replica'));
+  expect((await post('xero', sentBy('xero'))).statusCode).toBe(503);
+});
+
+test('the limit of an item holds for the envelope that each event of Okta keeps', async () => {
+  const event = { ...ofOkta('d1', 'a', 'b'), note: 'x'.repeat(MAX_CONTENT_BYTES) };
+  expect([(await post('okta', sentBy('okta', event))).statusCode, service.items.saves.length]).toEqual([413, 0]);
+});
+
+test('a webhook of Okta has a location only if it is one item', async () => {
+  const [one, two] = [
+    await post('okta', sentBy('okta', ofOkta('d1', 'a'))),
+    await post('okta', sentBy('okta', ofOkta('d2', 'b', 'c'))),
+  ];
+  expect([one.headers.location, two.headers.location]).toEqual([expect.stringMatching(/^\/v1\/items\//), undefined]);
+});
+
+test('no cache keeps the answer to a check, also if it is JSON', async () => {
+  const { headers } = await service.get('/v1/sources/okta', { 'x-okta-verification-challenge': 'abc' });
+  expect(headers['cache-control']).toBe('no-store');
 });

@@ -101,3 +101,22 @@ test.each<[string, Known]>([
   await vi.advanceTimersByTimeAsync(1_000);
   expect([setup.problems, meta]).toEqual([[], {}]);
 });
+
+test('an instance that begins while Redis is down says soon afterwards that it can read', async () => {
+  const partitions: Known[] = [DOWN];
+  const { meta, watch } = await watchOf(partitions);
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  partitions[0] = inRound(9);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(isReadByInstances(meta, 'ours')).toBe(true);
+});
+
+test('an instance warns if its volume begins to hang', async () => {
+  const { files, watch, setup } = await watchOf([inRound(9)]);
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  files.read = () => new Promise(() => {});
+  await vi.advanceTimersByTimeAsync(40_000);
+  expect(setup.problems).toMatchObject([{ text: expect.stringContaining('too slowly') }]);
+});

@@ -14,7 +14,7 @@ import { Catalog, memberOf } from '../../../../src/redis/archive/catalog.ts';
 import { RedisEventLog } from '../../../../src/redis/archive/event-log.ts';
 import { existing, indexEntries } from '../../../../src/redis/archive/index-entries.ts';
 import { ReadThrough } from '../../../../src/redis/archive/read-through.ts';
-import { indexKey } from '../../../../src/redis/data/keys.ts';
+import { countsKey, indexKey } from '../../../../src/redis/data/keys.ts';
 import { redisLogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { type LogRange, redisLogs } from '../../../../src/redis/read/read-log.ts';
@@ -253,6 +253,43 @@ describe('a list of events', () => {
     files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
     const { terms } = new Query('4711', 'whole');
     expect(await scan(terms)).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
+  });
+
+  test('ends after the newest item, also if all have left the log', async () => {
+    const { marks, events } = await partition();
+    expect(await events.ends()).toEqual([{ ms: 14, seq: 1 }]);
+    marks['trimmed'] = '14-0';
+    expect(await events.ends()).toEqual([{ ms: 14, seq: 1 }]);
+  });
+
+  test('has the items in Redis and names the others if the catalog has a hole', async () => {
+    const { segments, scan } = await partition();
+    segments.splice(1, 1);
+    expect(await scan()).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
+  });
+
+  test('names the trimmed items as unreadable in an instance without the archive', async () => {
+    const { redis, observer } = await partition();
+    const shards = singleShard({ pages: redis } as Shard, KEYSPACE);
+    const events = new RedisEventLog({ shards, files: null, observer, deadlineMs: 0 });
+    const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
+    const options = { terms: new Query('4711', 'whole').terms, keeps: async () => true, pace: async () => {} };
+    const slices = await Array.fromAsync(events.scan(range, options));
+
+    expect(numbersIn(slices.flatMap(({ items }) => items))).toEqual(from(14, 9));
+    expect(slices.at(-1)?.unreadable).toEqual({ sinceMs: 0, untilMs: 8, detail: 'the archive is not available' });
+    expect(observer.archiveFailed).toHaveBeenCalledOnce();
+  });
+
+  test.each([
+    [['7-0', '9-0', null], 9],
+    [[null, null, null], null],
+  ])('knows of the latest expiry in any partition: %j', async (marks, untilMs) => {
+    const keyspace = { ...KEYSPACE, partitions: 3 };
+    const pages = { hget: async (key: string) => marks.find((_, n) => key === countsKey(keyspace, n)) };
+    const shards = singleShard({ pages } as unknown as Shard, keyspace);
+    const events = new RedisEventLog({ shards, files: null, observer: { archiveFailed() {} }, deadlineMs: 0 });
+    expect(await events.expiredUntilMs()).toBe(untilMs);
   });
 
   test('counts the items that a filter rules out as searched', async () => {

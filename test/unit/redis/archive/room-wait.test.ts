@@ -1,9 +1,11 @@
 // When a new item waits for the archiver to make room in a full Redis.
 import { expect, test } from 'vitest';
 import type { SaveStore } from '../../../../src/items/ports.ts';
+import { openArchive } from '../../../../src/redis/archive/open-archive.ts';
 import { RoomWait } from '../../../../src/redis/archive/room-wait.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { MemoryFiles } from '../../../support/memory-files.ts';
 import { command, singleShard } from '../../../support/open-store.ts';
 
 const KEYSPACE = { prefix: '', partitions: 3, buckets: 8 };
@@ -25,4 +27,16 @@ test.each([
   const [known, waiting] = await store.commit([command('known'), command('new')]);
   expect(known).toEqual({ kind: 'duplicate' });
   expect(await (waiting as { later?: unknown }).later).toEqual({ kind });
+});
+
+test.each([
+  ['with', new MemoryFiles(), { kind: 'making_room' }],
+  ['without', null, undefined],
+])('in an instance %s an archive', async (_, files, later) => {
+  const commands = { time: async () => [NOW_MS / 1_000, 0], hget: async () => NOW_MS };
+  const archive = openArchive(singleShard({ commands } as unknown as Shard, KEYSPACE), files, { archiveFailed() {} });
+  const store = archive.withOriginals({ commit: async () => [{ kind: 'full' }] } as unknown as SaveStore);
+  const [verdict] = await store.commit([command('new')]);
+
+  expect(await (verdict as { later?: unknown }).later).toEqual(later);
 });
