@@ -100,7 +100,7 @@ test('the 4,001st concurrent request of one address gets 429, and another addres
   const oneMore = async () => {
     for (const socket of held()) if (socket.readableLength > 0) socket.destroy();
     await open(4_000 - held().length, `${head('/v1/items', 100)}{`);
-    return save('one more');
+    return save(randomUUID());
   };
   await oneMore();
   await expect.poll(oneMore, eventually).toMatchObject({
@@ -110,7 +110,7 @@ test('the 4,001st concurrent request of one address gets 429, and another addres
   });
   expect((await save('from elsewhere', '127.0.0.2')).status).toBe(201);
   for (const socket of held().slice(0, 10)) socket.destroy();
-  await expect.poll(async () => (await save('one more')).status, eventually).toBe(201);
+  await expect.poll(async () => (await save(randomUUID())).status, eventually).toBe(201);
 });
 
 test('the 101st concurrent large body of one address gets 429, and its small ones are saved', async () => {

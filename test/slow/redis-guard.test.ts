@@ -13,9 +13,9 @@ import { waitFor } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const write = (node: RedisNode, value: string) =>
+const write = (node: RedisNode, value: string, key = 'kept') =>
   // Until it succeeds, because on a busy machine the masters of a cluster lose each other for a moment.
-  waitFor(() => askRedis(node, ['SET', 'kept', value]), { what: `${node.name} accepted no write` });
+  waitFor(() => askRedis(node, ['SET', key, value]), { what: `${node.name} accepted no write` });
 
 async function read(node: RedisNode, isInCluster: boolean): Promise<string | null> {
   const client = new Redis({ ...clientOptions(node), readOnly: isInCluster, retryStrategy: () => null });
@@ -49,7 +49,7 @@ describe('of a Sentinel set, when', () => {
     set = await opened(startRedisSet({ ...options(), downAfterMs: 1_000 }));
     master = await set.masterNode();
     // More than 200 bytes, because smaller files count as empty.
-    await askRedis(master, ['SET', 'filling', 'x'.repeat(1_000)]);
+    await write(master, 'x'.repeat(1_000), 'filling');
     await write(master, 'yes');
     await expectAt(set.nodes, 'yes');
   });
@@ -129,7 +129,7 @@ describe('of a Redis Cluster, when a master returns', () => {
   beforeEach(async () => {
     cluster = await opened(startRedisCluster({ ...options(), shards: 1, keepers: 0 }));
     master = await cluster.masterNode(0);
-    await askRedis(master, ['SET', 'filling', 'x'.repeat(1_000)]);
+    await write(master, 'x'.repeat(1_000), 'filling');
     await write(master, 'yes');
     await expectAt(cluster.members[0]!, 'yes', true);
   });
