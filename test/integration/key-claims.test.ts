@@ -38,6 +38,8 @@ test('keys of all partitions at once get their own answers', async () => {
   const keys = Array.from({ length: 50 }, () => randomUUID());
   expect(await Promise.all(keys.map((key) => claim(key, key)))).not.toContain(false);
   expect(await Promise.all(keys.map((key) => claim(key, 'another')))).not.toContain(true);
+  // One by one, so that a mix-up within a batch does not happen again in the same way.
+  for (const key of keys) expect(await claim(key, key)).toBe(true);
 });
 
 test('new keys are listed while their partition is copied to another master', async () => {

@@ -32,6 +32,17 @@ test('a row has the key, the size in bytes, the source without its space, and it
   ]);
 });
 
+test.each([
+  [{ space: '' }, ['key-1']],
+  [{ space: 'acme' }, ['key-3', 'key-2']],
+  [{ space: 'acme', source: 'acme/shop' }, ['key-2']],
+  [{ space: 'none' }, []],
+])('the list and the search have only the events of their space: %j', async (filter, keys) => {
+  const items = ['shop', 'acme/shop', 'acme/chat', 'other/shop'].map((source, n) => itemOf(n + 1, 'order', source));
+  for (const search of [{}, { query: new Query('order', 'whole') }])
+    expect((await pageOf(items, { filter, ...search })).events.map(({ dedupKey }) => dedupKey)).toEqual(keys);
+});
+
 test('a page that has something to show ends sooner than an empty one, which reads on', async () => {
   const items = [itemOf(1), itemOf(3), itemOf(5, 'other'), itemOf(7, 'other')];
   const { events, rest } = await pageOf(items, { query: new Query('order', 'whole') }, { ...NEVER, startedMs: 0 });

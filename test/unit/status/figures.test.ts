@@ -1,7 +1,7 @@
 // The forecast of full memory, compared with a simulated Redis.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { latest, secondsUntilFull, sumBySource } from '../../../src/status/figures.ts';
+import { latest, secondsUntilFull, sumBySource, sumOfHistories } from '../../../src/status/figures.ts';
 
 const EXPIRED_BYTES = 50;
 
@@ -62,6 +62,11 @@ test('sources are added up and sorted, and their last webhook is the latest at a
     { ...chat, ...twice },
     { ...shop, ...twice, lastAt: 9 },
   ]);
+});
+
+test('the short history of a new instance is added to the last seconds of the others', () => {
+  const sums = sumOfHistories([[[1], [2], [3]], [[10]]]);
+  expect(sums.map(([first]) => first)).toEqual([1, 2, 13]);
 });
 
 test('the latest failover is found wherever it stands', () => {

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import type { AppDeps } from '../../../../src/http/app-deps.ts';
 import { contentCodingOf } from '../../../../src/http/request/content-coding.ts';
 import { cursorsFor } from '../../../../src/http/request/cursors.ts';
 import { toProblem } from '../../../../src/http/response/error-handler.ts';
@@ -13,6 +14,7 @@ import { limitBodies, MemoryShare } from '../../../../src/http/limits/memory-sha
 import { preferenceApplied, readPreferences } from '../../../../src/http/request/prefer.ts';
 import { originForm } from '../../../../src/http/request/request-headers.ts';
 import { parseBody } from '../../../../src/http/request/validation.ts';
+import { proxyAttemptOf } from '../../../../src/http/save/save-request.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor } from '../../../support/test-app.ts';
 
@@ -70,6 +72,16 @@ test('a save whose response has no room does not claim that it was not started',
   problemOf(batch, 503, 'store-unavailable');
   // A duplicate has changed nothing.
   problemOf(await service.save('\n'.repeat(60_000)), 503, 'overloaded');
+});
+
+test.each([
+  ['of the proxy', '127.0.0.1', '1'],
+  ['that has ended, and so has no address', undefined, '1'],
+  ['of another client', '192.0.2.1', undefined],
+])('the id of an attempt over a connection %s', (_name, remoteAddress, id) => {
+  const request = { socket: { remoteAddress }, headers: { 'x-attempt-id': '1' } } as unknown as FastifyRequest;
+  const deps = { isTrustedProxy: (address: string) => address === '127.0.0.1' } as AppDeps;
+  expect(proxyAttemptOf(request, deps)).toBe(id);
 });
 
 test('a body in chunks counts as the largest one, because its length is not known', () => {
