@@ -80,7 +80,7 @@ test.each([
   ['of another client', '192.0.2.1', undefined],
 ])('the id of an attempt over a connection %s', (_name, remoteAddress, id) => {
   const request = { socket: { remoteAddress }, headers: { 'x-attempt-id': '1' } } as unknown as FastifyRequest;
-  const deps = { isTrustedProxy: (address: string) => address === '127.0.0.1' } as AppDeps;
+  const deps = { isTrustedProxy: (address: string) => address === '127.0.0.1' } as unknown as AppDeps;
   expect(proxyAttemptOf(request, deps)).toBe(id);
 });
 
