@@ -7,9 +7,8 @@
 -- KEYS:
 --   1 items   stream  the log of the partition
 --   2 index   hash    digest -> stream id
---   3 counts  hash    deleted, absent, disagreed; erasedMs, the time in the id of the newest erased item; `moving` while
---                     the partition is copied to another master, which has to erase the item, too: then `erased ID` is
---                     the digest of each erased item
+--   3 counts  hash    deleted, absent, disagreed; erasedMs, see markIfAhead; `moving` while the partition is copied to
+--                     another master, which has to erase the item, too: then `erased ID` is the digest of each erased item
 --   4 lock    string  of the partition, see keys.ts
 --
 -- ARGV:
@@ -36,17 +35,22 @@ local function tellArchiver(wasInLog)
   if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
 end
 
+-- The first note of a partition takes the clock for the time of the last erased item, but an id can be ahead of the clock.
+local function markIfAhead()
+  local ms, time = id:match('%d+'), redis.call('TIME')
+  local knownMs = math.max(time[1] * 1000 + math.floor(time[2] / 1000), tonumber(redis.call('HGET', counts, 'erasedMs') or 0))
+  if tonumber(ms) > knownMs then redis.call('HSET', counts, 'erasedMs', ms) end
+end
+
 -- Notes can quote the content. A user that may not read them has written none.
 local function eraseNotes()
-  -- Also in a partition without notes, because a note about this item can still be on its way.
-  local ms = id:match('%d+')
-  if tonumber(ms) > tonumber(redis.call('HGET', counts, 'erasedMs') or 0) then redis.call('HSET', counts, 'erasedMs', ms) end
   local state = evidence .. 'state'
-  local pools = unpack(redis.pcall('HMGET', state, 'pools'))
-  if not pools then return end
+  local pools, erasedMs = unpack(redis.pcall('HMGET', state, 'pools', 'erasedMs'))
+  if not pools then return markIfAhead() end
   for pool, generations in pairs(cjson.decode(pools)) do
     for _, generation in ipairs(generations) do redis.call('HDEL', evidence .. pool .. '.' .. generation.slot, id) end
   end
+  if tonumber(id:match('%d+')) > tonumber(erasedMs) then redis.call('HSET', state, 'erasedMs', id:match('%d+')) end
   redis.call('HINCRBY', state, 'deleted', 1)
 end
 
