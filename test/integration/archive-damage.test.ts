@@ -68,7 +68,7 @@ test('a segment that is given up keeps no expired content, and does not count it
   await archiver.damage.checkSome(state!);
   const [segment] = archiver.damage.lost.values();
 
-  // On a busy machine, Redis can confirm the replacement too late.
+  // On a busy machine, Redis can replace the segment but confirm it too late. `giveUp` then throws.
   const lost = await archiver.damage.giveUp(state!, segment!).catch((error: unknown) => {
     if (error instanceof Interrupted) return 0;
     throw error;

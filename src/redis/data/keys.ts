@@ -68,8 +68,10 @@ export const indexKey = (keyspace: Keyspace, partition: number, bucket: number):
 const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}index:{${partition}}:`;
 
 /**
- * Hash: saved, duplicates, replayed, deleted, commits; `expired` and `sourced`, see `expire-contents.lua`;
- * `moving` and `erasedMs`, see `erase-item.lua`; in partition 0 `clock`, see `save-items.lua`.
+ * A hash with the counts `saved`, `duplicates`, `replayed`, `deleted` and `commits`. Scripts explain their own fields:
+ * - `expire-contents.lua`: `expired` and `sourced`
+ * - `erase-item.lua`: `moving` and `erasedMs`
+ * - `save-items.lua`: `clock`, only in partition 0
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
 

@@ -7,8 +7,8 @@
 -- KEYS:
 --   1 items   stream  the log of the partition
 --   2 index   hash    digest -> stream id
---   3 counts  hash    deleted, absent, disagreed; erasedMs, see markIfAhead; `moving` while the partition is copied to
---                     another master, which has to erase the item, too: then `erased ID` is the digest of each erased item
+--   3 counts  hash    deleted, absent, disagreed, and erasedMs (see markIfAhead). While the partition is copied, `moving`
+--                     is set. Each erasure then adds `erased ID` with the digest, so that the copy loses the item, too
 --   4 lock    string  of the partition, see keys.ts
 --
 -- ARGV:
@@ -35,7 +35,7 @@ local function tellArchiver(wasInLog)
   if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
 end
 
--- The first note of a partition takes the clock for the time of the last erased item, but an id can be ahead of the clock.
+-- Before its first note, notes.lua assumes that all erased items are older than now. After a failover, an id can be newer.
 local function markIfAhead()
   local ms, time = id:match('%d+'), redis.call('TIME')
   local knownMs = math.max(time[1] * 1000 + math.floor(time[2] / 1000), tonumber(redis.call('HGET', counts, 'erasedMs') or 0))

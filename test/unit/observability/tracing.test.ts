@@ -128,7 +128,7 @@ test('a rare method creates no name of its own', () => {
 test('the address of a collector can end with a slash', async () => {
   using collector = await startReceiver();
   const { tracer, close } = tracingTo(`${collector.url}/`);
-  // On a busy machine, a batch can be too late.
+  // Each poll makes a new span, because an export can time out on a busy machine.
   const received = (): number => {
     begin(tracer).end(200, {});
     return collector.received.length;

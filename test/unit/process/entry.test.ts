@@ -1,4 +1,4 @@
-// How a program starts and ends as a process, with small programs in place of the service.
+// Tests the start and the shutdown of a process. Small programs stand in for the service.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { ServiceProcess } from '../../support/service-process.ts';

@@ -1,4 +1,4 @@
-// When the store uses its data, and what it starts and stops. No Redis is asked.
+// Tests the checks before the store reads or writes, and the jobs that it starts and stops. Needs no Redis.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ItemPosition } from '../../../src/items/item.ts';
 import { ArchiveWatch } from '../../../src/redis/archive/archive-watch.ts';

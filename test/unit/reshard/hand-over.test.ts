@@ -1,4 +1,4 @@
-// The slot of a partition goes to the target, or stays with the source, whoever falls silent meanwhile.
+// Even if a master stops answering during a move, the slot ends up with either the source or the target.
 import { describe, expect, test, vi } from 'vitest';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
 import { handOver } from '../../../src/reshard/hand-over.ts';

@@ -1,4 +1,4 @@
-// The connections to the masters of a Redis Cluster, while masters and partitions change. No socket is opened.
+// Tests that connections follow the masters and partitions of a Redis Cluster. Opens no socket.
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
