@@ -21,6 +21,8 @@ const ALONE = [
 /** Chromium aborts its requests when the network of the machine changes, as it does whenever Docker starts a container. */
 const IN_BROWSER = ['test/integration/{console,console-keys}.test.ts'];
 
+const SEED_PROPERTIES = 'test/support/seed-properties.ts';
+
 export default defineConfig({
   test: {
     reporters: [...configDefaults.reporters, './test/support/skipped-reporter.ts'],
@@ -39,6 +41,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['test/unit/**/*.test.ts'],
+          setupFiles: [SEED_PROPERTIES, 'test/support/require-real-timers.ts'],
           isolate: false,
           maxWorkers: '100%',
           ...WAITS,
@@ -50,6 +53,7 @@ export default defineConfig({
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
           exclude: IN_BROWSER,
+          setupFiles: [SEED_PROPERTIES],
           globalSetup: ['test/support/shared-redis.ts'],
           ...WAITS,
           maxWorkers: 4,

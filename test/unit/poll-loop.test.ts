@@ -54,8 +54,11 @@ test.each([50, 500])('polls no more and leaves no timer if it is closed after %i
 });
 
 test('does not keep the process alive', async () => {
+  // After the file, Vitest puts back what a spy has replaced. That must not be a fake timer.
+  vi.useRealTimers();
   using timers = vi.spyOn(globalThis, 'setTimeout');
-  loopOf(100);
-  await vi.advanceTimersByTimeAsync(200);
-  expect((timers.mock.results.at(-1)!.value as NodeJS.Timeout).hasRef()).toBe(false);
+  const loop = new PollLoop(async () => {}, 1_000);
+  onTestFinished(() => loop.close());
+  await Promise.resolve();
+  expect(timers.mock.results.map(({ value }) => (value as NodeJS.Timeout).hasRef())).toEqual([false]);
 });

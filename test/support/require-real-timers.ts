@@ -1,0 +1,6 @@
+// Runs before each file of unit tests. They share a process, so fake timers that one leaves would make later ones hang.
+import timers from 'node:timers';
+
+if (globalThis.setTimeout !== timers.setTimeout || globalThis.setInterval !== timers.setInterval) {
+  throw new Error('An earlier file has left fake timers, or spied on one: Vitest puts that back after the file.');
+}
