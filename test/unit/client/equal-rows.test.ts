@@ -40,3 +40,9 @@ test('past the limit, naming ends with a note and keeping with an error', async 
   expect(equalRows.notes()).toEqual([expect.stringMatching(/^Lines after line 2 .* not named/)]);
   await expect(sent('a\nb\nc\n', new EqualRows(true, 10, 2))).rejects.toThrow('can compare 2 different rows');
 });
+
+test('a kept row has the key that earlier imports gave it, so it is not saved again', async () => {
+  expect((await sent('a\na\n', keeping()))[1]).toBe(
+    '{"content":"a","dedupKey":"equal-row-2-491f82324d156b70785090b40a136759"}',
+  );
+});

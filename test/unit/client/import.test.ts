@@ -3,17 +3,18 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { AppendedFile } from '../../../client/cli/appended-file.ts';
 import { FailedLines } from '../../../client/cli/failed-lines.ts';
-import type { Form } from '../../../client/cli/import-form.ts';
+import { describeForm, type Form } from '../../../client/cli/import-form.ts';
 import { importLines } from '../../../client/cli/import-lines.ts';
-import { countsText, progressLine } from '../../../client/cli/import-progress.ts';
+import { countsText, ImportProgress, progressLine } from '../../../client/cli/import-progress.ts';
 import { NothingSaved, runImport } from '../../../client/cli/import-run.ts';
 import { type ImportState, newState, obstacle, readState, writeState } from '../../../client/cli/import-state.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
 import { MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
 import { ReadAhead } from '../../../client/read-ahead.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { type Fault, ScriptedService } from '../../support/scripted-service.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -208,4 +209,69 @@ test('the ids for an undo include those that a killed run had saved', async () =
   await runOnce(service, file, { savedIds });
   await savedIds.close();
   expect((await readFile(savedIds.path, 'utf8')).trim().split('\n')).toHaveLength(2);
+});
+
+test.each([
+  ['raw-lines', { format: 'text' }],
+  ['items', ITEMS],
+] as const)('an import that the first release has begun with %s continues', async (mode, form) => {
+  const path = join(dir, 'first.json');
+  await writeFile(path, JSON.stringify({ ...start(), version: 1, form: undefined, mode }));
+  expect(obstacle((await readState(path))!, { ...start(), form: describeForm(form) })).toBeNull();
+});
+
+test('a state never counts a failed line or an id that is not in its file yet', async () => {
+  await using service = await ScriptedService.start();
+  const savedIds = await AppendedFile.open(join(dir, 'counted-ids'), 0);
+  const states: ImportState[] = [];
+  await runOnce(service, Buffer.from('{}\n{"content":1}\n'), {
+    savedIds,
+    save: async (now) => void states.push(structuredClone(now)),
+  });
+  await savedIds.close();
+  expect(states.slice(0, 2)).toMatchObject([
+    { lines: 1, failedBytes: (await readFile(failedPath)).length, savedIdsBytes: 0 },
+    { lines: 2, savedIdsBytes: (await readFile(savedIds.path)).length },
+  ]);
+});
+
+test('a file that is continued loses what a killed run has written after its last state', async () => {
+  const path = join(dir, 'continued');
+  await writeFile(path, 'counted\nnot counted\n');
+  const file = await AppendedFile.open(path, 'counted\n'.length);
+  await file.add('ä');
+  const bytes = await file.flush();
+  await file.close();
+  expect([await readFile(path, 'utf8'), bytes]).toEqual(['counted\nä\n', 11]);
+});
+
+test('a line that the service rejects has the place of its mistake, in the file and as the reason', async () => {
+  const failed = await FailedLines.open(failedPath, 0);
+  const errors = [{ pointer: '/dedupKey', detail: 'is too long' }];
+  await failed.add({ line: 7, bytes: Buffer.from('{}'), failure: null }, { code: 'invalid', detail: 'wrong', errors });
+  await failed.flush();
+  await failed.close();
+  expect(failed.firstReason).toBe('Line 7: /dedupKey is too long.');
+  expect(JSON.parse(await readFile(failedPath, 'utf8'))).toMatchObject({ errors });
+});
+
+test.each([
+  ['a line now and then in a log', {}, false, /^(.*saved 0.*\n){2}again\n$/],
+  ['a bar that fits a terminal', { isTTY: true, columns: 21 }, false, /^(\r\W\[2K.{20}){50}\r\W\[2Kagain\n\r\W\[2K$/],
+  ['nothing if it is quiet', {}, true, /^$/],
+])('the progress is %s, until the import ends', (_name, kind, isQuiet, expected) => {
+  useFakeTime();
+  let written = '';
+  const stream = { ...kind, write: (text: string) => (written += text) };
+  const progress = new ImportProgress(start(), { bytes: 1, sizeBytes: 2 }, stream, isQuiet);
+  vi.advanceTimersByTime(10_000);
+  progress.note('again');
+  progress[Symbol.dispose]();
+  vi.advanceTimersByTime(10_000);
+  expect(written).toMatch(expected);
+});
+
+test('the remaining time has hours if it needs them', () => {
+  const samples = [0, 1].map((n) => ({ atMs: 1_000 * n, lines: n, bytes: n }));
+  expect(progressLine(start(), { bytes: 1, sizeBytes: 3_726 }, samples)).toContain(' 1:02:05 left');
 });

@@ -1,0 +1,250 @@
+// The options of `items import` and `items undo`, and the files that they leave for the next call.
+import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { runItems } from '../../../client/cli/run-items.ts';
+import { contents } from '../../support/import-reading.ts';
+import { ScriptedService } from '../../support/scripted-service.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { workbook } from '../../support/workbook.ts';
+
+let dir = '';
+let service: ScriptedService;
+beforeEach(async () => {
+  dir = temporaryFolder('import-command');
+  service = await ScriptedService.start();
+});
+
+async function run(...args: string[]) {
+  const ended = { stdout: '', stderr: '' };
+  using spies = new DisposableStack();
+  for (const name of ['stdout', 'stderr'] as const)
+    spies.use(vi.spyOn(process[name], 'write').mockImplementation((text) => (ended[name] += String(text)) !== ''));
+  const code = await runItems(args, { env: { ITEMS_URL: service.url }, signal: new AbortController().signal });
+  return { code, ...ended };
+}
+
+const totalsOf = async (...args: string[]): Promise<unknown> =>
+  JSON.parse((await run('import', ...args, '--json')).stdout);
+const saying = (text: string): unknown => expect.stringContaining(text);
+
+function fileOf(bytes: string | Buffer, name = 'orders'): string {
+  writeFileSync(join(dir, name), bytes);
+  return join(dir, name);
+}
+
+const BOOK = workbook([
+  {
+    name: 'First',
+    rows: [
+      ['a', 'b'],
+      ['x', { value: 0.5, format: 9 }],
+    ],
+  },
+  {
+    name: 'Second',
+    rows: [
+      ['c', 'd'],
+      ['y', 'z'],
+    ],
+  },
+]);
+
+test.each<[string, string | Buffer, unknown]>([
+  ['orders --encoding windows-1252', Buffer.from('Zoë\n', 'latin1'), 'Zoë'],
+  ['orders --items /orders', '{"orders":[{"id":1}]}', { id: 1 }],
+  ['orders --format text', '{"id":1}', '{"id":1}'],
+  ['orders --raw-lines', '{"id":1}', '{"id":1}'],
+  ['orders --sheet Second', BOOK, { c: 'y', d: 'z' }],
+  ['orders --as-shown', BOOK, { a: 'x', b: '50%' }],
+  ['orders.TSV', 'name\nAnn\n', { name: 'Ann' }],
+  ['orders.csv.gz', gzipSync('name\nAnn\n'), { name: 'Ann' }],
+])('"import %s" reads the file as it is told', async (line, bytes, content) => {
+  const [name, ...options] = line.split(' ');
+  const { code, stdout } = await run('import', fileOf(bytes, name), ...options, '--dry-run');
+  expect([code, stdout]).toEqual([0, `${contents(content).join()}\n`]);
+});
+
+test.each([
+  ['orders', '', 'is empty'],
+  ['orders.json', 'Too many requests\n', 'name of a JSON file'],
+  ['orders.jsonl', 'Too many requests\n', 'name of a JSON file'],
+  ['orders.ndjson', 'Too many requests\n', 'name of a JSON file'],
+  ['orders --format xml', '{"id":1}', '--format must be'],
+  ['orders --dedup-key id', '{"id":1}', '--dedup-key must be a JSON pointer'],
+  ['orders --items orders', '{"orders":[1]}', '--items must be a JSON pointer'],
+  ['orders --dedup-key /id', 'one\ntwo\n', 'no --dedup-key'],
+  ['orders --sheet First', 'a,b\n1,2\n', 'for Excel workbooks'],
+  ['orders --as-shown', 'a,b\n1,2\n', 'for Excel workbooks'],
+  ['orders --keep-equal-rows --source shop', '{"id":1}', 'which have keys'],
+  ['orders --keep-equal-rows', '{"content":1}', 'which have keys'],
+])('"import %s" of %j sends nothing', async (line, text, message) => {
+  const [name, ...options] = line.split(' ');
+  expect(await run('import', fileOf(text, name), ...options)).toMatchObject({ code: 2, stderr: saying(message) });
+  expect(service.requests).toEqual([]);
+});
+
+test('the notes about a workbook are shown', async () => {
+  expect((await run('import', fileOf(BOOK), '--dry-run')).stderr).toContain('0.5 for "50%"');
+});
+
+test('--dry-run names every equal row, and counts the items', async () => {
+  const { stdout, stderr } = await run('import', fileOf('a\n\n'.repeat(20)), '--dry-run', '--json');
+  expect(stderr).toContain('Line 39 equals line 1.');
+  expect(stdout.split('\n').slice(3)).toEqual(['{"dryRun":true,"items":20,"failed":0}', '']);
+});
+
+test('--dry-run sends nothing of standard input either', async () => {
+  const input = Readable.from([Buffer.from('a\n')]);
+  using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
+  expect([(await run('import', '-', '--dry-run')).stdout, service.requests]).toEqual(['{"content":"a"}\n', []]);
+});
+
+test('the lines of a pipe are saved while it is still open', async () => {
+  const input = new PassThrough();
+  using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as unknown as typeof process.stdin);
+  input.write('{"id":1}\n');
+  const ended = run('import', '-', '--failed', join(dir, 'failed'));
+  try {
+    await expect.poll(() => service.stored.size).toBe(1);
+  } finally {
+    input.end('{"id":\n');
+    await ended;
+  }
+  expect(readFileSync(join(dir, 'failed'), 'utf8')).toContain('"line":2');
+});
+
+test('what is no file is not imported as an empty one', async () => {
+  mkdirSync(join(dir, 'folder'));
+  expect(await run('import', join(dir, 'folder'))).toMatchObject({ code: 2, stderr: saying('is not a file') });
+});
+
+test('--source saves into that source, where an event with other details is a duplicate and no failure', async () => {
+  const path = fileOf('{"id":1,"attempt":1}\n{"id":1,"attempt":2}\n');
+  const { code, stderr } = await run('import', path, '--source', 'shop', '--dedup-key', '/id');
+  expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 1  failed 0\nThe source had missed 1.')]);
+  expect(service.requests[0]?.line).toBe('POST /v1/items/batch?first=1&source=shop');
+});
+
+test('--state and --failed name the files of an import, and undo finds them', async () => {
+  const [path, state, failed] = [fileOf('{"id":1}\n{"id":\n'), join(dir, 'own.json'), join(dir, 'rest')];
+  const { stderr } = await run('import', path, '--state', state, '--failed', failed);
+  expect(stderr).toContain(`Failed lines and reasons: ${failed}\nLine 2: the line is not valid JSON.`);
+  expect(readdirSync(dir).toSorted()).toEqual(['orders', 'own.ids', 'own.json', 'rest']);
+  await run('undo', path, '--state', state, '--yes');
+  expect([service.stored.size, readdirSync(dir).toSorted()]).toEqual([0, ['orders', 'rest']]);
+});
+
+test('the failed lines of an earlier import are gone when the corrected file is imported', async () => {
+  await run('import', fileOf('{"id":1}\n{"id":\n'));
+  const path = fileOf('{"id":1}\n{"id":2}\n');
+  expect(await totalsOf(path)).toMatchObject({ saved: 1, failedFile: null });
+  expect(existsSync(`${path}.failed.ndjson`)).toBe(false);
+});
+
+test('after an import that could save nothing, the next one can have other options', async () => {
+  const path = fileOf('{"id":1}\n'.repeat(101));
+  const { stderr } = await run('import', path, '--dedup-key', '/ID');
+  expect(stderr).toContain('None of the first 100 lines');
+  expect(stderr).not.toContain('The same command continues');
+  expect((await run('import', path, '--dedup-key', '/id')).code).toBe(0);
+});
+
+test('--restart replaces a state that cannot be read, and nothing else does', async () => {
+  const path = fileOf('a\n');
+  writeFileSync(`${path}.items-import.json`, '{');
+  expect([(await run('import', path)).code, (await run('import', path, '--restart')).code]).toEqual([1, 0]);
+});
+
+test('undo does not take the ids of one service for those of another', async () => {
+  const path = fileOf('a\n');
+  await run('import', path);
+  service = await ScriptedService.start();
+  await run('post', 'of somebody else');
+  await run('import', path);
+  await run('undo', path, '--yes');
+  expect([...service.stored.keys()]).toEqual(['"of somebody else"']);
+});
+
+test('undo erases nothing while an import of the file runs', async () => {
+  const path = fileOf('a\n');
+  await run('import', path);
+  writeFileSync(`${path}.items-import.json.lock`, `${process.pid}\n`);
+  expect([(await run('undo', path, '--yes')).code, service.stored.size]).toEqual([2, 1]);
+});
+
+test('an undo that has failed can be repeated', async () => {
+  const path = fileOf('a\n');
+  await run('import', path);
+  service.faults.push({ status: 403 });
+  expect([(await run('undo', path, '--yes')).code, (await run('undo', path, '--yes')).code]).toEqual([5, 0]);
+  expect(service.stored.size).toBe(0);
+});
+
+describe('an import that was stopped', () => {
+  const ORDERS = '{"id":1}\n{"id":2}\n{"id":3}\n';
+
+  /** Stops it before the result of the third line that is sent. */
+  async function stopped(text = ORDERS, ...options: string[]): Promise<string> {
+    const path = fileOf(text);
+    utimesSync(path, 1, 1);
+    service.faults.push({ endAt: 2 }, { status: 403 });
+    expect((await run('import', path, ...options)).stderr).toContain('The same command continues');
+    return path;
+  }
+
+  test('keeps its failed lines and its ids for an undo', async () => {
+    const path = await stopped(`{"id":\n${ORDERS}{"id":\n`);
+    expect(await totalsOf(path)).toMatchObject({ saved: 3, duplicates: 0, failed: 2 });
+    expect(readFileSync(`${path}.failed.ndjson`, 'utf8').match(/"line":\d/g)).toEqual(['"line":1', '"line":5']);
+    expect((await run('undo', path, '--yes')).stderr).toBe('3 items erased.\n');
+  });
+
+  test('begins at the first line with --restart', async () => {
+    expect(await totalsOf(await stopped(), '--restart')).toMatchObject({ saved: 1, replayed: 0, duplicates: 2 });
+  });
+
+  test.each([['--source', 'shop'], ['--dedup-key', '/id'], ['--keep-equal-rows']])(
+    'does not continue without its option %s',
+    async (...option) => {
+      expect(await run('import', await stopped(ORDERS, ...option))).toMatchObject({
+        code: 2,
+        stderr: saying('cannot continue: it read the file as'),
+      });
+    },
+  );
+
+  test('does not continue with another file of the same size and time', async () => {
+    const path = await stopped();
+    writeFileSync(path, ORDERS.replace('1', '7'));
+    utimesSync(path, 1, 1);
+    expect(await run('import', path)).toMatchObject({ code: 2, stderr: saying('the file has changed') });
+  });
+
+  test('continues with a key that may not read, but not while it is unknown whether its items are there', async () => {
+    const path = await stopped();
+    service.faults.push({ status: 503, headers: { 'retry-after': '86400' } }, { status: 403 });
+    expect([(await run('import', path)).code, (await run('import', path)).code]).toEqual([3, 0]);
+  });
+
+  test.each([
+    ['saved, although a duplicate came later', [2]],
+    ['found, if it has saved none', [1, 2]],
+  ])('does not continue if the service has lost the last item that it has %s', async (_name, known) => {
+    for (const id of known) service.save(`{"content":{"id":${id}}}`, 'earlier');
+    const path = await stopped();
+    service.stored.delete(`{"id":${known.length}}`);
+    expect(await run('import', path)).toMatchObject({ code: 2, stderr: saying('no longer has the item') });
+  });
+
+  test('that has saved lines is not given up for a hundred failed ones', async () => {
+    const path = await stopped(
+      `{"content":1}\n{"content":2}\n${'{}\n'.repeat(100)}{"content":3}\n`,
+      '--format',
+      'items',
+    );
+    expect(await totalsOf(path, '--format', 'items')).toMatchObject({ finished: true, saved: 3, failed: 100 });
+  });
+});
