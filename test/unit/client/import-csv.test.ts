@@ -55,6 +55,26 @@ test.each<[string, Uint8Array | string, string[]]>([
     'id\ttext\tnote\n1\ttwo\\\nlines\ta\\\tb\n2\t"\\\\"\t\\N\n',
     table('id|text|note', '1|two\nlines|a\tb', '2|"\\"|'),
   ],
+  ['a dump with escaped letters', 'a\tb\r\nx\\ny\\rz\\t!\ttwo\\\nlines\r\n', table('a|b', 'x\ny\rz\t!|two\nlines')],
+  ['the marks of a chat around it', '```csv\na,b\n1,2\n3,4\n```\n', AB],
+  ['spaces after a quoted cell', 'a,b\n"1" ,2\n3,4\n', AB],
+  ['three columns of one name', 'a,a,a (2),a\n1,2,3,4\n', table('a|a (2)|a (2) (2)|a (3)', '1|2|3|4')],
+  ['spaces around the names', 'a ,b \n1,2\na ,b \n3,4\n', AB],
+  ['a row that has only one of the names', 'a,b\na,2\n', table('a|b', 'a|2')],
+  ['a column with the name __proto__', '__proto__,b\n1,2\n', ['{"content":{"__proto__":"1","b":"2"}}']],
+  [
+    'a customer with the name of a sum',
+    'a,b,c\nTotal,1,2\nSaldo,x,\nSumatra,1,\n',
+    table('a|b|c', 'Total|1|2', 'Saldo|x|', 'Sumatra|1|'),
+  ],
+  ['a sum that fills all columns, after an empty row', 'a,b\n1,2\n3,4\n\nTotal,6\n', [...AB, ...bad(5)]],
+  ['a sum right below the rows', 'a,b,c\n1,2,3\nGrand total:,,3\n', [...table('a|b|c', '1|2|3'), ...bad(3)]],
+  ['a short row long after an empty one', 'a,b,c\n1,2,3\n\n4,5,6\n7,,\n', table('a|b|c', '1|2|3', '4|5|6', '7||')],
+  [
+    'a short row long after a cell without an end',
+    'a,b\n1,2\n5,"x\ny\n3,4\n6\n',
+    [...table('a|b', '1|2'), ...bad(3, 4), ...table('a|b', '3|4', '6|')],
+  ],
   ['tabs and folders of Windows', 'a\tb\n1\tC:\\new\\\n2\tC:\\temp\\\n', table('a|b', '1|C:\\new\\', '2|C:\\temp\\')],
   ['a log with commas is text', '2026-12-01 10:00:00,123 - INFO - A\n', contents('2026-12-01 10:00:00,123 - INFO - A')],
   ['a log with bars is text', '2026-12-01 10:00:00.12|INFO|A.B\n', contents('2026-12-01 10:00:00.12|INFO|A.B')],
@@ -153,4 +173,14 @@ test.each<[string, string, RegExp]>([
   ['ids without a name', ',name\n7,Ann\n9,Bob\n', /first column .* no name/],
 ])('rejects %s as CSV, and says what to do: %j', async (_name, text, message) => {
   await expect(read(text, { named: 'csv' })).rejects.toThrow(message);
+});
+
+test('a row that is not UTF-8 fails alone, and keeps its place', async () => {
+  const bytes = Buffer.from('a,b\n1,2\n5,"open\nZo\xeb,7\n3,4\n', 'latin1');
+  await expectRead(bytes, /^CSV/, [AB[0]!, ...bad(3, 4), AB[1]!], { encoding: 'utf-8', named: 'csv' });
+});
+
+test('a cell can have hundreds of lines', async () => {
+  const text = 'line\n'.repeat(900);
+  expect((await read(`a,b\n1,2\n3,"${text}"\n`, { named: 'csv' })).sent).toEqual(table('a|b', '1|2', `3|${text}`));
 });

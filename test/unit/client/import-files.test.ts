@@ -10,6 +10,7 @@ import { contents, expectRead, type Options, read, utf16 } from '../../support/i
 const LINES = '{"a":1}\n{"a":2}\n';
 const A_B = contents({ a: 1 }, { a: 2 });
 const BROKEN = [A_B[0]!, 'line 2: malformed-json', A_B[1]!];
+const ESCAPES = [{ a: '"},' }, { a: 'C:\\' }, { a: ']' }];
 const WINDOWS = { encoding: 'windows-1252' };
 const ORDERS = '{"errors":[{"x":1}],"data":{"a/b":[{"id":[1,"]"]},{"id":2}],"c":[3]},"next":null}';
 
@@ -17,6 +18,28 @@ test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
   ['objects, one a line', LINES, /^JSON, each line/, A_B],
   ['an array', '[\n  {"a":1},\n  {\n"a":2}\n]\n', /^JSON, each element/, A_B],
   ['an array on one line', '[{"a":1},{"a":2}]', /^JSON, each element/, A_B],
+  [
+    'an array with quotes and backslashes in its texts',
+    JSON.stringify(ESCAPES),
+    /^JSON, each element/,
+    contents(...ESCAPES),
+  ],
+  ['lists of numbers, one a line', '[1,2]\n[3,4]\n', /^JSON, each line/, contents([1, 2], [3, 4])],
+  ['texts in quotes', '"a"\n"b"\n', /^JSON, each line/, contents('a', 'b')],
+  [
+    'objects with lists of texts',
+    '{"a":["x"]}\n{"a":["y"]}\n',
+    /^JSON, each line/,
+    contents({ a: ['x'] }, { a: ['y'] }),
+  ],
+  ['text after the last object', '{\n"a":1}\n{\n"a":2\n}\nnull', /^JSON, each value/, [...A_B, ...contents(null)]],
+  ['a response with a good status', '{"status":200}', /^JSON/, contents({ status: 200 }), { named: 'json' }],
+  ['an order with an error', '{"id":7,"error":"late"}', /^JSON/, contents({ id: 7, error: 'late' }), { named: 'json' }],
+  ['a log with names in brackets', '<ann> hi\n<bob> ho\n', /^text/, contents('<ann> hi', '<bob> ho')],
+  ['lists of one name in two places', '{"x":{"b":[0]},"y":{"b":[{"a":1},{"a":2}]}}', /^JSON/, A_B, { items: '/y/b' }],
+  ['a carriage return within a line', 'a\rb\nc\nd\n', /^text/, contents('a\rb', 'c', 'd')],
+  ['UTF-16 big endian without a mark', Buffer.from('order 1', 'utf16le').swap16(), /^UTF-16BE/, contents('order 1')],
+  ['Chinese that is UTF-8 by chance', Buffer.from('c4a30a', 'hex'), /^GBK/, contents('模'), { encoding: 'gbk' }],
   ['arrays on lines of their own', '[{"a":1}]\n[{"a":2}]\n', /^JSON, each element/, A_B],
   ['objects over several lines', '{\n"a":1}\n{\n"a":2\n}', /^JSON, each value/, A_B],
   ['objects with a list', '{"id":17,"lines":[{"a":1}]}', /^JSON, each line/, contents({ id: 17, lines: [{ a: 1 }] })],
@@ -62,6 +85,7 @@ describe('items', () => {
   const FIRST = exported(`"${LONG}"`, ',"dedupKey":"k"');
   const PAGE = `{"items":[${SHORT},${exported('{"items":[{"a":"}"}]}')}],"nextCursor":"b"}`;
   const PAGE_SENT = ['{"content":1}', '{"content":{"items":[{"a":"}"}]}}'];
+  const OWN_TIME = '{"id":"7","content":1,"source":"a","createdAt":""}';
   const DIGITS = '{"n":12345678901234567890}';
 
   test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
@@ -72,6 +96,8 @@ describe('items', () => {
       [WRAPPED[1]!, WRAPPED[1]!, '{"c":1}'],
     ],
     ['exported', exported(DIGITS), /^items,/, [`{"content":${DIGITS}}`]],
+    ['with a time of their own', OWN_TIME, /^items,/, [OWN_TIME], { format: 'items' }],
+    ['one wrapped among others is none', '{"content":1}\n{"a":2}\n', /^JSON/, contents({ content: 1 }, { a: 2 })],
     ['articles with a content are none', '{"id":1,"content":"a"}\n', /^JSON/, contents({ id: 1, content: 'a' })],
     ['a page', PAGE, /^items, each element of "items"/, PAGE_SENT],
     ['pages', [PAGE, '{"items":[],"nextCursor":"c"}', PAGE].join('\n'), /^items/, [...PAGE_SENT, ...PAGE_SENT]],
@@ -112,6 +138,7 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ['a dump of a database', '-- MySQL dump 10.13\n--\nDROP TABLE a;\n', /commands for a database.*--format text/],
   ['contacts', 'BEGIN:VCARD\nFN:Ann\nEND:VCARD\n', /contacts.*--format text/],
   ['an array below a comment', '// a\n[\n  {"id":1, },\n  {"id":2}\n]\n', /not valid JSON/],
+  ['an array on one line below a comment', '// a\n[{"id":1},{"id":2}]\n', /not valid JSON/],
   ['an array with a quote too many', '[{"a":1},\n{"a":"5"" pipe"},\n{"a":2}]', /not valid JSON.*rest cannot be read/],
   ['an array that was cut', '[{"a":1},{"a":2}', /incomplete/],
   ...[
@@ -135,6 +162,11 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ['an empty file', '', /file is empty.*--format/, { isFile: true }],
   ['a file with only a byte order mark and a line', '\u{feff}\r\n', /file is empty/, { isFile: true }],
   ['an empty file that is compressed', gzipSync(''), /file is empty/, { isFile: true }],
+  ['UTF-32', Buffer.from('fffe000061000000', 'hex'), /is UTF-32/],
+  ['UTF-16 that ends within a character', utf16('order 1\norder 2').subarray(0, -1), /not UTF-16LE after byte/],
+  ['bytes that the named encoding lacks', Buffer.from('61ff0a', 'hex'), /not SHIFT_JIS/, { encoding: 'shift_jis' }],
+  ['a PDF', '%PDF-1.7\n', /a PDF/],
+  ['an old workbook', Buffer.from('d0cf11e0', 'hex'), /old or encrypted Excel workbook/],
   ['an encoding that does not exist', 'a', /does not know "utf-9"/, { encoding: 'utf-9' }],
   ['a gzip file that was cut', gzipSync('abcdefgh').subarray(0, 20), /gzip data is damaged/],
   ['a zstd file that was cut', zstdCompressSync('abcdefgh').subarray(0, 12), /zstd data is damaged/],
@@ -147,6 +179,9 @@ describe('--dedup-key', () => {
     ['a text', '{"id":"x\\"1"}', '"x\\"1"'],
     ['a number with all its digits', '{"id":12345678901234567890}', '"12345678901234567890"'],
     ['a number in another notation', '{"id":17.0}', '"17"'],
+    ['a negative number', '{"id":-7}', '"-7"'],
+    ['a number that would be rounded to its neighbour', '{"id":9007199254740993}', '"9007199254740993"'],
+    ['a member further down', '{"id":1,"order":{"id":7}}', '"7"', ['/order/id']],
     ['several members', '{"id":7,"sku":"a"}', '"[\\"7\\",\\"a\\"]"', ['/id', '/sku']],
   ])('%s', async (_name, text, key, dedupKey = ['/id']) => {
     expect((await read(text, { dedupKey })).sent).toEqual([`{"content":${text},"dedupKey":${key}}`]);
@@ -179,4 +214,10 @@ describe('--dedup-key', () => {
 
 test('a copy keeps every member that an item can be posted with', () => {
   expect(POSTED_MEMBERS).toEqual(Object.keys(newItem.shape));
+});
+
+test('a key is not taken from the objects in a list', async () => {
+  expect((await read('{"n":1,"order":[{"id":7}]}', { dedupKey: ['/order/id'] })).sent).toEqual([
+    'line 1: no-dedup-key',
+  ]);
 });

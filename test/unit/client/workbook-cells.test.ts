@@ -32,6 +32,17 @@ test.each<[TestCell, string, shown: string]>([
   [{ value: 46_381, format: '[$-407]d. mmmm yyyy' }, '2026-12-25', '25. Dezember 2026'],
   [{ value: 46_381.5, format: 'mm:ss.0' }, '2026-12-25T12:00:00', '00:00.0'],
   [{ value: '2026-12-25T12:00:00', type: 'd', format: 'dd.mm.yy h:mm' }, '2026-12-25T12:00:00', '25.12.26 12:00'],
+  [{ value: 0, type: 'b' }, 'FALSE', 'FALSE'],
+  [{ value: 5, format: '"CHF" 0.00' }, '5', 'CHF 5.00'],
+  [{ value: 5, format: '0.00 [$Lek-41C]' }, '5', '5.00 Lek'],
+  [{ value: '1.234567890123457E+18', format: 11 }, '1234567890123460000', '1.23E+18'],
+  [{ value: 46_381, format: 71 }, '2026-12-25', '25/12/2026'],
+  [{ value: 'a_x000D_b', type: 'str' }, 'a\rb', 'a\rb'],
+  [
+    { type: 'inlineStr', xml: '<is><t>&lt;&amp;lt;&gt;&apos;<![CDATA[&amp;]]></t></is>' },
+    "<&lt;>'&amp;",
+    "<&lt;>'&amp;",
+  ],
   [{ value: 1, type: 'b' }, 'TRUE', 'TRUE'],
   [{ xml: '<f>A1</f><v></v>', type: 'str' }, '', ''],
   [{ xml: '<f>2*5</f><v>10</v>' }, '10', '10'],
@@ -61,6 +72,8 @@ test.each<[TestCell, string, TestBook?]>([
   [{ value: '46381.50000142361', format: 'yyyy-mm-dd hh:mm:ss.000000' }, '2026-12-25T12:00:00.123'],
   [{ value: 46_381, format: 'yyyymmdd' }, '2026-12-25'],
   [{ value: 1, format: 14 }, '1900-01-01'],
+  [{ value: 60, format: 14 }, '1900-02-29'],
+  [{ value: '-12345678901234567891' }, '-12345678901234567891'],
   [{ value: 0, format: 14 }, '1900-01-00'],
   [{ value: 44_919, format: 14 }, '2026-12-25', { settings: '<workbookPr date1904="true"/>' }],
   [{ value: '0.47916666666666663', format: 21 }, '11:30:00'],
@@ -142,4 +155,30 @@ test('ids that a spreadsheet has rounded get a warning', async () => {
   const rounded = [{ value: '4100202612250010' }, { value: '4.10020261225002E+015' }];
   expect((await column(rounded)).notes).toMatch(/from B2 on all end in 0/);
   expect((await column([...rounded, { value: '4100202612250011' }])).notes).not.toMatch(/end in 0/);
+});
+
+test('LibreOffice counts the days of early 1900 as the calendar does', async () => {
+  const book = { settings: '<fileVersion appName="Calc"/>' };
+  expect((await column([{ value: 2, format: 14 }], book)).values).toEqual(['1900-01-01']);
+});
+
+test('a date that is written as text does not depend on the date system', async () => {
+  const book = { settings: '<workbookPr date1904="1"/>' };
+  expect((await column([{ value: '2026-12-25', type: 'd', format: 14 }], book)).values).toEqual(['2026-12-25']);
+});
+
+test('the reading aid of one text does not hide the next text', async () => {
+  const aided = { type: 'inlineStr', xml: '<is><t>東</t><rPh><t>トウ</t></rPh></is>' };
+  expect((await column([aided, { type: 'inlineStr', xml: '<is><t>京</t></is>' }])).values).toEqual(['東', '京']);
+});
+
+test('a long text keeps all its characters', async () => {
+  const text = '€'.repeat(70_000);
+  expect((await column([text])).values).toEqual([text]);
+});
+
+test('all cells of an array formula without a result fail', async () => {
+  const cells = [{ xml: '<f t="array" ref="B2:B3">A1</f><v>0</v>' }, 0, 0];
+  const failed = expect.stringMatching(/without a result/) as string;
+  expect((await column(cells, { settings: '<calcPr fullCalcOnLoad="1"/>' })).values).toEqual([failed, failed, '0']);
 });

@@ -1,7 +1,7 @@
 // The sheets and tables of a workbook in `items import`.
 import { describe, expect, test } from 'vitest';
 import { newState, obstacle } from '../../../client/cli/import-state.ts';
-import { type Options, read, readRows } from '../../support/import-reading.ts';
+import { contents, type Options, read, readRows } from '../../support/import-reading.ts';
 import { archive, type TestBook, type TestSheet, workbook } from '../../support/workbook.ts';
 
 const ORDERS: TestSheet = { name: 'Orders', rows: [['order', 'total'], ['A-17', 9.5], ['A-18']] };
@@ -145,4 +145,56 @@ test('an import that release 0.3.0 has begun continues', async () => {
   const form =
     'the sheet "Orders" of an Excel workbook, CSV separated by commas, each row is an item with order, total';
   expect(obstacle(newState({ ...now, form, idempotencyKey: 'k' }), now)).toBeNull();
+});
+
+test('a sheet is read to its end, and one with a single long column is not taken for notes', async () => {
+  const mails = Array.from({ length: 3_000 }, (_, n) => `${n}@example.com`);
+  const { rows } = await readRows(workbook([{ rows: [['mail'], ...mails.map((mail) => [mail])] }, ORDERS]));
+  expect(rows).toEqual(mails.map((mail) => ({ mail })));
+});
+
+test('a sheet that only a macro can show is hidden, too', async () => {
+  const file = workbook([LISTS, ORDERS], { edit: (xml) => xml.replace('"hidden"', '"veryHidden"') });
+  expect((await readRows(file)).rows).toEqual(ROWS);
+});
+
+test('a cell beside the table is kept', async () => {
+  const rows = [['a', 'b', 'c'], ...Array.from({ length: 100 }, () => [1, 2, 3]), [1, 2, 3, 'call back']];
+  expect((await rowsOf({ rows })).at(-1)).toEqual({ a: '1', b: '2', c: '3', 'column 4': 'call back' });
+});
+
+test('column AA comes after Z, and a failed cell there has that name', async () => {
+  const names = Array.from({ length: 27 }, (_, n) => `c${n}`);
+  const rows = [names, names.map((_, n) => n), [...names.slice(1), { type: 'e', value: '#N/A' }]];
+  const file = workbook([{ rows }], { edit: (xml) => xml.replaceAll('r="[', 'r="AA') });
+  expect((await readRows(file)).rows).toEqual([
+    Object.fromEntries(names.map((name, n) => [name, `${n}`])),
+    expect.stringContaining('the cell AA3 '),
+  ]);
+});
+
+test('only a column with several currencies keeps them', async () => {
+  const [dollar, euro] = ['"$"0', '"€"0'].map((format) => ({ value: 5, format }));
+  const rows = [
+    ['paid', 'fee'],
+    [dollar!, euro!],
+    [euro!, euro!],
+  ];
+  expect(await rowsOf({ rows })).toEqual([
+    { paid: '$5', fee: '5' },
+    { paid: '€5', fee: '5' },
+  ]);
+});
+
+test('a row of data below a merged name is not taken for a part of the header', async () => {
+  const rows = [
+    ['id', 'size', null],
+    [null, 10, 12],
+  ];
+  expect(await rowsOf({ rows, merged: ['B1:C1'] })).toEqual([{ id: '', size: '10', 'column 3': '12' }]);
+});
+
+test('--format text saves each row of a sheet as a line of CSV', async () => {
+  const file = workbook([{ rows: [['a', 'b'], ['5" pipe']] }]);
+  expect((await read(file, { format: 'text' })).sent).toEqual(contents('"a","b"', '"5"" pipe",""'));
 });
