@@ -229,3 +229,61 @@ test('Retry-After as a date counts from now', () => {
   const afterMs = (laterMs: number) => readRetryAfterMs(new Date(nowMs + laterMs).toUTCString(), nowMs);
   expect([afterMs(90_000), afterMs(-90_000)]).toEqual([90_000, 0]);
 });
+
+test.each(CALLS)('%s has the idempotency key that it is given, or else a new one', async (_name, answer, call) => {
+  const { client, requests } = clientWith([answer], { retry: false });
+  const keyed = { signal: new AbortController().signal, idempotencyKey: 'mine' };
+  for (const options of [keyed, undefined, undefined]) await outcomeOf(call(client, options));
+  const keys = requests.map(({ headers }) => headers.get('idempotency-key'));
+  expect([keys[0], new Set(keys).size]).toEqual(['mine', 3]);
+});
+
+test('a page of a proxy with the status 200 is no result, so the request is repeated', async () => {
+  const single = clientWith([text('<html>'), text('{"saved":1}')]).client;
+  expect(await outcomeOf(single.stats())).toEqual({ saved: 1 });
+  const stream = clientWith([text('<html>\n'), text('{"status":201,"id":"1"}\n')]).client;
+  expect(await outcomeOf(collect(stream.saveStream([1])))).toEqual([{ kind: 'saved', id: '1' }]);
+});
+
+test('the repetitions of a batch share one deadline', async () => {
+  const failing = text('{"results":[{"status":503}]}');
+  const { client, times } = clientWith([failing, failing, failing, problem(503)], { retry: { deadlineMs: 950 } });
+  await outcomeOf(client.saveBatch([1]));
+  expect(times()).toEqual([0, 100, 300, 700, 800]);
+});
+
+test('a stream whose source pauses ends with its signal, and not as if it were complete', async () => {
+  const { client } = clientWith([problem(503)]);
+  const stop = new AbortController();
+  const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) };
+  const results = collect(client.saveStream(silent, { signal: stop.signal }));
+  stop.abort('enough');
+  expect(await outcomeOf(results)).toBe('enough');
+});
+
+test('a failed line keeps the reason of the service', async () => {
+  const failure = {
+    status: 422,
+    code: 'invalid',
+    detail: 'wrong',
+    errors: [{ pointer: '/content', detail: 'is long' }],
+  };
+  const { client } = clientWith([text(`${JSON.stringify(failure)}\n`)]);
+  expect(await outcomeOf(collect(client.saveStream([1])))).toEqual([{ kind: 'failed', ...failure }]);
+});
+
+test('the feed ends at once with its signal, also in a pause', async () => {
+  const { client } = clientWith([text('retry: 3600000\n\n')]);
+  const stop = new AbortController();
+  const onInterruption = (): void => void setTimeout(() => stop.abort('enough'), 50);
+  expect(await outcomeOf(client.feed({ signal: stop.signal, onInterruption }).next())).toBe('enough');
+});
+
+test('the feed does not come back before Retry-After', async () => {
+  const { client, times } = clientWith([
+    () => new Response('', { status: 503, headers: { 'retry-after': '60' } }),
+    problem(401),
+  ]);
+  await outcomeOf(client.feed().next());
+  expect(times()[1]).toBeGreaterThanOrEqual(60_000);
+});

@@ -304,3 +304,53 @@ test('each item of a batch is sent with its deduplication key', async () => {
   await client.saveBatch([{ id: 'o-1' }], { dedupKey: ({ id }) => id });
   expect(bodies).toEqual([{ items: [{ content: { id: 'o-1' }, dedupKey: 'o-1' }] }]);
 });
+
+test('a number is the same deduplication key as its text, with all its digits', async () => {
+  const { client, asked } = answering({}, {});
+  for (const dedupKey of [0, 12_345_678_901_234_567_891n]) await client.save('a', { dedupKey });
+  expect(asked.map(({ body }) => body)).toMatchObject([{ dedupKey: '0' }, { dedupKey: '12345678901234567891' }]);
+});
+
+test('a list of events and the traffic ask for what is given, and for nothing else', async () => {
+  const { client, asked } = answering({}, {}, {});
+  await client.events({ source: 'shop', since: '2027-01-01T00:00:00+01:00', cursor: undefined, signal: undefined });
+  await client.source('shop').traffic('week');
+  await client.subscription('crm').traffic('day');
+  expect(asked.map(({ url }) => url)).toEqual([
+    '/v1/events?source=shop&since=2027-01-01T00%3A00%3A00%2B01%3A00',
+    '/v1/sources/shop/traffic?range=week',
+    '/v1/subscriptions/crm/traffic?range=day',
+  ]);
+});
+
+test('no call sends a request if its signal is aborted', async () => {
+  const { client, asked } = answering();
+  const call = { signal: AbortSignal.abort('enough') };
+  const [shop, source] = [client.subscription('shop'), client.source('shop')];
+  const calls = [
+    ...(['get', 'original', 'lookup', 'delete', 'search', 'event', 'timeline'] as const).map((name) =>
+      client[name]('1', call),
+    ),
+    ...(['stats', 'subscriptions', 'events', 'sources', 'access', 'status'] as const).map((name) => client[name](call)),
+    ...(['state', 'errors', 'resendWaiting', 'delete'] as const).map((name) => shop[name](call)),
+    ...(['resend', 'park', 'drop', 'resendGroup', 'dropParked', 'countMatches', 'seek'] as const).map((name) =>
+      shop[name]('1', call),
+    ),
+    ...[client.list(call), client.searchEvents('1', call), shop.parked(call)].map((pages) => pages.next()),
+    shop.retryParked('all', call),
+    shop.traffic('day', call),
+    source.traffic('day', call),
+    source.rejections(call),
+  ];
+  expect(await Promise.allSettled(calls)).toEqual(calls.map(() => ({ status: 'rejected', reason: 'enough' })));
+  expect(asked).toEqual([]);
+});
+
+test('the results of a stream are read with the parser of the client', async () => {
+  const { service } = await scriptedClient();
+  const client = new ItemsClient({
+    baseUrl: service.url,
+    parse: (text) => JSON.parse(text.replace('plain', 'own')) as unknown,
+  });
+  expect(await collect(client.saveStream(['plain']))).toMatchObject([{ item: { content: 'own' } }]);
+});

@@ -242,3 +242,17 @@ test('an item is recorded once for each subscription', async () => {
     recordOnce({ subscription, item: { id: '1-0-0' } } as Delivery, (sql) => db.prepare(sql).all());
   expect([await record('billing'), await record('mail'), await record('billing')]).toEqual([true, true, false]);
 });
+
+test('an item is recorded with a database that answers later, and with { rows }', async () => {
+  const delivery = { subscription: 'billing', item: { id: '1-0-0' } } as Delivery;
+  expect(await recordOnce(delivery, async () => ({ rows: [{}] }))).toBe(true);
+  expect(await recordOnce(delivery, async () => ({ rows: [] }))).toBe(false);
+  await expect(recordOnce(delivery, () => ({ changes: 1 }))).rejects.toThrow('must return the rows');
+});
+
+test.each([
+  ["o'brien", '1-0-0'],
+  ['billing', "1-0-0'"],
+])('no SQL is run for the subscription %s and the id %s', async (subscription, id) => {
+  await expect(recordOnce({ subscription, item: { id } } as Delivery, () => [])).rejects.toThrow('not a delivery');
+});

@@ -247,3 +247,36 @@ test('options that would do nothing are errors', async () => {
   for (const options of [{ concurrency: 0 }, { batch: Number.NaN }, { timeLimitSeconds: 0 }])
     await expect(shop.work(() => {}, options)).rejects.toThrow(RangeError);
 });
+
+test('a retry after null seconds, as from a missing Retry-After, has the pause of the subscription', async () => {
+  await handleOne((delivery) => delivery.retry({ afterSeconds: null as unknown as number }));
+  expect(Math.floor(await dueSeconds())).toBe(5);
+});
+
+test('a loop takes its batch in one pull, and gives back the rest when its signal is aborted', async () => {
+  save(3);
+  for await (const _ of shop.deliveries({ batch: 3, signal: end.signal })) end.abort();
+  expect(await shop.state()).toMatchObject({ done: 1, waiting: 2, leased: 0, lastFailure: null });
+});
+
+test('a loop ends with a rejection of the service, but quietly with its signal', async () => {
+  intercept = () => Response.json({ code: 'unauthorized' }, { status: 401 });
+  await expect(shop.deliveries({ signal: end.signal }).next()).rejects.toMatchObject({ status: 401 });
+  intercept = () => {
+    end.abort();
+    return undefined;
+  };
+  expect(await shop.deliveries({ signal: end.signal }).next()).toMatchObject({ done: true });
+});
+
+test('the time limit of an item in a loop ends when the loop goes on', async () => {
+  save(2);
+  const signals: AbortSignal[] = [];
+  for await (const { signal } of shop.deliveries({ timeLimitSeconds: 0.01 })) {
+    if (signals.push(signal) === 1) continue;
+    // This limit is over later than that of the first.
+    await expect.poll(() => signal.aborted).toBe(true);
+    break;
+  }
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
+});
