@@ -334,6 +334,13 @@ test.each([
 test.each<[string, object, string, Sent, boolean]>([
   ['a missing header is not empty', { signs: '{header:x-id}{body}' }, '{}', { body: '{}' }, false],
   ['the method is that of the request', { signs: '{method}{body}' }, 'PUT{}', { method: 'PUT', body: '{}' }, true],
+  [
+    'an address without TLS can have its port',
+    { signs: '{url}', url: 'http://a.example/b' },
+    'http://a.example:80/b',
+    {},
+    true,
+  ],
   ['a repeated field is the last one', { signs: '{body:/id}' }, '2', { body: 'id=1&id=2' }, true],
   ['a form keeps the order of its values', { signs: '{form}' }, 'a2a1a1b0', { body: 'b=0&a=2&a=1&a=1' }, true],
   ['JSON has no fields, if the body is signed too', { signs: '{form}{body}' }, '{}', { body: '{}' }, true],
@@ -383,4 +390,13 @@ test('a webhook can have 100 payments; more are not checked, because each has it
     JSON.stringify({ notificationItems: Array.from({ length }, () => payment) }),
   );
   expect(bodies.map((body) => isGenuine({ scheme: 'adyen' }, '00ff', { body }))).toEqual([true, false]);
+});
+
+test('while a sender replaces its key, the file can have both as PEM', () => {
+  const pairs = [generateKeyPairSync('ed25519'), generateKeyPairSync('ed25519')];
+  const pem = pairs.map(({ publicKey }) => publicKey.export({ type: 'spki', format: 'pem' }).toString()).join('');
+  for (const { privateKey } of pairs) {
+    const headers = { 'x-signature': sign(null, Buffer.from('{}'), privateKey).toString('hex') };
+    expect(isGenuine({ ...OWN, scheme: 'public-key' }, pem, { headers, body: '{}' })).toBe(true);
+  }
 });

@@ -1,5 +1,5 @@
 // The pages below /item, which show items and subscriptions without JavaScript.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { itemAt, parseItemId } from '../../../../src/items/item.ts';
 import { event } from '../../../../stack/events.ts';
 import { newItem } from '../../../support/new-item.ts';
@@ -138,4 +138,35 @@ test('an item whose content has expired has a page that says so', async () => {
 test('a content is shown as it is, also if it looks like HTML that is escaped already', async () => {
   const id = await saved({ content: 'Tom &amp; Jerry' });
   expect((await service.get(`/item/${id}`)).body).toContain('&quot;Tom &amp;amp; Jerry&quot;');
+});
+
+test('a search finds a text that would also be JSON, and a key of any sender', async () => {
+  await using own = await createTestApp({
+    sources: sourcesIn('{"sources":{"shop":{"verify":"none","dedupKey":"body:/id"}}}'),
+  });
+  const saves = [await own.save('4711'), await own.save(4_711), await own.post('{"id":4711}', {}, '/v1/sources/shop')];
+  const { items } = (await own.post('{"text":"4711"}', {}, '/v1/items/search')).json<{ items: { id: string }[] }>();
+  expect(new Set(items.map(({ id }) => id))).toEqual(new Set(saves.map((one) => one.json<{ id: string }>().id)));
+});
+
+const searched = async (text: string) =>
+  (await service.post(`text=${text}`, { 'content-type': 'application/x-www-form-urlencoded' }, '/item')).body;
+
+test('the page looks inside longer numbers if it finds none, and lists at most fifty items', async () => {
+  for (let n = 100; n < 151; n++) await saved({ content: `order 4711${n}` });
+  // The page searches for some seconds only.
+  using _ = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const body = await searched('4711');
+  expect(body.match(/<h1>.*<\/h1>|There may be more/g)).toEqual(['<h1>50 found</h1>', 'There may be more']);
+  expect(body).toContain('anonymous  order 4711150');
+});
+
+test('the page of an item says when it comes again, and how it has finished', async () => {
+  const id = await saved({ content: 1 });
+  deliveries.add(itemAt(parseItemId(id)!, newItem('1'), 'payments'));
+  await settle('shop', { retry: [{ receipt: (await take('shop')).receipt, afterSeconds: 60 }] });
+  await settle('audit', { done: [(await take('audit')).receipt] });
+  const { body } = await service.get(`/item/${id}`);
+  expect(body).toMatch(/<td>shop<td>waiting until <time[^>]*>2027-01-01 00:01:00 UTC/);
+  expect(body).toContain('<td>audit<td>finished: done');
 });

@@ -180,3 +180,21 @@ test('all streams together take half of the save queue', () => {
   leave();
   expect(lines()).toBe(50);
 });
+
+test('a line that waits for the rate limit ends its part, so that results do not wait for later lines', async () => {
+  const parts: number[] = [];
+  const save = async (sent: Iterable<unknown>) => {
+    const results = Array.from(sent, () => RESULT);
+    parts.push(results.length);
+    return results;
+  };
+  const stream = new NdjsonStream(new PassThrough().end('1\n2\n3\n'), new PassThrough().resume(), {
+    items: { counts: { saved: 0, replayed: 0, duplicates: 0, failed: 0 }, isDelayed: true, save },
+    results: new NdjsonResults(1, 0),
+    respondsAtEnd: true,
+    admission: { windowBytes: 40_000 },
+    limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
+  });
+  await stream.over;
+  expect(parts).toEqual([1, 1, 1]);
+});

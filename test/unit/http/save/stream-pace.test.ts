@@ -24,6 +24,15 @@ test('the thirteenth concurrent stream of a client gets 503, until another one e
   const clients = Array.from({ length: 12 }, () => new LineClient(url));
   await Promise.all(clients.map((client) => client.read()));
   problemOf(await send('{"content":"a"}\n'), 503, 'overloaded');
+  const headers = { 'content-type': 'application/x-ndjson' };
+  const ofOther = {
+    method: 'POST',
+    url: '/v1/items/batch',
+    remoteAddress: '192.0.2.1',
+    headers,
+    payload: '{}\n',
+  } as const;
+  expect((await service.app.inject(ofOther)).statusCode).toBe(200);
   clients[0]?.outgoing.end();
   await vi.waitFor(() => expect(clients[0]?.end).toBe('complete'), SOON);
   expect((await send('{"content":"a"}\n')).statusCode).toBe(200);

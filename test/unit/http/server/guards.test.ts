@@ -155,3 +155,15 @@ test('a problem names 20 mistakes at most, with short names', () => {
   }
   expect(JSON.stringify(thrown).match(/"\/x+"/g)).toEqual(Array.from({ length: 20 }, () => `"/${'x'.repeat(100)}"`));
 });
+
+const withSecret = (byte: number) =>
+  cursorsFor(
+    'acme',
+    () => 1,
+    async () => Buffer.alloc(32, byte),
+  );
+
+test('a cursor of a space cannot be read without the secret of its service', async () => {
+  const text = (await withSecret(1)).encode({ order: 'asc', positions: [null] });
+  expect((await withSecret(2)).decode(text)).toBeNull();
+});

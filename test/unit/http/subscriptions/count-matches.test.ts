@@ -6,6 +6,8 @@ import type { ItemStore } from '../../../../src/items/ports.ts';
 import { compareInPartition } from '../../../../src/search/event-log.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
+import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
+import { createTestApp, MemoryItems } from '../../../support/test-app.ts';
 
 const CONTENT = { content: { kind: 'string', text: 'order' }, details: {} } as const;
 /** Three in each millisecond. */
@@ -31,4 +33,15 @@ test('the counts add up, also if a request ends within a millisecond', async () 
   }
   expect(counts.length).toBeGreaterThan(1);
   expect(counts.reduce((sum, count) => sum + count)).toBe(POSITIONS.length);
+});
+
+test('the response says where a count that has taken too long continues', async () => {
+  const consumers = readSubscriptions('{"subscriptions":{"shop":{}}}');
+  await using service = await createTestApp({
+    store: { ...new MemoryItems().store, list },
+    subscriptions: { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null },
+  });
+  useFakeTime();
+  const counted: unknown = (await service.get('/v1/subscriptions/shop/matches?since=1970-01-01T00:00:01Z')).json();
+  expect(counted).toEqual({ matching: 3, countedUntil: '1970-01-01T00:00:01.001Z' });
 });

@@ -429,6 +429,15 @@ test('past items are counted in the space of the subscription', async () => {
   expect(await read('subscriptions/tenant/matches', headers)).toEqual({ matching: 1, countedUntil: null });
 });
 
+test('an item that is given back for later does not come earlier', async () => {
+  deliveries.save('1');
+  await settle('shop', { release: [{ receipt: (await take('shop')).receipt, afterSeconds: 60 }] });
+  deliveries.nowMs += 59_999;
+  expect(await pull('shop')).toEqual([]);
+  deliveries.nowMs += 1;
+  expect(await pull('shop')).toMatchObject([{ attempt: 1 }]);
+});
+
 // The last one, because the application stays so.
 test('a shutdown ends a waiting pull', async () => {
   const takeNow = deliveries.take.bind(deliveries);

@@ -294,3 +294,28 @@ test.each(['release', 'retry', 'park'])('what a worker says about an attempt is 
   await recorder.flush();
   expect(written).toMatchObject([{ note: details }]);
 });
+
+test('each parked item has its own answer', async () => {
+  const parked = ['no stock', 'no money'].map((answer) => ({ id: save(), answer }));
+  for (const { answer } of parked) {
+    await post('shop/settle', { park: [{ receipt: (await pull('shop'))[0]?.receipt, error: 'status 500', answer }] });
+  }
+  await recorder.flush();
+  using _ = vi
+    .spyOn(evidence, 'lastFailures')
+    .mockResolvedValue(written.flatMap(({ note }) => (note.kind === 'attempt' ? [note] : [])));
+  expect(await read('subscriptions/shop/parked')).toMatchObject({ parked });
+});
+
+test('an action has the time before it began, so that it comes before the attempt that it causes', async () => {
+  const id = await failed('park');
+  using now = vi.spyOn(Date, 'now').mockReturnValue(1_000);
+  using _ = vi.spyOn(deliveries, 'resend').mockImplementation(async () => {
+    now.mockReturnValue(2_000);
+    return 'resent';
+  });
+  await post('shop/resend', { ids: [id] });
+  expect(written.filter(({ note }) => note.kind === 'action')).toMatchObject([
+    { note: { subscription: 'shop', atMs: 1_000 } },
+  ]);
+});

@@ -298,3 +298,7 @@ test('a duplicate with another content under the same key is reported as that, a
     { isDuplicate: true, differs: true, hasOtherQuery: false },
   ]);
 });
+
+test('a query keeps all that comes after a second question mark', async () => {
+  expect(await requestOf(await send('open?next=/a?b=1&c=2', '{}'))).toMatchObject({ query: 'next=/a?b=1&c=2' });
+});

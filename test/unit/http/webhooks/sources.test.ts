@@ -61,6 +61,8 @@ describe('who may deliver', () => {
     expect((await deliver('open', 'a=1', { 'sec-fetch-site': 'same-origin' })).statusCode).toBe(201);
     await using allowing = await createTestApp({ sources, corsOrigins: ['https://app.example'] });
     expect((await allowing.post('a=1', foreign, '/v1/sources/open')).statusCode).toBe(201);
+    const unnamed = { ...foreign, origin: 'https://other.example' };
+    problemOf(await allowing.post('a=2', unnamed, '/v1/sources/open'), 400, 'bad-request');
   });
 
   test('with a valid signature, also if compressed later; an invalid one is a 401 and saves nothing', async () => {
