@@ -79,7 +79,7 @@ export function sheetForm(sample: readonly (readonly string[])[], knownHeaderRow
   const width = Math.max(...sample.map(({ length }) => length));
   const rows = sample.map((cells) => Array.from({ length: width }, (_, at) => cells[at] ?? ''));
   const above = rowsAbove(rows, () => false);
-  const found = headerRowOf(rows.slice(above), width, 'certain');
+  const found = sheetHeaderRowOf(rows.slice(above), width);
   const headerRow = knownHeaderRow ?? above + found;
   if (knownHeaderRow === undefined && found === 0) {
     throw new UsageError('The sheet has no header: a row with a name for most of its columns.');
@@ -87,6 +87,15 @@ export function sheetForm(sample: readonly (readonly string[])[], knownHeaderRow
   const header = namesOf(rows[headerRow - 1] ?? []);
   const rowNames = rowNamesOf(header, rows.slice(headerRow));
   return { format: 'csv', delimiter: ',', hasSpaces: false, escape: '"', headerRow, header, rowNames };
+}
+
+/** A narrow table can stand so far to the right that most cells of its header are empty. */
+function sheetHeaderRowOf(rows: readonly (readonly string[])[], width: number): number {
+  const found = headerRowOf(rows, width, 'certain');
+  if (found !== 0) return found;
+  const margin = Math.min(width, ...rows.map((cells) => cells.findIndex(Boolean)).filter((at) => at !== -1));
+  const table = rows.map((cells) => cells.slice(margin));
+  return headerRowOf(table, width - margin, 'certain');
 }
 
 /** Whether the header of a sheet is a row like the next one. Years, months or days can also be the names of columns. */

@@ -97,10 +97,15 @@ async function importFile(context: Context, path: string): Promise<number> {
     const savedIds = await AppendedFile.open(savedIdsPath(statePath), state.savedIdsBytes ?? 0);
     return await run(context, state, opened, position, failedPath, savedIds, (now) => writeState(statePath, now));
   } catch (error) {
-    // There is nothing to continue, and the next call may have other options.
-    if (error instanceof NothingSaved) await rm(statePath, { force: true });
+    if (error instanceof NothingSaved) await abandon(statePath, state);
     throw error;
   }
+}
+
+/** There is nothing to continue, and the next call may have other options. Earlier imports can still be undone. */
+async function abandon(statePath: string, state: ImportState): Promise<void> {
+  if ((state.savedIdsBytes ?? 0) === 0) await rm(statePath, { force: true });
+  else await writeState(statePath, { ...state, isFinished: true });
 }
 
 /** Throws at the end if the file has changed, because the import is then incomplete. */

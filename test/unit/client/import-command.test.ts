@@ -152,6 +152,20 @@ test('after an import that could save nothing, the next one can have other optio
   expect((await run('import', path, '--dedup-key', '/id')).code).toBe(0);
 });
 
+test('an import that could save nothing leaves the earlier ones to be undone', async () => {
+  await run('import', fileOf('{"id":1}\n'));
+  const path = fileOf('{"id":2}\n'.repeat(101));
+  expect((await run('import', path, '--dedup-key', '/ID')).stderr).toContain('None of the first 100 lines');
+  expect((await run('import', fileOf('{"id":3}\n'), '--dedup-key', '/id')).code).toBe(0);
+  expect([(await run('undo', path, '--yes')).stderr, service.stored.size]).toEqual(['2 items erased.\n', 0]);
+});
+
+test.each([2, 7])('a narrow table is found after %i empty columns', async (count) => {
+  const rows = [['Orders'], ['id', 'name'], ['1', 'Ann']].map((cells) => [...Array(count).fill(null), ...cells]);
+  const { code, stdout } = await run('import', fileOf(workbook([{ name: 'First', rows }])), '--dry-run');
+  expect([code, stdout]).toEqual([0, `${contents({ id: '1', name: 'Ann' }).join()}\n`]);
+});
+
 test('--restart replaces a state that cannot be read, and nothing else does', async () => {
   const path = fileOf('a\n');
   writeFileSync(`${path}.items-import.json`, '{');
