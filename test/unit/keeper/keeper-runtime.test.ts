@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { loadKeeperConfig, startKeeper } from '../../../src/keeper/keeper-runtime.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
+import * as connections from '../../../src/redis/connection/connect.ts';
 import { answerForRedis } from '../../support/answering-redis.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -152,4 +153,16 @@ test('lets a replica take over if most masters stay on one host', async () => {
 test('makes every node write at once with DURABILITY=disk', async () => {
   const { cluster } = await start({ DURABILITY: 'disk' });
   expect(cluster.changes).toEqual(new Set(SHARDS.flat().map((node) => `${node} CONFIG SET appendfsync always`)));
+});
+
+test('sets the pace of the Sentinels, which would otherwise promote a replica by an outdated priority', async () => {
+  useFakeTime();
+  using _ = vi.spyOn(connections, 'holdWrites').mockReturnValue();
+  const sent = new Set<string>();
+  answerForRedis((command, node) => (sent.add(`${node} ${command}`), new Error('Command timed out')));
+  const config = loadKeeperConfig({ REDIS_SENTINELS: `${A}:1`, PORT: '0' }, () => '');
+  const keeper = await startKeeper(config, '1.0.0', createLogger('silent'));
+  atEnd(() => keeper.close());
+  await pass(1_000);
+  expect([...sent]).toContainEqual(expect.stringContaining(`${A}:1 SENTINEL DEBUG INFO-PERIOD`));
 });

@@ -1,0 +1,147 @@
+// The archiver as a program, with jobs that do nothing: how it opens Redis, when it is ready, and how it ends.
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
+import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
+import { Journal } from '../../../src/archiver/journal.ts';
+import { Pairing } from '../../../src/archiver/pairing.ts';
+import { Sweeper } from '../../../src/archiver/sweep.ts';
+import { Trimmer } from '../../../src/archiver/trim.ts';
+import { Interrupted, type Ledger } from '../../../src/redis/archive/ledger.ts';
+import * as ledgers from '../../../src/redis/archive/open-ledger.ts';
+import * as masters from '../../../src/redis/topology/open-masters.ts';
+import * as migrations from '../../../src/redis/topology/open-migration.ts';
+import { atEnd } from '../../support/ending.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { type Env, SENTINELS } from '../../support/load-config.ts';
+import { recordedReporting } from '../../support/reporting.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const LEDGER = { keyspace: { partitions: 0 } } as Ledger;
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const after = <T>(ms: number, value: T) => new Promise<T>((resolve) => void setTimeout(() => resolve(value), ms));
+
+beforeEach(() => {
+  useFakeTime();
+  onTestFinished(() => void vi.restoreAllMocks());
+});
+
+/** Redis is not checked until `setup.obstacles` is set. */
+async function start(env: Env = {}) {
+  const setup = { obstacles: null as { text: string }[] | null };
+  const closeRedis = vi.fn<() => Promise<void>>(async () => {});
+  const topology = { setup, close: closeRedis } as unknown as masters.Topology;
+  const spies = {
+    openMasters: vi.spyOn(masters, 'openMasters').mockReturnValue(topology),
+    openMigration: vi.spyOn(migrations, 'openMigration').mockReturnValue(topology),
+    openLedger: vi.spyOn(ledgers, 'openLedger').mockResolvedValue(LEDGER),
+    journal: vi.spyOn(Journal.prototype, 'write').mockResolvedValue({ states: [], isComplete: true }),
+    trim: vi.spyOn(Trimmer.prototype, 'relieve').mockResolvedValue(false),
+  };
+  vi.spyOn(Pairing.prototype, 'states').mockResolvedValue([]);
+  vi.spyOn(Sweeper.prototype, 'sweep').mockResolvedValue();
+  const { logger, lines } = recordedReporting();
+  const settings = { ...SENTINELS, PORT: '0', ARCHIVE_URL: temporaryFolder('archive'), ...env };
+  const config = loadArchiverConfig(settings, () => '');
+  const program = await startArchiver(config, '1.2.3', logger, { rebuilds: false });
+  lines.length = 0;
+  let closing: Promise<void> | undefined;
+  const close = () => (closing ??= program.close());
+  atEnd(() => Promise.all([close(), pass(config.SHUTDOWN_GRACE_MS)]));
+  async function readiness(): Promise<string> {
+    const [response] = (await once(get(`${program.url}/readyz`, { agent: false }), 'response')) as [IncomingMessage];
+    return text(response);
+  }
+  return { ...spies, setup, closeRedis, lines, close, readiness };
+}
+
+async function working() {
+  const archiver = await start();
+  archiver.setup.obstacles = [];
+  await pass(1_000);
+  return archiver;
+}
+
+test('its steps are confirmed as the saves of the instances are', async () => {
+  const { openMasters } = await start({
+    ACKS: '2',
+    ACK_TIMEOUT_MS: '700',
+    REPLICA_GRACE_MS: '900',
+    DURABILITY: 'disk',
+  });
+  expect(openMasters.mock.calls[0]?.[0]).toMatchObject({
+    acks: 2,
+    ackTimeoutMs: 700,
+    replicaGraceMs: 900,
+    isOnDisk: true,
+  });
+});
+
+test('it follows the items from a Sentinel set to a cluster', async () => {
+  const { openMasters, openMigration } = await start({ REDIS_CLUSTER: 'node.test:1' });
+  expect([openMasters, openMigration].map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
+});
+
+test('it leaves an unchecked or unsafe Redis alone, and logs the reason once it lasts', async () => {
+  const { setup, openLedger, lines, readiness } = await start();
+  await pass(1_000);
+  setup.obstacles = [{ text: 'Redis evicts keys' }];
+  await pass(8_000);
+  expect([await readiness(), lines]).toEqual([expect.stringContaining('Redis evicts keys'), []]);
+  await pass(5_000);
+  expect(lines).toMatchObject([{ level: 'error', task: 'start', reason: 'Redis evicts keys' }]);
+  expect(openLedger).not.toHaveBeenCalled();
+});
+
+test('it waits for the first instance, and then begins its jobs once', async () => {
+  const { setup, openLedger, journal, readiness } = await start();
+  setup.obstacles = [];
+  openLedger.mockResolvedValue(null);
+  await pass(1_000);
+  expect(await readiness()).toContain('"starting"');
+  openLedger.mockResolvedValue(LEDGER);
+  await pass(5_000);
+  expect([await readiness(), journal.mock.calls.length]).toEqual([expect.stringContaining('"ready"'), 1]);
+});
+
+test('it is not ready before its first journal, whatever the other jobs do', async () => {
+  const { setup, journal, readiness } = await start();
+  journal.mockRejectedValue(new Error('no disk'));
+  setup.obstacles = [];
+  await pass(5_000);
+  expect(await readiness()).toContain('"starting"');
+});
+
+test('it stays ready through a failover, which is only a warning, but not without a journal for longer', async () => {
+  const { journal, lines, readiness } = await working();
+  journal.mockRejectedValue(new Interrupted('no master'));
+  await pass(40_000);
+  expect(await readiness()).toContain('"ready"');
+  expect(lines).toMatchObject([{ level: 'warn', task: 'journal' }]);
+  await pass(10_000);
+  expect(await readiness()).toContain('"store-unreachable"');
+});
+
+test('at a shutdown, it is not ready, and keeps Redis open for its last journal and for a running job', async () => {
+  const { journal, trim, closeRedis, close, readiness } = await working();
+  trim.mockImplementation(() => after(8_000, false));
+  await pass(1_000);
+  journal.mockClear().mockImplementation(() => after(1_000, { states: [], isComplete: true }));
+  const closed = close();
+  expect(await readiness()).toContain('"draining"');
+  await pass(6_000);
+  expect([journal, closeRedis].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
+  await Promise.all([closed, pass(2_000)]);
+  expect(closeRedis).toHaveBeenCalledOnce();
+});
+
+test('no job begins if Redis responds only during the shutdown', async () => {
+  const { setup, openLedger, trim, close } = await start();
+  setup.obstacles = [];
+  openLedger.mockImplementation(() => after(1_500, LEDGER));
+  await pass(1_000);
+  await Promise.all([close(), pass(5_000)]);
+  expect([openLedger, trim].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
+});
