@@ -27,6 +27,7 @@ import {
 import { atEnd } from '../support/ending.ts';
 import { sampleOf } from '../support/metrics-text.ts';
 import { command, redisAtMaster, saved } from '../support/open-store.ts';
+import { ServiceProcess } from '../support/service-process.ts';
 
 type Options = Parameters<typeof openArchiver>[1];
 
@@ -221,9 +222,9 @@ async function running(place: ArchivePlace, journalMs: number, limits: Partial<L
   return { store, ...(await programAt(place, { journalMs, ...limits })) };
 }
 
-async function programAt({ files, keyspace }: ArchivePlace, own: Partial<Limits>, rebuilds = false) {
+function settingsFor({ files, keyspace }: ArchivePlace) {
   const { username, password } = loginAs(inject('secrets'), 'archiver');
-  const env = {
+  return {
     ARCHIVE_URL: files.place,
     PORT: '0',
     REDIS_SENTINELS: inject('sentinels'),
@@ -237,11 +238,14 @@ async function programAt({ files, keyspace }: ArchivePlace, own: Partial<Limits>
     SENTINEL_USERNAME: username,
     SENTINEL_PASSWORD: password,
   };
+}
+
+async function programAt(place: ArchivePlace, own: Partial<Limits>, rebuilds = false) {
   const log: string[] = [];
   const logger = createLogger('info', { write: (line) => void log.push(line) });
   const limits = { ...LIMITS, erasureDelayMs: LIMITS.sweepMs, memoryShare: Infinity, ...own };
   const program = await startArchiver(
-    loadArchiverConfig(env, () => ''),
+    loadArchiverConfig(settingsFor(place), () => ''),
     '1.2.3',
     logger,
     { rebuilds, limits },
@@ -311,4 +315,17 @@ test('an archiver that is told to rebuild fills an empty Redis', async () => {
 
   await expect.poll(readiness).toBe(READY);
   expect(await (await openStoreAt(empty)).items.counts()).toMatchObject({ stored: 12 });
+});
+
+test('the process fills an empty Redis only with --rebuild', async () => {
+  const { files, journal } = await opened();
+  await journal();
+  const settings = settingsFor(newArchivePlace(files));
+  const main = join(import.meta.dirname, '../../src/archiver/main.ts');
+  {
+    await using usual = new ServiceProcess(settings, undefined, [main]);
+    await expect.poll(() => usual.stdout).toMatch(/has items that Redis does not know|catches up/);
+    expect(usual.stdout).not.toContain('catches up');
+  }
+  await new ServiceProcess(settings, undefined, [main, '--rebuild']).ready();
 });
