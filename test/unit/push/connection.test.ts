@@ -69,6 +69,15 @@ describe('a response', () => {
     expect([await senderTo({ url: to.url })(), await sent.promise]).toEqual([200, 'cut']);
   });
 
+  test('that never ends keeps its connection only until too many are open', async () => {
+    using to = await startReceiver((response) => response.writeHead(200).write('accepted'));
+    let closed = 0;
+    to.server.on('connection', (socket) => socket.on('close', () => closed++));
+    const send = senderTo({ url: to.url });
+    expect(new Set(await Promise.all(Array.from({ length: 250 }, () => send())))).toEqual(new Set([200]));
+    await expect.poll(() => closed).toBeGreaterThan(0);
+  });
+
   test('that never comes fails after the time limit', async () => {
     using to = await startReceiver(() => {});
     expect(await senderTo({ url: to.url, timeoutSeconds: 1 })()).toMatch(/: no (answer|connection) within 1 s$/);
@@ -178,6 +187,17 @@ test.each([
   expect(answer.status !== null && String(answer.body)).toBe(kept);
 });
 
+test('the body of a response is still read after many requests that have ended', async () => {
+  using to = await startReceiver((response) => response.writeHead(500).end('no such order'));
+  useFakeTime();
+  const receiver = receiverOf({ url: to.url }, files);
+  const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+  onTestFinished(() => connection.close());
+  const send = () => connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+  for (let n = 0; n < 250; n++) await send();
+  expect(await send()).toMatchObject({ body: Buffer.from('no such order') });
+});
+
 describe('a connection', () => {
   test('that the receiver had closed costs no attempt, however many there are', async () => {
     const used = new Set<Socket | null>();
@@ -259,6 +279,22 @@ test.each([
   const pull = channels.of('shop', {}).send('pull', {}, { timeoutMs: status === null ? 1 : 300_000 });
   await expect(pull).rejects.toBeInstanceOf(kind);
   await expect(pull).rejects.toMatchObject(members);
+});
+
+test('a pull at the service fails if its connection breaks in the middle of the response', async () => {
+  using to = await startReceiver((response) =>
+    response.socket?.end('HTTP/1.1 200 OK\r\ncontent-length: 99\r\n\r\n{"deliveries":['),
+  );
+  const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  await expect(channels.of('shop', {}).send('pull', {}, {})).rejects.toBeInstanceOf(UnreachableError);
+});
+
+test('a pull at a service with https:// checks its certificate', async () => {
+  using to = await startReceiver(undefined, server);
+  const channels = new ServiceChannels(`https://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  await expect(channels.of('shop', {}).send('pull', {}, { timeoutMs: 300_000 })).rejects.toThrow(/certificate/);
 });
 
 describe('the address guard', () => {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
+import { parseItemId } from '../../../src/items/item.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
@@ -36,6 +37,7 @@ const names = [
   'proxied',
   'public',
   'unsigned',
+  'changed',
 ];
 // Leases never end here, so that of a replaced worker must not use up the places.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
@@ -106,6 +108,22 @@ test('a receiver that has moved gets nothing more at its old address', async () 
   const later = Array.from({ length: 10 }, save);
   await expect.poll(async () => (await deliveries.state('moved'))?.unread).toBe(0);
   expect(before.received.map(idOf).filter((id) => later.includes(id))).toEqual([]);
+});
+
+test('a request that runs while its receiver moves can end, so that its item does not come again', async () => {
+  const running = Promise.withResolvers<ServerResponse>();
+  using before = await startReceiver((response) => running.resolve(response));
+  using after = await startReceiver();
+  const id = save();
+  await start({ changed: to(before.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const response = await running.promise;
+  subscribe({ changed: to(after.url) });
+  await reach(after);
+
+  response.end();
+  const history = () => deliveries.historyOf(parseItemId(id)!);
+  await expect.poll(history).toContainEqual(expect.objectContaining({ subscription: 'changed', outcome: 'done' }));
+  expect(after.received.map(idOf)).not.toContain(id);
 });
 
 test('a mistake in a secret is reported, and the push begins when it is corrected', async () => {

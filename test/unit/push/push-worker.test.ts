@@ -7,6 +7,7 @@ import { createLogger } from '../../../src/observability/logger.ts';
 import { type Answer, Connection } from '../../../src/push/connection.ts';
 import { createPushMetrics } from '../../../src/push/push-metrics.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
+import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { receiverOf, SECRET } from '../../support/push.ts';
 
@@ -16,7 +17,11 @@ const answer = (status: number, retryAfter?: string, text = ''): Answer => ({
   retryAfter,
   body: Buffer.from(text),
 });
-const deliveryOf = (id: string) => ({ receipt: id, attempt: 1, item: { id, source: 'shop', json: Buffer.from('{}') } });
+const deliveryOf = (id: string) => ({
+  receipt: id,
+  attempt: id.startsWith('again') ? 2 : 1,
+  item: { id, source: 'shop', json: Buffer.from('{}') },
+});
 
 type Report = Partial<Record<'done' | 'retry' | 'release', object[]>> & { pauseSeconds?: number };
 
@@ -38,17 +43,18 @@ function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[
     return await new Promise((_, reject) => signal?.addEventListener('abort', () => reject(new Error('ended'))));
   };
   const problems: string[] = [];
+  const logger = createLogger('silent');
   const worker = new PushWorker('erp', receiverOf({ url: 'https://receiver.test', concurrency: 1, ...push }, files), {
     channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
     network: { lookup: () => {}, proxy: null },
     mark: null,
     metrics,
-    logger: createLogger('silent'),
+    logger,
     reports: { set: (_name, problem) => void problems.push(problem) },
   });
   onTestFinished(() => worker.close(0));
   const reported = (kind: 'done' | 'retry' | 'release') => reports.flatMap((report) => report[kind] ?? []);
-  return { worker, sent, reports, reported, problems };
+  return { worker, sent, reports, reported, problems, logger };
 }
 
 test('429 pauses the subscription in all processes, and an item that was taken already goes back unsent', async () => {
@@ -115,4 +121,44 @@ test('an answer counts also if the grace time ends while its body is read', asyn
   slow.resolve(answer(200));
   await closed;
   expect(reported('done')).toMatchObject([{ receipt: 'a' }]);
+});
+
+test('an attempt is reported with the time that its request took', async () => {
+  const slow = Promise.withResolvers<Answer>();
+  const { reported } = start([new ProblemError(404, new Headers(), {}), ['a']], [slow.promise]);
+  await vi.advanceTimersByTimeAsync(1_700);
+  slow.resolve(answer(200));
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(reported('done')).toMatchObject([{ durationMs: 700 }]);
+});
+
+const enoughFor = (name: string): string[][] => Array.from({ length: FAILURES_WHEN_DOWN }, (_, n) => [`${name} ${n}`]);
+
+test('the log says once that a receiver is down, although its reason changes, and that it is back', async () => {
+  const failing = enoughFor('new');
+  const answers = [...failing.map(() => answer(500)), answer(503), answer(200), answer(200)];
+  const { logger, problems } = start([...failing, ['a'], ['b'], ['c']], answers);
+  const [errors, infos] = [vi.spyOn(logger, 'error'), vi.spyOn(logger, 'info')];
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(problems).toEqual(['', expect.stringContaining('status 500'), expect.stringContaining('status 503'), '']);
+  expect(errors.mock.calls).toEqual([[{ subscription: 'erp' }, problems[1]]]);
+  expect(infos.mock.calls).toEqual([[{ subscription: 'erp' }, 'the receiver is back']]);
+});
+
+test('the log says that a receiver wants no more items, also if it was down before', async () => {
+  const failing = enoughFor('new');
+  const { logger } = start([...failing, ['a']], [...failing.map(() => answer(500)), answer(410)]);
+  const errors = vi.spyOn(logger, 'error');
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(errors.mock.lastCall?.[1]).toContain('wants no more items');
+});
+
+test('items that fail again do not make their receiver count as down, so each attempt counts', async () => {
+  const failing = enoughFor('again');
+  const { reported, problems } = start(
+    [...failing],
+    failing.map(() => answer(500)),
+  );
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect([reported('retry').length, problems]).toEqual([failing.length, ['']]);
 });

@@ -1,5 +1,6 @@
 // The dispatcher reads the secret of receipts again after a failure, and turns reports of workers into outcomes.
 import { expect, test, vi } from 'vitest';
+import { DEFAULT_RETRY } from '../../../client/retry.ts';
 import { Dispatcher, type EndedAttempt } from '../../../src/subscriptions/dispatcher.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -112,6 +113,18 @@ test('a pull that has parked such an item waits only for the rest of its time', 
   deliveries.save('next');
   await waiting;
   expect(takes.mock.lastCall?.[1]).toMatchObject({ waitMs: 600_000 });
+});
+
+test('a pull that finds only items to park looks for no more when its client is about to give up', async () => {
+  useFakeTime();
+  const { deliveries, take } = await afterSilence();
+  const settle = deliveries.settle.bind(deliveries);
+  using _ = vi.spyOn(deliveries, 'settle').mockImplementation((...args) => {
+    vi.advanceTimersByTime(DEFAULT_RETRY.attemptTimeoutMs - 1_000);
+    return settle(...args);
+  });
+  using takes = vi.spyOn(deliveries, 'take');
+  expect([await take(), takes.mock.calls.length]).toEqual([[], 1]);
 });
 
 test('the store gets the times of a report, or else those of the subscription for that attempt', async () => {
