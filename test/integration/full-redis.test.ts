@@ -6,7 +6,7 @@ import { loginSettings } from '../../stack/secrets.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { parseItemId } from '../../src/items/item.ts';
 import { read, saveAll, withReader } from '../support/feed-reading.ts';
-import { accessTo, command, confirmed, openTestStore } from '../support/open-store.ts';
+import { accessTo, command, confirmed, expire, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
 import { post as postTo } from '../support/http-load.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -93,4 +93,28 @@ test('a full Redis still delivers its items, and erasing frees memory', async ()
   expect(last?.item.content.text).toBe('the last that went in');
   expect(await store.erasure.erase(parseItemId(last!.item.id)!)).toBe('erased');
   expect(await store.items.counts()).toMatchObject({ saved: 1, deleted: 1, stored: 0 });
+});
+
+test('contents still expire, and such an item can be erased', async () => {
+  await using store = await openTestStore({ access: accessTo(own.sentinels) });
+  const redis = await redisAtMaster(own.sentinels);
+  const [position] = await saved(store, command('old'));
+  await setMaxMemory('1');
+  await expire(redis, store.keyspace, -60_000);
+  expect(await store.items.counts()).toMatchObject({ stored: 0, expired: 1 });
+  expect(await store.erasure.erase(position!)).toBe('erased');
+});
+
+test('notes make room, and the rejections of a source can still be read', async () => {
+  await using store = await openTestStore({ access: accessTo(own.sentinels) });
+  const position = { ms: 1, seq: 0, partition: 0 };
+  const note = { kind: 'action', subscription: 'billing', atMs: 1, action: 'resend', by: null } as const;
+  const afterAdding = async () => {
+    await store.evidence.addNotes([{ position, note }]);
+    return (await store.evidence.notesOf(position)).notes;
+  };
+  await expect.poll(afterAdding).toContainEqual(note);
+  await setMaxMemory('1');
+  await expect.poll(afterAdding).toEqual([]);
+  await expect.poll(() => store.evidence.rejectionsOf('shop')).toEqual([]);
 });
