@@ -128,6 +128,7 @@ test('an instance removes contents by itself, and reads by id, by content and in
   await using instance = await openTestStore({ keyspace: own.keyspace, contentRetentionMs: 30 * DAY_MS });
   await waitFor(async () => (await instance.items.counts()).stored === 1, { what: 'nothing was removed' });
   expect(await own.items.counts()).toMatchObject({ saved: 3, stored: 1, expired: 2 });
+  await expect.poll(() => instance.reports.storage()).toMatchObject({ expired: 2, retentionMs: 30 * DAY_MS });
   for (const position of [old!, older!]) expect(await own.items.find(position)).toEqual(expiredItemAt(position));
   expect(await own.items.lookup(command('old').identity)).toMatchObject({ id: formatItemId(old!) });
   for (const order of ['asc', 'desc'] as const) {

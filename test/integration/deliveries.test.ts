@@ -6,6 +6,7 @@ import { ServiceFailure } from '../../src/items/errors.ts';
 import { itemAt } from '../../src/items/item.ts';
 import {
   countsKey,
+  givenKey,
   itemsKey,
   keysOfSubscription,
   partitionLockKey,
@@ -38,6 +39,7 @@ import { openRedisStore } from '../support/redis-deliveries.ts';
 import { RedisServer } from '../support/redis-server.ts';
 
 const WAITS = { waitMs: 600_000 };
+const HOUR_MS = 3_600_000;
 
 /** A subscription, the same at another instance, and items. */
 async function twoInstances(contents: readonly object[], more = {}) {
@@ -161,6 +163,81 @@ test('the rate counts each item of a pull', async () => {
   expect(taken.length).toBeLessThanOrEqual(Math.ceil(limits.perSecond * (1 + seconds)) + 1);
 });
 
+test('the rate allows the items of one second at once, and the next one without another pull', async () => {
+  const { there } = await twoInstances(numbered(100));
+  const limits = { perSecond: 10 };
+  expect(await there.take({ limits })).toHaveLength(10);
+  expect(await there.take({ ...WAITS, limits, max: 1 })).toHaveLength(1);
+});
+
+test('leases, retries and pauses end after the times that were given, and a parked item has its time', async () => {
+  const { there, ids, deliveries } = await twoInstances(numbered(5));
+  const [, extended, failed, putOff, parked] = await there.take({ leaseMs: HOUR_MS });
+  await there.settle([extended], { verdict: 'extend', leaseMs: 2 * HOUR_MS });
+  await there.settle([failed], { ...LATER, afterMs: 3 * HOUR_MS });
+  await there.settle([putOff], { verdict: 'release', afterMs: 4 * HOUR_MS });
+  await there.settle([parked], PARK);
+  await deliveries.pause(there.name, 5 * HOUR_MS);
+  const times = [
+    (await deliveries.parked(there.name, null, 1)).items[0]?.parkedAtMs,
+    ...(await Promise.all(ids.slice(0, 4).map(async (id) => (await there.history(id))?.dueMs))),
+    (await there.state())?.pausedUntilMs,
+  ];
+  expect(times.map((ms) => (Number(ms) - Date.now()) / HOUR_MS)).toEqual(
+    [0, 1, 2, 3, 4, 5].map((n) => expect.closeTo(n, 0)),
+  );
+});
+
+test('the order queues have the room of all partitions', async () => {
+  const store = await openRedisStore(4);
+  const { take, state } = await subscribe({ deliveries: await store.instance({ maxWaiting: 2 }) }, ORDERED);
+  await store.save(numbered(7, { order: 1 }));
+  await take();
+  expect(await state()).toMatchObject({ unread: 0, blockedBy: null });
+  await store.save(numbered(2, { order: 1, isLater: true }));
+  await take();
+  expect(await state()).toMatchObject({ unread: 1, blockedBy: { limit: 'order-queue' } });
+});
+
+test('an item that was alone in its pull is to blame for a silence, also after a longer lease', async () => {
+  const { take, settle } = (await twoInstances(numbered(1))).there;
+  await settle(await take(), { verdict: 'extend', ...ENDED });
+  expect(await take()).toMatchObject([{ attemptNumber: 2, mayBeParked: true }]);
+});
+
+test('a pull that fails in the middle passes no item', async () => {
+  const { there, ids, redis, keyspace } = await twoInstances(numbered(1, { order: 1 }), ORDERED);
+  const { keys } = keysOfSubscription(keyspace, positionAt(ids[0]).partition, there.name);
+  await redis.set(keys, 'of the wrong type');
+  await expect(there.take()).rejects.toThrow('WRONGTYPE');
+  await redis.del(keys);
+  expect(idsOf(await there.take())).toEqual(ids);
+});
+
+test('an item is not given up because a node that is behind lacks it', async () => {
+  const { redis, keyspace, deliveries, save, instance } = await openRedisStore();
+  const ids = await save(numbered(1));
+  await (await subscribe({ deliveries })).take(ENDED);
+  const log = redisLogReader(onlyShard(redis, keyspace));
+  vi.spyOn(log, 'at').mockResolvedValueOnce(null);
+  const { take } = await subscribe({ deliveries: await instance({ log }) });
+  expect(await take({ waitMs: 120_000 })).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 2 }]);
+});
+
+test('a repeated report writes, because WAIT confirms nothing without a write, and what it writes expires', async () => {
+  const { redis, keyspace, save, instance } = await openRedisStore();
+  await save(numbered(1));
+  const { take, settle } = await subscribe({ deliveries: await instance() });
+  const taken = await take();
+  await settle(taken, DONE);
+  const written = async () =>
+    (await redis.scanStream({ match: givenKey(keyspace, 0, '*'), count: 10_000 }).toArray()).flat() as string[];
+  await redis.del(await written());
+  await settle(taken, DONE);
+  const [key = ''] = await written();
+  expect(await redis.pttl(key)).toBeGreaterThan(0);
+});
+
 test('the last failure is the latest of all partitions', async () => {
   const { here } = await twoInstances(numbered(40));
   const taken = await here.take();
@@ -192,18 +269,27 @@ test('`unread` is an estimate after a seek into a long log, until its end is rea
 });
 
 describe('a connection', () => {
-  test('that loses a reply gives its items back at once, as if nobody had tried', async () => {
-    const { redis, keyspace, save, instance } = await openRedisStore();
-    let lost = 0;
-    const ackRule = () => ({ commands: [], judge: () => (lost-- > 0 ? ('short_wait' as const) : null) });
-    const shards = singleShard({ ...onlyShard(redis, keyspace).shardOf(0), deliveries: { redis, ackRule } }, keyspace);
-    const { take } = await subscribe({ deliveries: await instance({ shards }) });
-    await take();
-    const ids = await save(numbered(5));
-    lost = 3;
-    expect(await take()).toMatchObject(ids.map((id) => ({ item: { id }, attemptNumber: 1, isRetry: false })));
-    expect(lost).toBeLessThan(0);
-  });
+  test.each([{}, ORDERED])(
+    'that loses a reply gives its items back at once, as if nobody had tried: %j',
+    async (more) => {
+      const { redis, keyspace, save, instance } = await openRedisStore();
+      let lost = 0;
+      const ackRule = () => ({ commands: [], judge: () => (lost-- > 0 ? ('short_wait' as const) : null) });
+      const shards = singleShard(
+        { ...onlyShard(redis, keyspace).shardOf(0), deliveries: { redis, ackRule } },
+        keyspace,
+      );
+      const deliveries = await instance({ shards });
+      const { name, take } = await subscribe({ deliveries }, more);
+      // From then on, attempts have another number of the replay.
+      await deliveries.seek(name, 'beginning');
+      await take();
+      const ids = await save(numbered(5).map(({ n }) => ({ order: n })));
+      lost = 3;
+      expect(await take()).toMatchObject(ids.map((id) => ({ item: { id }, attemptNumber: 1, isRetry: false })));
+      expect(lost).toBeLessThan(0);
+    },
+  );
 
   test('that loses a reply takes nothing away from the consumers of another instance', async () => {
     const { redis, save, instance } = await openRedisStore();
@@ -560,6 +646,15 @@ test('the last report about a receiver is kept', async () => {
   expect(await state()).toMatchObject({ receiver: null });
   await store.deliveries.reportReceiver('example', 'it is down \ud83d');
   expect((await state())?.receiver).toEqual({ ageMs: expect.any(Number), problem: 'it is down \ufffd' });
+});
+
+test('a report about a receiver has its age, which shows that the push workers have stopped', async () => {
+  const { here, redis, keyspace, deliveries } = await twoInstances([]);
+  const hoursOld = async () => Number((await here.state())?.receiver?.ageMs) / HOUR_MS;
+  await redis.hset(keysOfSubscription(keyspace, 0, here.name).state, 'receiver', `${Date.now() - HOUR_MS} `);
+  expect(await hoursOld()).toBeCloseTo(1, 0);
+  await deliveries.reportReceiver(here.name, '');
+  expect(await hoursOld()).toBeCloseTo(0, 0);
 });
 
 test('all instances sign receipts with the same secret', async () => {

@@ -128,3 +128,12 @@ test('all repeats of an item are found among those of others', async () => {
   await notes.exec();
   expect(await deliveries.repeatsOf(positionAt(ids[0]))).toHaveLength(600);
 });
+
+test('only the newest failures are kept', async () => {
+  const { ids, taken, settle, history } = await backlog(numbered(1_500));
+  await settle(taken, LATER);
+  expect([await history(ids[0]), await history(ids.at(-900))]).toMatchObject([
+    { attempts: [] },
+    { attempts: [{ outcome: LATER.reason }] },
+  ]);
+});

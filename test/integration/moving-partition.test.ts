@@ -8,7 +8,9 @@ import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { KeyClaims } from '../../src/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { idsOf, numbered, subscribe } from '../support/delivery-examples.ts';
 import { command, onlyShard, recordingObservers, redisAtMaster, sameData, saveAged } from '../support/open-store.ts';
+import { openRedisStore } from '../support/redis-deliveries.ts';
 
 const redis = await redisAtMaster();
 const observer = recordingObservers([]);
@@ -67,4 +69,14 @@ test('a Sentinel set that is being imported into a cluster saves nothing for an 
   const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
   expect(await saves.commit([command('new')])).toMatchObject([{ kind: 'unknown', detail: 'not confirmed: moved' }]);
   expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(0);
+});
+
+test('such a set hands out nothing for that instance, because the cluster would hand it out again', async () => {
+  const store = await openRedisStore();
+  const { take } = await subscribe(store);
+  const ids = await store.save(numbered(1));
+  await redis.set(setLockKey(store.keyspace), '1');
+  expect(await take()).toEqual([]);
+  await redis.del(setLockKey(store.keyspace));
+  expect(idsOf(await take())).toEqual(ids);
 });
