@@ -115,6 +115,17 @@ test('a failure is written at once, also behind a success, and a success a littl
   expect([await writtenAfter(400, 'delivered'), await writtenAfter(100, 'delivered')]).toEqual([3, 5]);
 });
 
+test('failures that follow each other closely are written together', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  for (let n = 0; n < 10; n++) {
+    recorder.note(POSITION, { kind: 'attempt', result: 'failed' } as AttemptNote);
+    await vi.advanceTimersByTimeAsync(2);
+  }
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(addNotes.mock.calls.map(([notes]) => notes.length)).toEqual([1, 9]);
+});
+
 test('a second after a flood, repeats are compared again, and each is written once', async () => {
   const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
   const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);

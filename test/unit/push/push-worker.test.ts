@@ -123,6 +123,14 @@ test('an answer counts also if the grace time ends while its body is read', asyn
   expect(reported('done')).toMatchObject([{ receipt: 'a' }]);
 });
 
+test('a worker that ends before its grace time closes its connections', async () => {
+  const { worker } = start([['a']], []);
+  using closed = vi.spyOn(Connection.prototype, 'close');
+  await vi.advanceTimersByTimeAsync(1_000);
+  await worker.close(5_000);
+  expect(closed).toHaveBeenCalled();
+});
+
 test('an attempt is reported with the time that its request took', async () => {
   const slow = Promise.withResolvers<Answer>();
   const { reported } = start([new ProblemError(404, new Headers(), {}), ['a']], [slow.promise]);

@@ -20,6 +20,7 @@ import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { type LogRange, redisLogs } from '../../../../src/redis/read/read-log.ts';
 import { BEGINNING } from '../../../../src/search/event-log.ts';
 import { Query, type TermLists } from '../../../../src/search/query.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { singleShard } from '../../../support/open-store.ts';
 
@@ -253,6 +254,16 @@ describe('a list of events', () => {
     files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
     const { terms } = new Query('4711', 'whole');
     expect(await scan(terms)).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
+  });
+
+  test('uses the filters of the archive again some time after it was away', async () => {
+    useFakeTime();
+    const { files, scan } = await partition();
+    const { terms } = new Query('987654321', 'whole');
+    using _ = vi.spyOn(files, 'read').mockRejectedValueOnce(new ArchiveError('unavailable', 'no response'));
+    expect((await scan(terms)).found).toEqual(from(14, 9));
+    vi.advanceTimersByTime(600_000);
+    expect((await scan(terms)).found).toEqual([14, 13]);
   });
 
   test('ends after the newest item, also if all have left the log', async () => {

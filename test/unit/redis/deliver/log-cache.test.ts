@@ -29,6 +29,7 @@ function cacheOf(text = 'order') {
   cache.observe([LOG]);
   return {
     cache,
+    log,
     waits,
     reconnect: () => void (redis.stream = { ...server }),
     read: (ms: number) => cache.read([{ partition: 0, id: `${ms - 1}-0` }], 1),
@@ -62,6 +63,14 @@ test('large entries push the oldest ones out', async () => {
   const { read, has } = cacheOf('x'.repeat(2_097_152));
   for (let ms = 1; ms <= 9; ms++) await read(ms);
   expect([await has(1), await has(9)]).toEqual([false, true]);
+});
+
+test('after a large entry, few are read at once, because Redis closes a connection with too large a reply', async () => {
+  const { cache, log, read } = cacheOf('x'.repeat(1_048_576));
+  await read(1);
+  using after = vi.spyOn(log, 'after');
+  await cache.read([{ partition: 0, id: '1-0' }], 100);
+  expect(after.mock.lastCall?.[2]).toBeLessThan(8);
 });
 
 test('an entry is not kept if an item was erased while it was read', async () => {

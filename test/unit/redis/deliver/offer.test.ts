@@ -90,3 +90,17 @@ test.each([
   const offer = await cacheOf(upTo(2_100)).offer({ needed: 2, decide: () => wanted });
   expect(offer).toMatchObject({ isComplete: false, logs: [{ last: `${last}-0`, saved: undefined }] });
 });
+
+test('an offer of large items ends after a few, however many are needed', async () => {
+  const large = entryFieldsOf(
+    { content: { kind: 'string', text: 'x'.repeat(1_048_576) }, details: {} },
+    'shop',
+    'token',
+  );
+  const after: LogReader['after'] = async (_redis, [position]) => [
+    { partition: 0, entries: [[`${Number.parseInt(position!.id, 10) + 1}-0`, large]], isEnd: false },
+  ];
+  const cache = new LogCache({ deliveries: { redis: {} } } as Shard, { after } as LogReader);
+  const request = { positions: [at(0, 0)], decide: () => ({ key: '' }), needed: 100, isOrdered: false, isAlone: true };
+  expect((await makeOffer(cache, request)).entries.size).toBeLessThan(8);
+});

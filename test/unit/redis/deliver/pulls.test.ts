@@ -51,13 +51,15 @@ function masterOf(partition: number) {
     countAfter: async () => 0,
   };
   const waits = new Set<Awaited>();
+  const redis = { stream: {} };
   return {
+    redis,
     script,
     calls,
     log,
     waits,
     queue: { run, holdFor: (work: unknown) => work },
-    cache: new LogCache({ deliveries: { redis: { stream: {} } } } as Shard, log),
+    cache: new LogCache({ deliveries: { redis } } as Shard, log),
     watch: {
       add: (awaited: Awaited) => {
         waits.add(awaited);
@@ -288,6 +290,28 @@ test('a pull creates a subscription that the store has lost', async () => {
   const result = pull();
   await pass();
   expect(result.ids).toEqual(['1-0-0']);
+});
+
+test('an item does not get the content that a former master had under its id', async () => {
+  const { script, log, redis, pull } = atOneMaster();
+  const lost = entryFieldsOf({ content: { kind: 'string', text: 'never confirmed' }, details: {} }, 'shop', 'token');
+  log.after.mockResolvedValueOnce([{ partition: 0, entries: [['1-0', lost]], isEnd: true }]);
+  script.due.push('1-0');
+  script.onCall = (call) => {
+    if (call.pulls.length > 0) redis.stream = {};
+  };
+  const result = pull();
+  await pass();
+  expect(result.taken).toMatchObject([{ item: { content: { text: event(1).body } } }]);
+});
+
+test('pulls that want more than one script should hand out get their items in several', async () => {
+  const { script, calls, pull } = atOneMaster();
+  script.due.push(...Array.from({ length: 1_000 }, (_, n) => `${n + 1}-0`));
+  const results = Array.from({ length: 10 }, () => pull({ max: 100 }));
+  await pass();
+  expect(results.map(({ ids }) => ids?.length)).toEqual(results.map(() => 100));
+  expect(Math.max(...calls.map(({ pulls }) => pulls.length))).toBeLessThan(5);
 });
 
 describe('an item without an entry', () => {
