@@ -88,7 +88,7 @@ export async function start(
   const checkFiles = async (): Promise<string | null> => {
     const lost = await findLostFile(config, store, logger);
     const shared = sourceNames().filter((name) => keys.clients().has(name));
-    if (shared.length > 0) logger.error({ names: shared }, SHARED_NAME);
+    if (shared.length > 0) logger.error({ names: shared.join(', ') }, SHARED_NAME);
     return lost;
   };
   const reporting = { metrics, logger, changed: () => void checkFiles().catch(() => {}) };

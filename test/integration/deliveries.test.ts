@@ -62,6 +62,15 @@ describe('a waiting pull', () => {
     expect(await again).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 1 }]);
   });
 
+  test('gets an item that has failed at another instance, when its retry is due', async () => {
+    const { here, there, ids } = await twoInstances(numbered(1));
+    const first = await there.take();
+    const waiting = here.take(WAITS);
+    await here.take();
+    await there.settle(first, AT_ONCE);
+    expect(await waiting).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 2 }]);
+  });
+
   test('gets the place that another instance frees', async () => {
     const { here, there, ids } = await twoInstances(numbered(2));
     const limits = { leased: 1 };

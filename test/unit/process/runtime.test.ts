@@ -305,6 +305,13 @@ describe('with API keys', () => {
     expect(lines.filter(({ level }) => level !== 'info')).toEqual([]);
   });
 
+  test('the log names a client that has the name of a source', async () => {
+    const sources = { shop: { verify: 'none', space: 'acme' }, chat: { verify: 'none' } };
+    const { lines } = await ready({ API_KEYS_FILE: fileWith(file), SOURCES_FILE: fileWith({ sources }) });
+    await pass(1_000);
+    expect(lines.find(({ level }) => level === 'error')).toMatchObject({ names: 'acme/shop' });
+  });
+
   test('subscriptions can name each client and source, and requests without a key', async () => {
     const buildApp = vi.spyOn(apps, 'buildApp');
     const SOURCES_FILE = fileWith({ sources: { chat: { verify: 'none' } } });
