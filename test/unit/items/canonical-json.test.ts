@@ -89,6 +89,9 @@ describe('a number', () => {
   });
 });
 
-test.each(['12345678901234567891', '1e400', '0.12345678901234567891'])('%s differs from its negative', (number) => {
-  expect(canonicalJson(`-${number}`)).toBe(`-${canonicalJson(number)}`);
-});
+test.each(['12345678901234567891', '1e400', '1e-400', '0.12345678901234567891'])(
+  '%s differs from its negative',
+  (number) => {
+    expect(canonicalJson(`-${number}`)).toBe(`-${canonicalJson(number)}`);
+  },
+);

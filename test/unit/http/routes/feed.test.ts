@@ -125,6 +125,8 @@ test('the feed of one source has only its items, and cursors of what was left ou
   expect(await stream.next()).toEqual({ id: encodeCursor(cursorAt(0)) });
   await push(eventAt(1, 'wanted', 'orders'), eventAt(2));
   expect(await stream.next()).toMatchObject({ id: encodeCursor(cursorAt(1)), event: 'item' });
+  await push();
+  expect(await stream.next()).toEqual({ id: encodeCursor(cursorAt(2)) });
 
   await restart({ times: { ...ENDLESS_TIMES, heartbeatMs: 0 } });
   await using busy = await EventStream.open(`${url}?source=orders`);

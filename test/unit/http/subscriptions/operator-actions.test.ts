@@ -10,6 +10,7 @@ import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
 import type { Deliveries } from '../../../../src/subscriptions/deliveries.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { event } from '../../../../stack/events.ts';
+import { positionAt } from '../../../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -130,6 +131,18 @@ describe('the audit log', () => {
 });
 
 describe('a timeline has an action', () => {
+  test('on a group of errors only if its item was sent again', async () => {
+    const id = await failed('park');
+    await failed('park');
+    const { groups } = (await read('subscriptions/shop/errors')) as { groups: { id: string }[] };
+    const store: Deliveries = deliveries;
+    using _ = vi.spyOn(store, 'resendUnfinished').mockResolvedValue([positionAt(id)]);
+
+    await post('shop/resend', { group: groups[0]?.id });
+
+    expect(actionsNoted()).toEqual([['resend', id]]);
+  });
+
   test('by the time of its response, but only if it had an effect', async () => {
     const [waiting, unread] = [await failed('retry'), save()];
 

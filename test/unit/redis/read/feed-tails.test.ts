@@ -95,6 +95,16 @@ test('replies from a closed connection confirm nothing', async () => {
   expect(tails.areCheckedSince(0)).toBe(true);
 });
 
+test('a poll shows nothing about the time after its start', async () => {
+  const release = holdReplies();
+  const polling = poll();
+  await isAsked('confirmations', 1);
+  const duringMs = performance.now();
+  release();
+  await polling;
+  expect([tails.areCheckedSince(0), tails.areCheckedSince(duringMs)]).toEqual([true, false]);
+});
+
 test('a tail that the replicas have not confirmed is not known', async () => {
   Object.assign(shards.shardOf(0).feeds, { ackRule: () => ({ commands: [], judge: () => 'short_wait' }) });
   await poll();
