@@ -7,11 +7,12 @@ import { Workshop } from '../../bench/workshop.ts';
 import { createTestApp } from '../support/test-app.ts';
 
 /**
- * Less than twice the measured values (2.8 and 0.9), so that a doubling is noticed. Each is the minimum of all rounds, which a
- * busy machine changes least: by 6 %, the median by 15 %.
+ * Less than twice the values measured on two machines (2.8 to 4.1, and 0.32 to 0.44), so that a doubling is noticed. Each
+ * time is the minimum of all rounds, which a busy machine changes least: by 6 %, the median by 15 %.
  */
 const MOST_API = 5;
-const MOST_MASTER = 1.2;
+/** Against the instance, because the ratio to an empty post differs between machines almost twofold. */
+const MOST_MASTER = 0.6;
 
 // CPU time is read from /proc.
 test.skipIf(process.platform !== 'linux')(
@@ -26,8 +27,8 @@ test.skipIf(process.platform !== 'linux')(
     const [ours, empty] = await compare(shape, candidates, times, workshop.load);
     expect([...new Set(ours?.samples.flatMap(({ statuses }) => Object.keys(statuses)))]).toEqual(['201']);
     const api = cpuMicroseconds(ours, 'api') / cpuMicroseconds(empty, 'api');
-    const master = cpuMicroseconds(ours, 'database') / cpuMicroseconds(empty, 'api');
-    console.log(`CPU of a save ÷ that of an empty post: API ${api.toFixed(2)}, Redis master ${master.toFixed(2)}`);
+    const master = cpuMicroseconds(ours, 'database') / cpuMicroseconds(ours, 'api');
+    console.log(`CPU of a save: API ÷ empty post ${api.toFixed(2)}, Redis master ÷ API ${master.toFixed(2)}`);
     expect(api).toBeLessThan(MOST_API);
     expect(master).toBeLessThan(MOST_MASTER);
   },
