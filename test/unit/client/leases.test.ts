@@ -60,6 +60,15 @@ test('an item that is confirmed is neither extended nor reported again, and no t
   expect([sent, vi.getTimerCount()]).toEqual([[], 0]);
 });
 
+test('of items that are given back together, the longest pause counts', async () => {
+  const { leases, sent, take } = leasesWith([pulled('a'), pulled('b'), pulled('c')]);
+  const taken = [await take(), await take(), await take()];
+  for (const [n, pauseSeconds] of [1, 60, 2].entries())
+    leases.finish(taken[n]!, { kind: 'release', details: { afterSeconds: 1 }, pauseSeconds });
+  await leases.report();
+  expect(sent.at(-1)).toMatchObject({ action: 'settle', pauseSeconds: 60 });
+});
+
 test('the end reports what a failed pull has carried, and tries that more than once', async () => {
   const { leases, sent, take } = leasesWith([pulled('a'), problem(401), problem(503)]);
   leases.finish(await take());

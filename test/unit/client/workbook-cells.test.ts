@@ -72,6 +72,7 @@ test.each<[TestCell, string, TestBook?]>([
   [{ value: '46381.50000142361', format: 'yyyy-mm-dd hh:mm:ss.000000' }, '2026-12-25T12:00:00.123'],
   [{ value: 46_381, format: 'yyyymmdd' }, '2026-12-25'],
   [{ value: 1, format: 14 }, '1900-01-01'],
+  [{ value: 1, format: '[$-F800]h:mm' }, '1900-01-01'],
   [{ value: 60, format: 14 }, '1900-02-29'],
   [{ value: '-12345678901234567891' }, '-12345678901234567891'],
   [{ value: 0, format: 14 }, '1900-01-00'],

@@ -48,6 +48,7 @@ test('a form keeps its last field, however many come before it', () => {
 test.each([
   ['base64', part('a', btoa('text'), 'Content-Transfer-Encoding: base64\r\n'), { a: 'text' }],
   ['an escaped name', part('a%22b', '1'), { 'a"b': '1' }],
+  ['escaped line breaks in a name', part('a%0D%0Ab', '1'), { 'a\r\nb': '1' }],
   ['a name in capitals', part('a', '1').replace('name=', 'NAME='), { a: '1' }],
   ['a name that comes twice', part('a', '1') + part('a', '2'), { a: ['1', '2'] }],
   ['a file', part('a"; filename="a.txt', '1'), { a: { filename: 'a.txt', type: 'text/plain', text: '1' } }],

@@ -112,6 +112,17 @@ test('the service hears of each change at once, and again regularly, until the r
   expect(bodies()).toEqual([]);
 });
 
+test.each([
+  [200, 1_000],
+  [400, 2_000],
+  [500, 2_000],
+])('after a pause and a response of %i, the next 429 pauses for %i ms', (status, pauseMs) => {
+  const { health, clock } = healthAfter(answered(429), 1);
+  clock.nowMs += health.pauseMs;
+  for (const next of [status, 429]) health.record(answered(next), false);
+  expect(health.pauseMs).toBe(pauseMs);
+});
+
 test('a shorter Retry-After does not end a longer pause', () => {
   const { health } = healthAfter(answered(429, '60'), 1);
   health.record(answered(429, '1'), false);

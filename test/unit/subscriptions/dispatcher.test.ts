@@ -54,6 +54,14 @@ test('each report has its own outcome, also beside an invalid one', async () => 
   expect(outcomes).toEqual(['invalid', 'settled', 'settled']);
 });
 
+test('an attempt is noted as failed instead of parked if another worker has taken the item over', async () => {
+  const { deliveries, take, receipts, report, ended } = await afterTaking(1);
+  deliveries.nowMs += 1_001;
+  expect(await take()).toHaveLength(1);
+  await report([{ receipt: receipts[0]!, verdict: 'park', reason: 'broken' }]);
+  expect(ended.at(-1)).toMatchObject({ receipt: receipts[0], result: 'failed', isCorrection: true });
+});
+
 test('an attempt is noted as failed instead of parked if too many are parked', async () => {
   const { deliveries, receipts, report, ended } = await afterTaking(2);
   deliveries.maxWaiting = 1;

@@ -36,6 +36,12 @@ test('one request over the burst gets 429 with Retry-After, and succeeds after t
   expect((await service.get('/v1/items')).statusCode).toBe(200);
 });
 
+test('Retry-After is rounded up, so that it is long enough', async () => {
+  await limit(0.8, 1);
+  await service.get('/v1/items');
+  expect((await service.get('/v1/items')).headers['retry-after']).toBe('2');
+});
+
 test('without a limit there is no RateLimit header', async () => {
   service = await createTestApp();
   expect(Object.keys((await service.get('/v1/items')).headers).filter((name) => /rate/.test(name))).toEqual([]);

@@ -169,6 +169,15 @@ test('a line that is too long is not kept in memory, and the next one is read', 
   expect(lines.push(Buffer.from('x\n"next"\n'))).toEqual([TOO_LONG, Buffer.from('"next"')]);
 });
 
+test.each(['\n', ''])('a line of the largest size is whole and a longer one is rejected, before %j', (end) => {
+  const read = (bytes: number) => {
+    const lines = new NdjsonLines();
+    const all = [...lines.push(Buffer.alloc(bytes, 'x')), ...lines.push(Buffer.from(end)), ...lines.end()];
+    return all.map((line) => (Buffer.isBuffer(line) ? line.length : line));
+  };
+  expect([read(MAX_BODY_BYTES), read(MAX_BODY_BYTES + 1)]).toEqual([[MAX_BODY_BYTES], [TOO_LONG]]);
+});
+
 test('all streams together take half of the save queue', () => {
   const admission = new BatchAdmission(100);
   const lines = (): number => admission.windowBytes / MIN_LINE_BYTES;
