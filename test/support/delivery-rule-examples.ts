@@ -278,6 +278,12 @@ export function ruleExamples(open: OpenExampleStore): void {
       await settle(first, DONE);
     });
 
+    test('are not to blame for a shared silence after their leases were extended', async () => {
+      const { take, settle } = await start(numbered(2));
+      await settle(await take(), { verdict: 'extend', leaseMs: 0 });
+      expect(await take()).toMatchObject([{ mayBeParked: false }, { mayBeParked: false }]);
+    });
+
     test('are on trial only in a pull that has no other item', async () => {
       const { save, take } = await start(numbered(1));
       await take(ENDED);
