@@ -102,6 +102,11 @@ test.each([
   }
 });
 
+test('a handler that rejects without a value has failed, too', async () => {
+  await handleOne(() => Promise.reject());
+  expect((await shop.state()).lastFailure?.error).toBe('the handler failed without an error');
+});
+
 test('a handler that never returns fails at its time limit, and the work goes on', async () => {
   save(2);
   const signals: AbortSignal[] = [];

@@ -39,7 +39,7 @@ const service = await sharedTestApp({
     isStillValid: () => true,
     hasSpaces: () => keyring.hasSpaces,
   },
-  sources: sourcesIn('{"sources":{"hook":{"space":"acme","verify":"none"},"keyed":{"space":"acme"}}}'),
+  sources: sourcesIn('{"sources":{"hook":{"space":"acme","verify":"none"},"keyed":{"space":"acme"},"plain":{}}}'),
 });
 const url = await service.app.listen({ host: '127.0.0.1', port: 0 });
 afterAll(() => feed.close());
@@ -151,6 +151,11 @@ test('events of a source are in its space, and only its clients can post to it w
   expect((await list(common)).items).toEqual([]);
   problemOf(await service.post('1', other, '/v1/sources/keyed'), 404, 'not-found');
   expect((await service.post('1', acme, '/v1/sources/keyed')).statusCode).toBe(201);
+});
+
+test('a client in a space cannot post to a source without a space', async () => {
+  problemOf(await service.post('1', acme, '/v1/sources/plain'), 404, 'not-found');
+  expect((await service.post('1', common, '/v1/sources/plain')).statusCode).toBe(201);
 });
 
 test('events are imported into a source of a space only by clients of that space', async () => {
