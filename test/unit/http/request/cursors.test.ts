@@ -17,5 +17,9 @@ test('an encrypted cursor keeps its order and every position', async () => {
     () => PARTITIONS,
     async () => Buffer.from('secret'),
   );
-  fc.assert(fc.property(anyCursor, (cursor) => expect(decode(encode(cursor))).toEqual(cursor)));
+  fc.assert(
+    fc.property(anyCursor, (cursor) => {
+      expect(decode(encode(cursor))).toEqual(cursor);
+    }),
+  );
 });
