@@ -290,7 +290,7 @@ describe('a connection', () => {
       );
       const deliveries = await instance({ shards });
       const { name, take } = await subscribe({ deliveries }, more);
-      // From then on, attempts have another number of the replay.
+      // A seek raises the replay number that attempts carry, so this test does not use its default.
       await deliveries.seek(name, 'beginning');
       await take();
       const ids = await save(numbered(5).map(({ n }) => ({ order: n })));

@@ -7,8 +7,8 @@ import { Workshop } from '../../bench/workshop.ts';
 import { createTestApp } from '../support/test-app.ts';
 
 /**
- * Less than twice the values measured on two machines (2.8 to 4.1, and 0.32 to 0.44), so that a doubling is noticed. Each
- * time is the minimum of all rounds, which a busy machine changes least: by 6 %, the median by 15 %.
+ * On two machines, the API's ratio was 2.8 to 4.1 and the master's 0.32 to 0.44. The limits are low enough to notice a doubling.
+ * The test takes the cheapest round: a busy machine changes that by 6 %, and the median by 15 %.
  */
 const MOST_API = 5;
 /** Against the instance, because the ratio to an empty post differs between machines almost twofold. */
