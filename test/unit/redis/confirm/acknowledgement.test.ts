@@ -105,6 +105,21 @@ describe('the rule of every replica', () => {
     expect(typeof attempt === 'string' ? attempt : attempt.judge(replies)).toBe('no_view');
   });
 
+  test('waits again for a late replica for 3.5 s', () => {
+    let nowMs = 60_000;
+    const attempt = everyReplicaRule(
+      () => view,
+      700,
+      false,
+      () => nowMs,
+    )(connection);
+    if (typeof attempt === 'string') throw new Error(attempt);
+    nowMs += 3_499;
+    expect(attempt.again?.()).toHaveProperty('commands');
+    nowMs += 1;
+    expect(attempt.again?.()).toBeNull();
+  });
+
   test('waits for at least one replica', () => {
     const alone = everyReplicaRule(() => ({ ...view, required: new Set() }), 700)(connection);
     expect(typeof alone === 'string' ? alone : alone.commands[1]).toEqual(['WAIT', '1', '700']);

@@ -1,10 +1,11 @@
 // A script counts only if its replication is proved. Every doubt makes its result unknown.
 import type { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type AckRule, countRule, everyReplicaRule } from '../../../../src/redis/confirm/acknowledgement.ts';
 import { ConfirmedScript, ScriptWhenFull } from '../../../../src/redis/confirm/confirmed-script.ts';
 import { UNCONFIRMED_REASONS } from '../../../../src/redis/connection/faults.ts';
 import type { FreshView } from '../../../../src/redis/masters/watched-shard.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 
 const MASTER = '10.0.0.1:6379';
 const REPLICA = '10.0.0.2:6379';
@@ -210,6 +211,22 @@ test('a second replica that is connected must have it on disk too, and is waited
   expect(redis.sent.filter(([name]) => name === 'WAITAOF').map((command) => command[2])).toEqual(['1', '2']);
 });
 
+test('a replica that connects while another one is late is waited for on disk, too', async () => {
+  const both = ['master', 100, ['10.0.0.2', '10.0.0.3'].map((host) => [host, '6379', '100'])];
+  const redis = new StubRedis({
+    ROLE: [roleWith(0), roleWith(99), both, both],
+    WAITAOF: [0, 1, 2].map((replicas) => [1, replicas]),
+  });
+  const patient = everyReplicaRule(
+    () => viewOf(MASTER),
+    500,
+    true,
+    () => 0,
+  );
+  expect((await run(redis, patient)).result.kind).toBe('confirmed');
+  expect(redis.sent.filter(([name]) => name === 'WAITAOF').map((command) => command[2])).toEqual(['1', '1', '2']);
+});
+
 test('a write that is on disk is still unknown if the master was replaced', async () => {
   const { result } = await run(new StubRedis(), ruleWith([viewOf(MASTER), viewOf(REPLICA)], true));
   expect(result).toMatchObject({ kind: 'unknown', reason: 'other_master' });
@@ -242,4 +259,17 @@ test('reports a missing right to load it', async () => {
     CALL,
   );
   expect(refusals).toEqual([denied]);
+});
+
+test('reports in seconds how long its confirmation took', async () => {
+  useFakeTime();
+  vi.advanceTimersByTime(60_000);
+  const acknowledged = vi.fn<() => void>();
+  const running = new ConfirmedScript('return 1', { acknowledged, unconfirmed() {} }).run(
+    { redis: new StubRedis() as unknown as Redis, ackRule: ruleWith(), shard: 'a' },
+    CALL,
+  );
+  vi.advanceTimersByTime(250);
+  await running;
+  expect(acknowledged.mock.calls).toEqual([[0.25, 'a']]);
 });

@@ -22,7 +22,7 @@ function sent(isOnDisk = false) {
 
 test('it counts with all replicas, and not with fewer', () => {
   const { attempt, judge } = sent();
-  expect(attempt.commands[0]).toEqual(['WAIT', '2', '500']);
+  expect(attempt.commands).toEqual([['WAIT', '2', '500'], ['PING'], ['INFO', 'replication']]);
   expect([judge(2), judge(1)]).toEqual([null, 'short_wait']);
 });
 

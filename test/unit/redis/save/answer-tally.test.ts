@@ -21,7 +21,7 @@ function tallyWith(...replies: number[]) {
   onTestFinished(() => tally.close());
   const repeat = (ms: number): void =>
     tally.add(identityOfContent(`${ms}`), 'duplicates', { id: `${ms}-0-0`, contentDiffers: false });
-  return { writes, repeat };
+  return { tally, commands, writes, repeat };
 }
 
 test('under a flood of duplicates, all are counted, and a hundred items are noted with all their repeats', async () => {
@@ -39,4 +39,22 @@ test('if Redis forbids notes, they pause for a minute, and the counts go on', as
   }
   const noted = { duplicates: 1, notes: ['7-0 1 0'] };
   expect(writes).toEqual([noted, { duplicates: 1, notes: [] }, noted, noted]);
+});
+
+test('after a failed write, the next one has its duplicates and replays, and the new ones', async () => {
+  const { tally, commands } = tallyWith();
+  const write = vi.spyOn(commands, 'eval').mockRejectedValueOnce(new Error('Connection is closed.'));
+  for (let round = 0; round < 2; round++) {
+    for (const answer of ['duplicates', 'replayed', 'replayed'] as const) tally.add(identityOfContent('a'), answer);
+    await vi.advanceTimersByTimeAsync(300);
+  }
+  expect(write.mock.lastCall?.slice(4, 6)).toEqual([2, 4]);
+});
+
+test('closing writes the rest at once, and ends the regular writes', async () => {
+  const { tally, writes, repeat } = tallyWith();
+  await vi.advanceTimersByTimeAsync(1);
+  repeat(7);
+  tally.close();
+  expect([writes, vi.getTimerCount()]).toEqual([[{ duplicates: 1, notes: ['7-0 1 0'] }], 0]);
 });

@@ -30,6 +30,12 @@ test('the buffer grows beyond its expected size', () => {
   expect(writer.bytes).toHaveLength(at);
 });
 
+test('a full buffer grows for a single byte', () => {
+  const writer = new ByteWriter(1);
+  for (const value of [1, 2, 3]) writer.byte(value);
+  expect([...writer.bytes]).toEqual([1, 2, 3]);
+});
+
 test('a value that does not fit throws', () => {
   const writer = new ByteWriter(8);
   expect(() => writer.byte(256)).toThrow(RangeError);

@@ -70,3 +70,20 @@ test('a clock that jumps ahead makes no content older', async () => {
   await expiry.expireSome();
   expect(Number(steps.at(-1)?.nowMs) - Number(steps[0]?.nowMs)).toBeLessThan(DAY_MS);
 });
+
+test('contents grow older with time, and younger if the clock is set back', async () => {
+  const { expiry, steps } = expiryWith([]);
+  const nowMs = () => expiry.expireSome().then(() => Number(steps.at(-1)?.nowMs));
+  const startMs = await nowMs();
+  vi.advanceTimersByTime(DAY_MS);
+  expect(await nowMs()).toBe(startMs + DAY_MS);
+  vi.setSystemTime(startMs - DAY_MS);
+  expect(await nowMs()).toBe(startMs - DAY_MS);
+});
+
+test('archived contents are due two seconds after their retention, because Redis counts whole seconds', async () => {
+  vi.setSystemTime(DAY_MS + 10_000);
+  const trimmedKeys = vi.fn<TrimmedKeys>().mockResolvedValue([]);
+  await expiryWith([], trimmedKeys).expiry.expireSome();
+  expect(trimmedKeys.mock.lastCall?.slice(1)).toEqual([1, { after: '0-0', last: '7999-999999999999999' }, 1_000]);
+});
