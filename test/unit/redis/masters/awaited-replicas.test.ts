@@ -116,6 +116,29 @@ test('fewer replicas are usual after an hour, and a replaced one at once', () =>
   ]);
 });
 
+test('the hour counts from when all replicas were last seen', () => {
+  const replicas = after(['a', 'b']);
+  replicas.update(seeing(['a', 'b']), null, 3_000_000);
+  const usual = [1_000, 60_000, 3_600_000, 3_600_001].map((laterMs) => {
+    replicas.update(seeing(['a']), null, 3_000_000 + laterMs);
+    return replicas.usual;
+  });
+  expect(usual).toEqual([2, 2, 2, 1]);
+});
+
+test('a listed replica is usual also if it does not confirm', () => {
+  const replicas = new AwaitedReplicas(GRACE_MS);
+  replicas.update(seeing(['a', 'b'], { confirming: 1 }), null, 0);
+  expect([replicas.count, replicas.usual]).toEqual([2, 2]);
+});
+
+test('a missing replica is still awaited if the record vanishes', () => {
+  const replicas = after(['a']);
+  replicas.update(seeing([]), replicas.record, 1_000);
+  replicas.update(seeing([]), null, 2_000);
+  expect(replicas.count).toBe(1);
+});
+
 const line = (state: string): string => `ip=10.0.0.1,port=6379,state=${state},offset=0,lag=0`;
 
 test('replicas with one address count each, and one that still copies does not', () => {

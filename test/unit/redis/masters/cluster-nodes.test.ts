@@ -1,6 +1,6 @@
 // CLUSTER NODES of several versions, and the slots of partitions.
 import { expect, test } from 'vitest';
-import { type ClusterNode, parseClusterNodes, slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
+import { type ClusterNode, hasSlot, parseClusterNodes, slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
 
 const MASTER = 'e7d1eecce10fd6bb5eb35b9f99a514335d9ba9ca';
 
@@ -47,6 +47,7 @@ test.each<[string, string, Partial<ClusterNode>]>([
       slots: [[7, 7]],
     },
   ],
+  ['node that has lost its address', '10.0.0.1:6379@1 master,noaddr - 0 0 3 disconnected', { address: null }],
   ['node that has met no other', ':6379@16379 myself,master - 0 0 3 connected', { address: null, isMyself: true }],
   [
     'slots that are being moved',
@@ -65,6 +66,10 @@ test.each<[string, string, Partial<ClusterNode>]>([
 test('a node that is only joining is no node yet', () => {
   const joining = `${MASTER} 10.0.0.9:6379@16379 handshake - 0 0 0 connected`;
   expect(parseClusterNodes(`${joining}\n${MASTER} 10.0.0.1:6379@16379 master - 0 0 3 connected\n`)).toEqual([NODE]);
+});
+
+test('a range of slots includes its first and its last one', () => {
+  expect([6, 7, 9, 10].map((slot) => hasSlot({ ...NODE, slots: [[7, 9]] }, slot))).toEqual([false, true, true, false]);
 });
 
 test('partitions are in the slots that CLUSTER KEYSLOT names', () => {

@@ -1,10 +1,11 @@
 // Which nodes of a Redis Cluster are asked.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { addressOf } from '../../../../src/redis/connection/connection-options.ts';
 import { ClusterVoters } from '../../../../src/redis/masters/cluster-voters.ts';
 import { answerForRedis } from '../../../support/answering-redis.ts';
 import { atEnd } from '../../../support/ending.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 
 const [A, B, C] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1'];
 
@@ -34,4 +35,17 @@ test('one node leads to all, and only a majority can drop one', async () => {
   const { roleOf } = await voters.ask();
   expect([A, B, C].map((node) => roleOf(node, new Set())?.peer)).toEqual([undefined, B, C]);
   await expect.poll(openNodes).toEqual([B, C]);
+});
+
+test('a node is asked as soon as it is connected, and closing leaves no connection', async () => {
+  useFakeTime();
+  const { open, openNodes } = answerForRedis(() => 'OK');
+  const target = { kind: 'cluster', nodes: [A, B].map(addressOf) } as const;
+  const pollNow = vi.fn<() => void>();
+  const voters = new ClusterVoters(target, { target }, UNOBSERVED, pollNow);
+  for (const client of open) client.emit('ready');
+  voters.close();
+  expect(pollNow).toHaveBeenCalledTimes(2);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(openNodes()).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
 import { MasterWatch } from '../../../../src/redis/masters/master-watch.ts';
 import { POLL_INTERVAL_MS } from '../../../../src/redis/masters/times.ts';
-import type { Voters } from '../../../../src/redis/masters/watched-shard.ts';
+import type { Poll, Voters } from '../../../../src/redis/masters/watched-shard.ts';
 
 let names: string[];
 let owners: (string | null)[];
@@ -76,4 +76,16 @@ test('connections that a poll opens while the watch is closed do not stay', asyn
   late.resolve(reply);
   await nextPoll();
   expect(seen).toEqual(['closed']);
+});
+
+test('the next poll waits until each shard has taken the last one, which could otherwise overwrite it', async () => {
+  const shard = watch.shards[0]!;
+  const late = Promise.withResolvers<Poll>();
+  vi.spyOn(shard, 'update').mockReturnValueOnce(late.promise);
+  seen = [];
+  for (let n = 0; n < 3; n++) await nextPoll();
+  expect(seen).toEqual(['asked']);
+  late.resolve(shard.lastPoll!);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(seen).toEqual(['asked', 'asked']);
 });

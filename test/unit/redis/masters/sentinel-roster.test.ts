@@ -2,8 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { SentinelRoster, type SentinelReply } from '../../../../src/redis/masters/sentinel-roster.ts';
 
-const AT: Record<string, string> = { a: '10.0.0.1:1', b: '10.0.0.2:1', c: '10.0.0.3:1' };
+/** x is c after it has lost its data. */
+const AT: Record<string, string> = { a: '10.0.0.1:1', b: '10.0.0.2:1', c: '10.0.0.3:1', x: '10.0.0.3:1' };
 const SILENT = new Error('Command timed out');
+const START_MS = 60_000;
 
 /** The reply of Sentinel `id`, which knows these others. */
 function knows(id: string, others: string, quorum = 2): SentinelReply {
@@ -21,8 +23,8 @@ const poll = (replies: Record<string, SentinelReply | Error>) =>
 
 /** The state after the last of these polls: `responding of all`, and the connections to open and close. */
 function after(polls: Record<string, SentinelReply | Error>[], everyMs = 300): string {
-  const roster = new SentinelRoster(0);
-  const last = polls.map((replies, i) => roster.update(poll(replies), i * everyMs)).at(-1)!;
+  const roster = new SentinelRoster(START_MS);
+  const last = polls.map((replies, i) => roster.update(poll(replies), START_MS + i * everyMs)).at(-1)!;
   const answering = [...last.answers.values()].filter((answer) => answer !== null).length;
   const connected = poll(polls.at(-1)!);
   const changes = [
@@ -62,6 +64,16 @@ describe('Sentinels that all start anew, without their data,', () => {
   test('are no majority while the others are cut off', () => {
     expect(after([BEFORE, { one: knows('d', ''), two: SILENT, three: SILENT }])).toMatch(/^1 of 3/);
   });
+});
+
+test('half of the Sentinels cannot remove the other half', () => {
+  const halves = { one: knows('a', 'b'), two: knows('b', 'a') };
+  expect(after([{ one: knows('a', 'bcd'), two: knows('b', 'acd') }, halves])).toMatch(/^2 of 4/);
+  expect(after([{ one: knows('a', 'b', 1) }, { one: knows('a', '', 1) }])).toMatch(/^1 of 2/);
+});
+
+test('a Sentinel that others know by a new id takes the place of the former one at its address', () => {
+  expect(after([{ one: knows('a', 'bc') }, { one: knows('a', 'bx') }])).toMatch(/^1 of 3/);
 });
 
 test('a Sentinel counts once, however many addresses lead to it', () => {

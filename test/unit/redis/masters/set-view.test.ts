@@ -47,6 +47,7 @@ describe('the master', () => {
     ['two and a silent one', [WHOLE, WHOLE, null], 'a'],
     ['two against one', [WHOLE, says('b', 'a', 'c'), WHOLE], 'a'],
     ['one and one', [WHOLE, says('b', 'a', 'c'), null], 'nobody'],
+    ['two of four', [WHOLE, WHOLE, null, null], 'nobody'],
     ['one alone', [WHOLE, null, null], 'nobody'],
     ['nobody', [null, null, null], 'nobody'],
   ])('named by %s', (_name, answers, master) => {
@@ -80,6 +81,19 @@ describe('required', () => {
       'grows without a majority and does not shrink',
       [all(says('a', 'b')), [says('a', 'b', 'd'), null, null], all(null)],
       ['nobody: a b d'],
+    ],
+    [
+      'is a node that its only Sentinel forgets while too few respond',
+      [
+        [WHOLE, says('a', 'b'), says('a', 'b')],
+        [says('a', 'b'), null, null],
+      ],
+      ['nobody: a b c'],
+    ],
+    [
+      'drops what only a Sentinel listed that has left the set',
+      [[...all(says('a', 'b')), WHOLE], all(says('a', 'b'))],
+      ['a: b c', 'a: b'],
     ],
     ['starts to count anew after polls without a majority', [DOWN, all(null), DOWN], ['a: b c']],
     [

@@ -130,6 +130,20 @@ describe('the shards', () => {
     expect(follow([all(WHOLE), alone])).toEqual(['a: nobody < abc', 'd: nobody < de', 'g: nobody < gh']);
   });
 
+  test('stay while only half of the masters respond', () => {
+    const four = all(`${WHOLE} x=15@4`, 'adgx');
+    expect(follow([four, all('a=0-4@1 d=5-15@5', 'ad')])).toHaveLength(4);
+  });
+
+  test('keep their name if a new master takes most of their slots and a replica', () => {
+    const taken = all('x=0-3@5 c<x a=4@1 b<a d=5-9@2 e<d g=10-14@3 h<g', 'abcdgx');
+    expect(follow([all(WHOLE), taken])).toEqual(['a: a < b', 'c: x < c', 'd: d < e', 'g: g < h']);
+  });
+
+  test('leave their name to the part with more slots when they split', () => {
+    expect(first([all(WHOLE), all('c=0@5 a=1-4@1 b<a d=5-9@2 e<d g=10-14@3 h<g')])).toBe('a: a < b');
+  });
+
   test('do not change when a node restarts without its data', () => {
     const restarted = WHOLE.replace('b<a', 'b?!<a');
     expect(follow([all(WHOLE), [report('x', 'x'), ...all(restarted, 'acdg')]])).toEqual([
@@ -186,4 +200,10 @@ test('a slot that its owner has given up belongs to no shard, although the other
 test('a shard is in a failover while its master is down', () => {
   const { shards } = new ShardRoster().update(all(WHOLE.replace('a=', 'a!='), 'dg'));
   expect(['a', 'd'].map((name) => shards.get(name)?.get('g')?.isFailingOver)).toEqual([true, false]);
+});
+
+test('a shard lists its nodes that have an address, and only replicas have a priority', () => {
+  const { shards } = new ShardRoster().update(all(WHOLE.replace('c<a', 'c?<a'), 'adg'));
+  const nodes = [...shards.get('a')!.get('d')!.nodes];
+  expect(Object.fromEntries(nodes.map(([node, { priority }]) => [node, priority]))).toEqual({ a: null, b: 100 });
 });

@@ -16,7 +16,7 @@ const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 type Server = {
   info: Record<string, string>;
   waited: number | Error;
-  record: string | null;
+  record: string | Error | null;
   isFull: boolean;
   pong?: Error;
 };
@@ -134,6 +134,37 @@ test('the watch connects anew every five seconds, and at each look while a repli
   expect(await isNewAfter(1_000)).toBe(true);
 });
 
+test('the watch keeps a new connection for five seconds again, also after a doubt', async () => {
+  const { watch, connection } = await start();
+  await pass(60_000);
+  watch.accepts(fieldsOf({ role: 'slave' }));
+  await pass(1);
+  const before = connection();
+  await pass(4_000);
+  expect(connection() === before).toBe(true);
+});
+
+test('the watch keeps no connection to a replica, because the address may soon lead elsewhere', async () => {
+  const { connection } = await start({ info: { role: 'slave' } });
+  expect(connection() === undefined).toBe(true);
+});
+
+test('a closed watch has no connection', async () => {
+  const { watch, connection } = await start();
+  watch.close();
+  expect(connection() === undefined).toBe(true);
+});
+
+test('the watch finds the master also if it may not read the record', async () => {
+  const { watch } = await start({ record: replyError('NOPERM No permissions to access a key') });
+  expect(watch.view).toMatchObject({ nodeId: 'one', awaited: 1 });
+});
+
+test('a refused WAIT is quoted, and counts no replica', async () => {
+  const { watch } = await start({ waited: replyError("ERR unknown command 'WAIT', with args beginning with: '1'") });
+  expect(watch.view).toMatchObject({ confirming: 0, awaited: 1, waitRefusal: "ERR unknown command 'WAIT'" });
+});
+
 describe('the record of the replicas', () => {
   const RECORD = 'one #1 192.0.2.2:1';
 
@@ -148,6 +179,11 @@ describe('the record of the replicas', () => {
 
   test('is not written for a master that never had one', async () => {
     expect((await start({ info: { run_id: 'one' }, waited: 0 })).server.record).toBeNull();
+  });
+
+  test('is not written again if another instance has written the same', async () => {
+    const { asked } = await start({ record: RECORD });
+    expect(asked.filter((command) => command.startsWith('HSET'))).toEqual([]);
   });
 
   test('is replaced once Redis has room again, and then left to other instances', async () => {
@@ -179,6 +215,19 @@ describe('the other connections', () => {
     await pass(1);
     expect(other.disconnect).toHaveBeenCalledTimes(times);
     expect(connection() === before).toBe(false);
+  });
+
+  test.each([
+    ['stay when a missing replica is given up', { run_id: 'one' }, 0],
+    ['start again when a missing replica is given up and the master hides its id, as it may be promoted', {}, 1],
+  ])('%s', async (_name, info, times) => {
+    const { server, watch, connect } = await start({ info });
+    const { disconnect } = await connect();
+    server.waited = 0;
+    await pass(29_000);
+    expect([watch.awaited, disconnect.mock.calls.length]).toEqual([1, 0]);
+    await pass(3_000);
+    expect([watch.awaited, disconnect.mock.calls.length]).toEqual([0, times]);
   });
 });
 

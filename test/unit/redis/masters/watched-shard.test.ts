@@ -132,3 +132,36 @@ test('an instance requires a replica that is down until the keeper has had time 
   await poll(thrice(naming(A, C)), A);
   expect(shard.fresh()?.required).toEqual(new Set([B]));
 });
+
+test('before the first poll, there is no view, and the report is empty', () => {
+  expect(shard.fresh()).toBeNull();
+  expect(shard.report('Sentinels')).toMatchObject({ master: null, voters: { answering: 0, all: 0 }, nodes: [] });
+});
+
+test('a node that all voters name is no master while it says that it is a replica', async () => {
+  const answers = new Map([['s0', naming(A)]]);
+  const { confirmed } = await shard.update({ askedAtMs: 0, answers, roleOf: () => ({ peer: A, role: null }) });
+  expect([confirmed, shard.fresh()]).toEqual([null, null]);
+});
+
+test('while the master is silent, the report keeps it for a second, and knows nothing of its replicas', async () => {
+  await poll(thrice(naming(A)), A, { [B]: 100 });
+  await poll(thrice(naming(A)), null);
+  nowMs += 700;
+  const unknown = { state: 'unknown', lagBytes: null };
+  expect(shard.report('Sentinels')).toMatchObject({ master: A, nodes: [{ state: 'master' }, unknown, unknown] });
+});
+
+test('without polls, every node is required after a second, and the view ends after three', async () => {
+  for (let n = 0; n < 2; n++) await poll(thrice(naming(A, C)), A);
+  const polledAtMs = nowMs;
+  const required = [1_000, 1_001, 3_000, 3_001].map((ageMs) => {
+    nowMs = polledAtMs + ageMs;
+    return shard.fresh()?.required.size;
+  });
+  expect(required).toEqual([1, 2, 2, undefined]);
+});
+
+test('the only shard of a Sentinel set has no label in the metrics', () => {
+  expect(shard.label).toBeUndefined();
+});
