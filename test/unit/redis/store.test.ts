@@ -10,6 +10,7 @@ import { RedisItemFeed } from '../../../src/redis/read/item-feed.ts';
 import { RedisAnswerTally } from '../../../src/redis/save/answer-tally.ts';
 import { ContentExpiry } from '../../../src/redis/save/content-expiry.ts';
 import { RedisItemErasure } from '../../../src/redis/save/item-erasure.ts';
+import { KeyClaims } from '../../../src/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../../src/redis/save/save-store.ts';
 import { openStore, type StoreSettings } from '../../../src/redis/store.ts';
 import * as masters from '../../../src/redis/topology/open-masters.ts';
@@ -24,6 +25,10 @@ beforeEach(() => {
   onTestFinished(() => void vi.restoreAllMocks());
 });
 
+function shardOf(): never {
+  throw new Error('CLUSTERDOWN unknown master');
+}
+
 type Given = Partial<StoreSettings> & { isCluster?: boolean; responding?: boolean[] };
 
 /** `responding` says of each master whether it does. */
@@ -36,7 +41,7 @@ function open({ isCluster = false, responding = [], ...settings }: Given = {}) {
   const check = vi.spyOn(StoredData.prototype, 'check');
   vi.spyOn(masters, 'openMasters').mockImplementation(({ keyspace }) => {
     check.mockImplementation(async () => ((keyspace.layout = LAYOUT), null));
-    return { shards: { keyspace, isCluster, all }, setup, close } as never;
+    return { shards: { keyspace, isCluster, all, shardOf }, setup, close } as never;
   });
   const expire = vi.spyOn(ContentExpiry.prototype, 'expireSome').mockResolvedValue(false);
   const tidy = vi.spyOn(RedisNotes.prototype, 'tidy').mockResolvedValue();
@@ -84,6 +89,13 @@ describe('the data', () => {
     expect([setup.hasLayout.mock.calls, expire.mock.calls]).toEqual([[], []]);
   });
 
+  test('is not touched while Redis is older than the archive', async () => {
+    const { store, check } = open();
+    vi.spyOn(ArchiveWatch.prototype, 'isRedisOlder').mockResolvedValue(true);
+    await expect(store.checkDataVersion()).rejects.toThrow('Redis is older than the archive');
+    expect(check).not.toHaveBeenCalled();
+  });
+
   test('is compared with the archive only at the start, and checked again and again', async () => {
     const { store, check } = open();
     await store.checkDataVersion();
@@ -128,6 +140,36 @@ test('a closed store does nothing more, and gives its connections the time for t
   expect(close.mock.calls).toEqual([[700]]);
 });
 
+test('a store is closed only when its connections are', async () => {
+  const { store, close } = open();
+  close.mockReturnValueOnce(new Promise((resolve) => setTimeout(resolve, 700)));
+  const closed = vi.fn<() => void>();
+  void store.close(700).then(closed);
+  await pass(699);
+  expect(closed).not.toHaveBeenCalled();
+  await pass(1);
+  expect(closed).toHaveBeenCalled();
+});
+
+test('a list of events waits for a master until the deadline', async () => {
+  const { store } = open({ deadlineMs: 5_000 });
+  await store.checkDataVersion();
+  await pass(60_000);
+  const errors: unknown[] = [];
+  for (const read of [store.eventLog.ends(), store.eventLog.expiredUntilMs()])
+    read.catch((error) => errors.push(error));
+  await pass(4_999);
+  expect(errors).toEqual([]);
+  await pass(101);
+  expect(errors).toMatchObject([{ code: 'store-unavailable' }, { code: 'store-unavailable' }]);
+});
+
+test('only in a cluster are idempotency keys claimed before the save', async () => {
+  vi.spyOn(KeyClaims.prototype, 'claim').mockResolvedValue(true);
+  expect(open().store.claimKey).toBeNull();
+  expect(await open({ isCluster: true }).store.claimKey?.({} as never)).toBe(true);
+});
+
 test.each([
   [[false, true], true],
   [[false, false], false],
@@ -156,4 +198,11 @@ test.each([
   vi.spyOn(RedisItemErasure.prototype, 'erase').mockResolvedValue(found);
   const forget = vi.spyOn(RedisDeliveries.prototype, 'forget').mockResolvedValue();
   expect([await open().store.erasure.erase(POSITION), forget.mock.calls]).toEqual([answer, [args]]);
+});
+
+test('an erasure fails if subscriptions cannot forget the item', async () => {
+  const failure = new Error('not confirmed');
+  vi.spyOn(RedisItemErasure.prototype, 'erase').mockResolvedValue('erased');
+  vi.spyOn(RedisDeliveries.prototype, 'forget').mockRejectedValue(failure);
+  await expect(open().store.erasure.erase(POSITION)).rejects.toBe(failure);
 });

@@ -184,6 +184,15 @@ describe('a question to one node', () => {
     expect((await askInfo(ACCESS)) instanceof Error).toBe(fails);
   });
 
+  test('fails with the reason why it has no connection', async () => {
+    const reason = new Error('WRONGPASS invalid username-password pair');
+    vi.spyOn(Redis.prototype, 'connect').mockImplementation(async function (this: Redis) {
+      for (const listener of this.listeners('error')) listener(reason);
+      throw new Error('Connection is closed.');
+    });
+    expect(await askInfo(ACCESS)).toBe(reason);
+  });
+
   test('fails with an error that ioredis ignores, and closes its connection', async () => {
     const disconnect = vi.spyOn(Redis.prototype, 'disconnect');
     const ignored = new Error('ERR DB index is out of range');

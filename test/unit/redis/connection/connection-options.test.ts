@@ -64,6 +64,15 @@ test('a command is sent at once or never, and never twice', () => {
   });
 });
 
+test.each([
+  [0, 100],
+  [1, 250],
+])('after a long outage, clients still reconnect soon, and not all at once: %i gives %i ms', (random, delayMs) => {
+  const { retryStrategy } = clientOf(nodeIn({}, '127.0.0.1:7000')).options;
+  using _ = vi.spyOn(Math, 'random').mockReturnValue(random);
+  expect(retryStrategy?.(1_000)).toBe(delayMs);
+});
+
 test('a client leaves a replica without repeating its command there, and stays after other errors', () => {
   const { reconnectOnError } = clientOf(nodeIn({}, '127.0.0.1:7000')).options;
   const errors = ["READONLY You can't write against a read only replica.", 'OOM command not allowed'];

@@ -85,6 +85,21 @@ test('each purpose has one connection of its own, and all are closed at the end'
   expect(all.difference(new Set(quit.mock.contexts)).size).toBe(0);
 });
 
+test('closing waits for the replies of a silent master until the grace time ends', async () => {
+  const { topology } = open(BY_URL);
+  using _ = vi.spyOn(Redis.prototype, 'quit').mockReturnValue(new Promise(() => {}));
+  const closed = vi.fn<() => void>();
+  void topology.close(700).then(closed);
+  await vi.advanceTimersByTimeAsync(699);
+  expect(closed).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(closed).toHaveBeenCalled();
+});
+
+test('neither a URL nor a Sentinel set counts as a cluster', () => {
+  expect([BY_URL, BY_SENTINELS].map((target) => open(target).topology.shards.isCluster)).toEqual([false, false]);
+});
+
 test('the watch of a URL ends with the rest', async () => {
   const { topology } = open(BY_URL);
   await topology.close(0);

@@ -126,3 +126,14 @@ test('the status page shows the masters and the instances of both sides', async 
   expect(texts).toEqual(['from the set', 'from the cluster', 'left the set', 'left the cluster']);
   expect(topology.setReports()).toEqual([{ name: 'set' }, { name: 'cluster' }]);
 });
+
+test('closing ends only when both sides are closed', async () => {
+  const { topology, cluster } = await migrating(async () => [null, null]);
+  cluster.close.mockReturnValueOnce(new Promise((resolve) => setTimeout(resolve, 700)));
+  const closed = vi.fn<() => void>();
+  void topology.close(700).then(closed);
+  await vi.advanceTimersByTimeAsync(699);
+  expect(closed).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(closed).toHaveBeenCalled();
+});
