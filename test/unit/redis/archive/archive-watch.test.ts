@@ -31,7 +31,13 @@ async function watchOf(partitions: Known[]) {
   };
   const watch = new ArchiveWatch(singleShard({ commands } as unknown as Shard, KEYSPACE), files);
   onTestFinished(() => watch.close());
-  return { files, meta, watch, setup: watch.addedTo({ problems: [], obstacles: [], savesForbiddenBy: null }) };
+  return {
+    files,
+    commands,
+    meta,
+    watch,
+    setup: watch.addedTo({ problems: [], obstacles: [], savesForbiddenBy: null }),
+  };
 }
 
 const inRound = (round: number, archive = 'ours'): Known => [archive, round];
@@ -119,4 +125,22 @@ test('an instance warns if its volume begins to hang', async () => {
   files.read = () => new Promise(() => {});
   await vi.advanceTimersByTimeAsync(40_000);
   expect(setup.problems).toMatchObject([{ text: expect.stringContaining('too slowly') }]);
+});
+
+test('an instance says that it can read from the first round on, and tries again soon if Redis rejects that', async () => {
+  const { commands, meta, watch } = await watchOf([inRound(1)]);
+  vi.spyOn(commands, 'hsetnx').mockRejectedValueOnce(new Error('OOM command not allowed'));
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(isReadByInstances(meta, 'ours')).toBe(true);
+});
+
+test('a closed watch checks nothing more', async () => {
+  const { commands, watch } = await watchOf([inRound(9)]);
+  watch.run();
+  await vi.advanceTimersByTimeAsync(1_000);
+  watch.close();
+  const read = vi.spyOn(commands, 'hmget');
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(read).not.toHaveBeenCalled();
 });

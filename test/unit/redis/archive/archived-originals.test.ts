@@ -6,7 +6,7 @@ import type { ArchivedItems } from '../../../../src/redis/archive/archived-items
 import { ArchivedOriginals } from '../../../../src/redis/archive/archived-originals.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { webhook } from '../../../support/archive.ts';
-import { singleShard } from '../../../support/open-store.ts';
+import { command as post, singleShard } from '../../../support/open-store.ts';
 
 const DUPLICATE = { kind: 'duplicate', item: null, position: { ms: 5, seq: 0, partition: 0 } };
 const WITH_KEY = webhook(1);
@@ -48,6 +48,10 @@ test.each([
 
 test('the archive is not asked about an item that has expired and is not sealed', async () => {
   expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', '4-0'], AWAY)).toEqual(DUPLICATE);
+});
+
+test('a post of an expired content is a duplicate also while the archive is away', async () => {
+  expect(await verdictOf(post('expired'), EXPIRED, AWAY)).toEqual(DUPLICATE);
 });
 
 test.each([

@@ -15,10 +15,10 @@ import { RedisEventLog } from '../../../../src/redis/archive/event-log.ts';
 import { existing, indexEntries } from '../../../../src/redis/archive/index-entries.ts';
 import { ReadThrough } from '../../../../src/redis/archive/read-through.ts';
 import { countsKey, indexKey } from '../../../../src/redis/data/keys.ts';
-import { redisLogReader } from '../../../../src/redis/data/log-reader.ts';
+import { type LogReader, redisLogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { type LogRange, redisLogs } from '../../../../src/redis/read/read-log.ts';
-import { BEGINNING } from '../../../../src/search/event-log.ts';
+import { BEGINNING, type ScanOptions } from '../../../../src/search/event-log.ts';
 import { Query, type TermLists } from '../../../../src/search/query.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
@@ -116,9 +116,14 @@ async function partition() {
     const [first] = await reader.after(redis, [{ partition: 0, id }], 100);
     return [first?.entries.map(([one]) => msOf(one)), first?.isEnd];
   };
-  const scan = async (terms: TermLists = [[]]) => {
+  const slicesOf = (options: Partial<ScanOptions> = {}) => {
     const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
-    const slices = await Array.fromAsync(events.scan(range, { terms, keeps: async () => true, pace: async () => {} }));
+    return Array.fromAsync(
+      events.scan(range, { terms: [[]], keeps: async () => true, pace: async () => {}, ...options }),
+    );
+  };
+  const scan = async (terms: TermLists = [[]]) => {
+    const slices = await slicesOf({ terms });
     return {
       found: numbersIn(slices.flatMap(({ items }) => items)),
       unreadable: slices.flatMap(({ unreadable }) => (unreadable ? [[unreadable.sinceMs, unreadable.untilMs]] : [])),
@@ -126,7 +131,7 @@ async function partition() {
     };
   };
   const stored = { files, segments, marks, erased, redis, beforeLogRead, replaceWhenRead };
-  return { ...stored, observer, archive, through, reader, events, part, page, scan };
+  return { ...stored, observer, archive, through, logs, reader, events, part, page, slicesOf, scan };
 }
 
 describe('a page', () => {
@@ -134,6 +139,7 @@ describe('a page', () => {
     [{ first: '3-0', last: '3-0' }, [3]],
     [{ first: '(3-0', last: '(4-0' }, []],
     [{ first: '(3-0', last: '(5-0' }, [4]],
+    [{ order: 'desc', first: '8-0', last: '-' }, [8]],
     [{ order: 'desc', first: '3-0', last: '3-0' }, [3]],
     [{ order: 'desc', first: '(3-0', last: '2-0' }, [2]],
     [{ order: 'desc', first: '(3-0', last: '(2-0' }, []],
@@ -148,6 +154,14 @@ describe('a page', () => {
     for (const n of [1, 2]) erased.delete(n);
     for (const n of [6, 7]) erased.add(n);
     expect(await part({ order: 'desc', first: '8-0', last: '-' })).toEqual([2]);
+  });
+
+  test('is the last one downwards only when the archive has no more items', async () => {
+    const { redis, logs, erased } = await partition();
+    const range = { partition: 0, order: 'desc', first: '2-0', last: '-', count: 1, maxBytes: 10_000 } as const;
+    expect(await logs.part(redis, range)).toMatchObject({ entries: { length: 1 }, isLast: false });
+    for (const n of [1, 2]) erased.add(n);
+    expect(await logs.part(redis, range)).toEqual({ entries: [], isLast: true });
   });
 
   test('goes on in the file that has replaced its segment', async () => {
@@ -188,6 +202,21 @@ describe('a subscription', () => {
     expect(await page('7-0')).toEqual([from(9, 14), false]);
     for (const n of from(9, 14)) erased.add(n);
     expect(await page('7-0')).toEqual([[], true]);
+  });
+
+  test('waits for new entries only if the archive has none for it', async () => {
+    const { redis, through } = await partition();
+    const after = vi.fn<LogReader['after']>().mockResolvedValue([]);
+    const reader = through.reader({ after } as unknown as LogReader);
+    const [recent, archived] = [
+      { partition: 0, id: '14-0' },
+      { partition: 0, id: '2-0' },
+    ];
+    for (const positions of [[recent], [recent, archived]]) await reader.after(redis, positions, 100, 500);
+    expect(after.mock.calls.map(([, positions, , blockMs]) => [positions, blockMs])).toEqual([
+      [[recent], 500],
+      [[recent], undefined],
+    ]);
   });
 
   test('gets the entries that are trimmed while it reads', async () => {
@@ -301,6 +330,66 @@ describe('a list of events', () => {
     const shards = singleShard({ pages } as unknown as Shard, keyspace);
     const events = new RedisEventLog({ shards, files: null, observer: { archiveFailed() {} }, deadlineMs: 0 });
     expect(await events.expiredUntilMs()).toBe(untilMs);
+  });
+
+  test('reads no file for items that Redis still has, unless it searches for a text', async () => {
+    const { files, marks, scan } = await partition();
+    marks['trimmed'] = NO_ID;
+    const read = vi.spyOn(files, 'read');
+    expect([(await scan()).found, read.mock.calls]).toEqual([from(14, 1), []]);
+  });
+
+  test('says after each slice where the rest begins', async () => {
+    const { marks, slicesOf } = await partition();
+    marks['trimmed'] = '2-0';
+    expect((await slicesOf()).map(({ items, before }) => [numbersIn(items), before])).toEqual([
+      [from(14, 11), { ms: 11, seq: 0 }],
+      [from(10, 3), { ms: 3, seq: 0 }],
+      [[], { ms: 2, seq: 1 }],
+      [[2], { ms: 1, seq: 1 }],
+      [[1], { ms: 0, seq: 1 }],
+    ]);
+  });
+
+  test('asks Redis for more entries each time, up to 16, and for fewer after a reply that was cut', async () => {
+    const { redis, marks, slicesOf } = await partition();
+    marks['trimmed'] = NO_ID;
+    const counts: number[] = [];
+    let ms = 99;
+    redis.callBuffer = async (...args: unknown[]) => {
+      counts.push(Number(args[7]));
+      const [, fields] = entryOf(itemNumber(1));
+      const length = counts.length === 4 ? 3 : Number(args[7]);
+      const entries = Array.from({ length }, () => [Buffer.from(`${--ms}-0`), fields.map((text) => Buffer.from(text))]);
+      return [counts.length === 6 ? 1 : 0, ...entries];
+    };
+    await slicesOf();
+    expect(counts).toEqual([4, 8, 16, 16, 3, 6]);
+  });
+
+  test.each([
+    ['Redis', NO_ID],
+    ['the archive', '12-0'],
+  ])('stops in %s when its pace says so', async (_place, trimmed) => {
+    const { marks, slicesOf } = await partition();
+    Object.assign(marks, { trimmed });
+    const aborted = new Error('the client has left');
+    // The first read is in Redis.
+    const pace = vi.fn<() => Promise<void>>().mockRejectedValue(aborted).mockResolvedValueOnce();
+    await expect(slicesOf({ pace })).rejects.toBe(aborted);
+  });
+
+  test('counts each byte that it reads from the archive once', async () => {
+    const { files, slicesOf } = await partition();
+    const read = vi.spyOn(files, 'read');
+    const counted = (await slicesOf()).reduce((sum, { archiveBytes }) => sum + archiveBytes, 0);
+    expect(counted).toBe(read.mock.calls.reduce((sum, [, , length]) => sum + length, 0));
+  });
+
+  test('says that a file is lost, and not that the archive is away', async () => {
+    const { files, slicesOf } = await partition();
+    files.bytes.clear();
+    expect((await slicesOf()).at(-1)?.unreadable?.detail).toBe('a file of the archive is missing or damaged');
   });
 
   test('counts the items that a filter rules out as searched', async () => {

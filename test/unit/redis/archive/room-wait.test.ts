@@ -1,10 +1,11 @@
 // When a new item waits for the archiver to make room in a full Redis.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { SaveStore } from '../../../../src/items/ports.ts';
 import { openArchive } from '../../../../src/redis/archive/open-archive.ts';
 import { RoomWait } from '../../../../src/redis/archive/room-wait.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { command, singleShard } from '../../../support/open-store.ts';
 
@@ -39,4 +40,18 @@ test.each([
   const [verdict] = await store.commit([command('new')]);
 
   expect(await (verdict as { later?: unknown }).later).toEqual(later);
+});
+
+test('an item pauses for 100 ms before it is sent again, which leaves the CPU to the archiver', async () => {
+  useFakeTime();
+  const commands = { time: async () => [NOW_MS / 1_000, 0], hget: async () => NOW_MS };
+  const saves = { commit: async () => [{ kind: 'full' }] } as unknown as SaveStore;
+  const store = new RoomWait(saves, singleShard({ commands } as unknown as Shard, KEYSPACE));
+  const [verdict] = await store.commit([command('new')]);
+  const decided = vi.fn<() => void>();
+  void (verdict as { later: Promise<unknown> }).later.then(decided);
+  await vi.advanceTimersByTimeAsync(99);
+  expect(decided).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(decided).toHaveBeenCalled();
 });
