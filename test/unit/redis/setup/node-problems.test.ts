@@ -87,7 +87,10 @@ test.each([
   ],
   ['connect ETIMEDOUT', true, 'unreachable', /unset REDIS_TLS_CA/],
   ['self-signed certificate in certificate chain', true, 'unreachable', /does not fit REDIS_TLS_CA/],
-  ['connect ECONNREFUSED 10.0.0.1:6379', false, 'unreachable', /ECONNREFUSED/],
+  ['connect ECONNREFUSED 10.0.0.1:6379', false, 'unreachable', /ECONNREFUSED 10\.0\.0\.1:6379$/],
+  ['connect ECONNREFUSED 10.0.0.1:6379', true, 'unreachable', /ECONNREFUSED 10\.0\.0\.1:6379$/],
+  ['connect ETIMEDOUT', false, 'unreachable', /ETIMEDOUT$/],
+  ['SSL routines::wrong version number', true, 'unreachable', /unset REDIS_TLS_CA/],
 ])('a node that answers %s', (message, hasTls, kind, text) => {
   const problem = queryProblem('the node', new Error(message), 'REDIS_PASSWORD', hasTls);
   expect(problem).toMatchObject({ kind, effect: 'prevents' });

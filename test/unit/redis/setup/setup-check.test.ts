@@ -29,6 +29,8 @@ type Settings = { target?: StoreTarget; isOnDisk?: boolean; acks?: number; tlsCa
 
 async function start(given: Partial<Server> = {}, settings: Settings = {}) {
   useFakeTime();
+  // Times count from their event, not from the start of the process.
+  vi.advanceTimersByTime(600_000);
   const server: Server = { fields: {}, errors: {}, view: VIEW, polls: [], ...given };
   const asked: string[] = [];
   answerForRedis((command) => {
@@ -87,6 +89,14 @@ describe('saves', () => {
     expect([brief(check.obstacles!), check.savesForbiddenBy]).toEqual([['replica prevents'], null]);
   });
 
+  test('go on with a later problem also if the check has passed with a warning, which is no obstacle', async () => {
+    const { server, check } = await start({ fields: { aof_enabled: '0' } });
+    expect([brief(check.problems), check.obstacles]).toEqual([['durability warns'], []]);
+    server.fields = { role: 'slave' };
+    await pass(31_000);
+    expect([brief(check.obstacles!), check.savesForbiddenBy]).toEqual([['replica prevents'], null]);
+  });
+
   test('end when Redis begins to evict items, and do not begin again while it is silent', async () => {
     const { server, check } = await start();
     check.hasLayout(null);
@@ -108,6 +118,30 @@ test('a new master is checked and tried at once, and the same one is tried only 
   expect(brief(check.obstacles!)).toEqual(['refused prevents', 'eviction forbids']);
 });
 
+test.each([
+  ['every 30 s without a problem', {}, 2],
+  ['every second while it has one', EVICTING, 60],
+])('a node is asked %s', async (_name, fields, times) => {
+  const { asked } = await start({ fields });
+  asked.length = 0;
+  await pass(60_000);
+  expect(asked.filter((name) => name === 'INFO')).toHaveLength(times);
+});
+
+test('an obstacle is checked again within 250 ms, because the start waits for it', async () => {
+  const { server, check } = await start({ view: null });
+  server.view = VIEW;
+  await pass(250);
+  expect(check.obstacles).toEqual([]);
+});
+
+test('a node that has never answered is reported with its latest error', async () => {
+  const { server, check } = await start({ errors: { INFO: AWAY } });
+  server.errors = { INFO: replyError('WRONGPASS invalid username-password pair') };
+  await pass(1_500);
+  expect(brief(check.obstacles!)).toEqual(['login prevents']);
+});
+
 test('the check does not pass before the replicas behind REDIS_URL are known', async () => {
   const { server, check } = await start({ view: null });
   expect(check.obstacles).toBeNull();
@@ -122,6 +156,7 @@ test.each([
   ['EVAL', replyError('NOAUTH Authentication required.'), false, []],
   ['EVAL', replyError('WRONGPASS invalid username-password pair'), false, []],
   ['EVAL', replyError('ERR DB index is out of range'), false, []],
+  ['EVALSHA', replyError('NOPERM No permissions to access a key'), false, ['refused prevents']],
   ['SCRIPT', replyError('ERR unknown command'), false, ['refused prevents']],
   ['EVAL', AWAY, false, []],
 ])('a trial whose %s fails with %s, on disk %s, finds %j', async (command, error, isOnDisk, expected) => {
@@ -183,10 +218,27 @@ describe('a Sentinel set', () => {
     expect(check.savesForbiddenBy?.kind).toBe(kind);
   });
 
+  test('does not pass before its first poll', async () => {
+    expect((await start({}, { target })).check.obstacles).toBeNull();
+  });
+
+  test('is reported if no Sentinel knows any of its nodes', async () => {
+    const asked = [{ address: C, isListed: true, reply: replyError('ERR No such master with that name') }];
+    const { check } = await start({ polls: [{ ...pollOf(A), confirmed: null, known: new Set(), asked }] }, { target });
+    expect(brief(check.obstacles!)).toEqual(['master_name prevents']);
+  });
+
   test('needs as many replicas as ACKS names', async () => {
     const { check } = await start({ polls: [pollOf(A, B)] }, { target, acks: 2 });
     expect(brief(check.obstacles!)).toEqual(['acks prevents']);
   });
+});
+
+test('in a cluster, each node that the masters know is checked, whichever are in REDIS_CLUSTER', async () => {
+  const target = { kind: 'cluster', nodes: [{ host: 'redis.invalid', port: 1 }] } as const;
+  const fields = { redis_mode: 'cluster', ...EVICTING };
+  const { check } = await start({ fields, polls: [pollOf('192.0.2.1:1')] }, { target });
+  expect(check.savesForbiddenBy?.text).toContain('192.0.2.1:1');
 });
 
 describe('a problem', () => {

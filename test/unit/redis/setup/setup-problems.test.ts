@@ -95,13 +95,24 @@ describe('a set', () => {
       /redis-2:6379, and the Sentinels know it as 10\.0\.0\.2:6379.*announce-hostnames yes/,
     ],
     [
+      'whose replicas with other names differ in their ports',
+      { known: [A, B, '10.0.0.3:6380'], replicas: ['redis-3:6380', 'redis-2:6379'] },
+      'names prevents',
+      /redis-3:6380, and the Sentinels know it as 10\.0\.0\.3:6380/,
+    ],
+    [
       'whose replicas the Sentinels cannot resolve',
       { known: [A], replicas: ['redis-2:6379'] },
       'replicas prevents',
       /resolve-hostnames yes/,
     ],
     ['without replicas', { known: [A], replicas: [] }, 'replicas prevents', /start a replica, or use REDIS_URL/],
-    ['without a promotable replica', { seen: { priority: 0 } }, 'promotion warns', /replica-priority 0.*keeper/],
+    [
+      'without a promotable replica',
+      { seen: { priority: 0 } },
+      'promotion warns',
+      /master 10\.0\.0\.1:6379.*replica-priority 0.*keeper/,
+    ],
     ['without a keeper', { seen: { infoAgeMs: 8_000 } }, 'keeper warns', /no keeper is running/],
   ])('%s', (_name, given, expected, text) => {
     const problems = find(given);
@@ -125,6 +136,18 @@ describe('a set', () => {
     [3, ['acks prevents']],
   ])('with two replicas and ACKS=%i has the problems %j', (acks, expected) => {
     expect(brief(setProblems(pollOf(), new Map(), { ...options, acks }))).toEqual(expected);
+  });
+
+  test('whose first replica is not discovered yet is not asked to lower ACKS', () => {
+    expect(setProblems(pollOf({ known: [A], replicas: [B] }), new Map(), { ...options, acks: 1 })).toEqual([]);
+  });
+
+  test('whose Sentinels are all gone is not said to be paused', () => {
+    expect(brief(find({ asked: { s1: gone, s2: gone, s3: gone } }))).toEqual(Array(3).fill('unreachable prevents'));
+  });
+
+  test('whose node rejects the password is not told to change its address', () => {
+    expect(find({}, { [B]: new Error('WRONGPASS') })[0]!.text).toMatch(/REDIS_PASSWORD \(WRONGPASS\)$/);
   });
 
   test.each<[string, Given]>([
@@ -172,7 +195,9 @@ describe('a set', () => {
 
   test('without a confirmed master prevents the start', () => {
     const poll = { ...pollOf(), confirmed: null };
-    expect(brief(setProblems(poll, new Map(), options))).toEqual(['sentinels prevents']);
+    const problems = setProblems(poll, new Map(), options);
+    expect(brief(problems)).toEqual(['sentinels prevents']);
+    expect(problems[0]!.text).toMatch(/^no majority of the Sentinels names a master/);
   });
 
   test('with a running node that cannot be reached under its name; a node that is down is no setup problem', () => {
@@ -279,6 +304,11 @@ describe('a Redis Cluster', () => {
     expect(brief(find({}, { polls: withoutMaster(polls) }))).toEqual(Array(3).fill('replicas prevents'));
   });
 
+  test('can start if the only shard with a master has a warning', () => {
+    const polls = [pollOf({ seen: { priority: 0 } }), ...withoutMaster([pollOf()])];
+    expect(brief(find({}, { polls }))).toEqual(['promotion warns', 'replicas warns']);
+  });
+
   test('without a majority of the masters prevents the start', () => {
     const problems = find({ asked: { s2: gone, s3: gone } });
     expect(brief(problems)).toEqual(['cluster prevents']);
@@ -286,7 +316,7 @@ describe('a Redis Cluster', () => {
   });
 
   test.each<[string, NodeInfo | Error, string[], RegExp]>([
-    ['that cannot be reached', gone, ['unreachable prevents'], /node a:1 of REDIS_CLUSTER cannot be reached/],
+    ['that cannot be reached', gone, ['unreachable prevents'], /a:1 of REDIS_CLUSTER cannot be reached: connect \w+$/],
     ['with another password', new Error('WRONGPASS'), ['login prevents'], /correct REDIS_USERNAME and REDIS_PASSWORD/],
     ['without slots', info({ redis_mode: 'cluster' }), ['cluster prevents'], /join-cluster\.sh/],
     [

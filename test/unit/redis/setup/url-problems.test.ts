@@ -30,6 +30,7 @@ test.each<[Partial<UrlView>, 'all' | number, string, RegExp]>([
   [{ confirming: 0 }, 0, 'durability warns', /failover can lose/],
   [{ ...NONE, waitRefusal: 'ERR unknown command' }, 0, 'durability warns', /ACKS is 0/],
   [{ listed: 0 }, 1, 'acks warns', /has 2 replicas/],
+  [{ confirming: 0 }, 1, 'acks warns', /has 2 replicas/],
   [{}, 3, 'acks prevents', /lower ACKS or add replicas/],
 ])('%j with ACKS=%s', (view, acks, expected, text) => {
   const problems = problemsOf(view, acks);
