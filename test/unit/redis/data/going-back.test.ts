@@ -41,3 +41,13 @@ test('data of the first release cannot return to it from a Redis Cluster', async
   expect(await obstaclesFor('0.1.0', dataWith({}))).toEqual([]);
   expect(await obstaclesFor('0.1.0', dataWith({ isCluster: true }))).toEqual([expect.stringContaining('or moved')]);
 });
+
+test.each([
+  ['0.1.0', []],
+  ['0.2.0', [expect.stringContaining('Write PARTITIONS=2 and INDEX_BUCKETS=8')]],
+])(
+  'settings with another layout are an obstacle only if the release would not notice: %s',
+  async (version, reasons) => {
+    expect(await findObstacles(dataWith({}), { version, layout: { partitions: 4, buckets: 8 } })).toEqual(reasons);
+  },
+);

@@ -40,3 +40,11 @@ test('a master is asked once for all partitions, but at once again after a failu
   for (const partition of [0, 1]) expect(await budget.roomIn(partition)).toMatchObject({ mayWrite: true });
   expect(info).toHaveBeenCalledTimes(2);
 });
+
+test('a master is asked again after two seconds, so that notes stop when it fills up', async () => {
+  const { info, budget } = budgetOf('used_memory:1\r\nmaxmemory:100\r\n');
+  const mayWriteAfter = async (ms: number) => (vi.advanceTimersByTime(ms), (await budget.roomIn(0)).mayWrite);
+  await mayWriteAfter(60_000);
+  info.mockResolvedValue('used_memory:85\r\nmaxmemory:100\r\n');
+  expect([await mayWriteAfter(2_000), await mayWriteAfter(1)]).toEqual([true, false]);
+});

@@ -30,7 +30,9 @@ function evidenceAt(usedPercent = 1) {
     const place = args.findIndex((arg) => arg.startsWith('{"kind"'));
     return script({ ...(JSON.parse(args[place]!) as Call), rest: args.slice(place + 1) });
   };
-  const shard = { commands: { evalsha, info: async () => `used_memory:${usedPercent}\r\nmaxmemory:100\r\n` } };
+  const shard = {
+    commands: { evalsha, eval: evalsha, info: async () => `used_memory:${usedPercent}\r\nmaxmemory:100\r\n` },
+  };
   const keyspace = { prefix: '', partitions: 2, buckets: 8 };
   const shards = { keyspace, shardOf: () => shard, partitionsOf: () => [0, 1] } as unknown as Shards;
   const evidence = openEvidence(shards, { find: async () => ({}) as Item });
@@ -74,6 +76,16 @@ test('counts that cannot be written are dropped', async () => {
   await expect(evidence.addTallies(TALLIES)).resolves.toBeUndefined();
 });
 
+test.each([
+  ['Command timed out', 1],
+  ['NOSCRIPT No matching script.', 2],
+])('counts are sent again only if they cannot have been added: %s', async (message, times) => {
+  const { evidence, script } = evidenceAt();
+  script.mockRejectedValueOnce(new Error(message));
+  await evidence.addTallies(TALLIES);
+  expect(script).toHaveBeenCalledTimes(times);
+});
+
 test('each note of a large batch is written once', async () => {
   const { evidence, script } = evidenceAt();
   const notes = Array.from({ length: 1_001 }, (_, n) => noteAt(n));
@@ -95,6 +107,13 @@ test('an archived item may lack notes if another one was erased while it was loo
   script.mockReturnValueOnce(['3', ['2-0']]).mockReturnValueOnce(['4', ['2-0']]);
   await evidence.addNotes([noteAt(2)]);
   expect(await mayLackSome(2)).toEqual([true]);
+});
+
+test('an archived item that has got its notes lacks none', async () => {
+  const { evidence, script, mayLackSome } = evidenceAt();
+  script.mockReturnValueOnce(['3', ['2-0']]);
+  await evidence.addNotes([noteAt(2)]);
+  expect(await mayLackSome(2)).toEqual([false]);
 });
 
 test('kinds and members that a later version adds are left out', async () => {

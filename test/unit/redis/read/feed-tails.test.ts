@@ -240,3 +240,45 @@ test('a reader that closes during a read gets no items', async () => {
   reader.close();
   expect(await reading).toBeNull();
 });
+
+test('a poll does not count if an empty partition has moved', async () => {
+  useFakeTime();
+  redis.saved = '0';
+  await poll();
+  vi.advanceTimersByTime(10);
+  const moved = new Error('MOVED 1 other:6379');
+  Object.assign(redis, { pipeline: () => ({ hget() {}, exec: async () => [[moved]] }), evalsha: async () => [[]] });
+  await poll();
+  expect(tails.areCheckedSince(5)).toBe(false);
+});
+
+test('a reader that is woken leaves no timer behind', async () => {
+  useFakeTime();
+  const waiting = tails.change(600_000);
+  tails.wake();
+  await waiting;
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('a closed feed polls no more, although its readers are open', async () => {
+  useFakeTime();
+  const feed = new RedisItemFeed(tails, 0);
+  await feed.open('beginning');
+  await vi.advanceTimersByTimeAsync(1);
+  feed.close();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('a reader without new items waits for as long as it was asked to', async () => {
+  useFakeTime();
+  vi.advanceTimersByTime(60_000);
+  const feed = new RedisItemFeed(tails, 0);
+  atEnd(() => feed.close());
+  const reader = await feed.open({ order: 'asc', positions: [TAIL] });
+  const results: unknown[] = [];
+  void reader.next(1_000).then((events) => results.push(events));
+  await vi.advanceTimersByTimeAsync(999);
+  expect(results).toEqual([]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(results).toEqual([[]]);
+});
