@@ -1,11 +1,12 @@
 // What a page of events is made of.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Item, itemAt, type ItemPosition, parseItemId } from '../../../src/items/item.ts';
 import type { ItemStore } from '../../../src/items/ports.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';
 import type { VisibleSubscriptions } from '../../../src/search/event-states.ts';
 import { Query } from '../../../src/search/query.ts';
+import { termOfOrigin } from '../../../src/search/terms.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
 
 const NEVER = { emptyMs: Infinity, startedMs: Infinity };
@@ -41,6 +42,52 @@ test.each([
   const items = ['shop', 'acme/shop', 'acme/chat', 'other/shop'].map((source, n) => itemOf(n + 1, 'order', source));
   for (const search of [{}, { query: new Query('order', 'whole') }])
     expect((await pageOf(items, { filter, ...search })).events.map(({ dedupKey }) => dedupKey)).toEqual(keys);
+});
+
+const both = (ms: number, seq: number) => [0, 1].map(() => ({ ms, seq }));
+
+test.each<[string, object, Partial<PageRequest>, string[]]>([
+  ['since has its own millisecond', { sinceMs: 4 }, {}, ['6-0-0', '4-2-0', '4-1-0', '4-0-0']],
+  ['until does not', { untilMs: 4 }, {}, ['3-7-0']],
+  ['from has its own position', {}, { from: both(4, 1) }, ['6-0-0', '4-2-0', '4-1-0']],
+  ['the later of since and from counts', { sinceMs: 5 }, { from: both(4, 1) }, ['6-0-0']],
+  ['the earlier of until and before counts', { untilMs: 7 }, { before: both(4, 1) }, ['4-0-0', '3-7-0']],
+])('in the range of a page, %s', async (_name, times, request, ids) => {
+  const items = ['3-7-0', '4-0-0', '4-1-0', '4-2-0', '6-0-0'].map((id) => ({ ...itemOf(0), id }));
+  const { events } = await pageOf(items, { filter: { space: '', ...times }, ...request });
+  expect(events.map(({ id }) => id)).toEqual(ids);
+});
+
+test('the last page has no rest, and names nothing as unreadable', async () => {
+  expect(await pageOf([itemOf(1), itemOf(2)], {})).toMatchObject({ covered: 2, rest: null, unreadable: [] });
+});
+
+test('the time of a page counts from its own start', async () => {
+  const now = performance.now.bind(performance);
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 2e9);
+  const { events } = await pageOf([1, 3, 5].map((ms) => itemOf(ms)), {}, { emptyMs: 1e9, startedMs: 1e9 });
+  expect(events).toHaveLength(3);
+});
+
+const ORDER_NUMBER = new Query('4711', 'whole');
+
+test.each([
+  [{ space: '' }, []],
+  [{ space: 'acme' }, [termOfOrigin('space', 'acme')]],
+  [{ space: 'acme', source: 'acme/shop' }, [termOfOrigin('source', 'acme/shop')]],
+])('the archive can skip what lacks the text, or the origin in %j', async (filter, ofOrigin) => {
+  const scan = vi.fn<EventLog['scan']>(logOf([]).scan);
+  await new EventFinder({ ...logOf([]), scan }, NO_STORE).page({ ...LIST, filter, query: ORDER_NUMBER });
+  expect(scan.mock.lastCall?.[1].terms).toEqual([[expect.any(Number), ...ofOrigin]]);
+});
+
+test.each([
+  [1_000, 'paid'],
+  [1_001, null],
+])('an event with %i members has the type %s, because looking through more would delay saves', async (count, type) => {
+  const others = Array.from({ length: count - 1 }, (_, n) => [`n${n}`, n]);
+  const text = JSON.stringify({ type: 'paid', ...Object.fromEntries(others) });
+  expect((await pageOf([itemOf(1, text)], {})).events).toMatchObject([{ type }]);
 });
 
 test('a page that has something to show ends sooner than an empty one, which reads on', async () => {
@@ -96,6 +143,22 @@ test('an event is in a state if it is in any subscription, or in the one that is
   expect([await countIn(), await countIn('erp'), await countIn('crm')]).toEqual([1, 1, 0]);
 });
 
+test.each([
+  ['wanted', undefined, ['key-4', 'key-3', 'key-1']],
+  ['done', 'done', ['key-1']],
+  ['filtered', 'filtered', ['key-2']],
+  ['unread', 'unread', ['key-4']],
+] as const)('the events of a subscription that are %s are listed', async (_name, state, keys) => {
+  const stateOf = ({ id }: Item) => ({
+    subscription: 'billing',
+    ...({ '1-0-1': { state: 'finished', outcome: 'done' }, '3-0-1': { state: 'leased' } }[id] ?? { state: 'unread' }),
+  });
+  const visible = subscriptionsWith({ billing: '' }, { statesOf: async (_: unknown, some: Item[]) => some.map((item) => [stateOf(item)]) });
+  const items = ['code', 'shop', 'code', 'code'].map((source, n) => itemOf(n + 1, 'order', source));
+  const { events } = await pageOf(items, { visible, filter: { space: '', subscription: 'billing', state } });
+  expect(events.map(({ dedupKey }) => dedupKey)).toEqual(keys);
+});
+
 test('without subscriptions, no event is in a state', async () => {
   expect((await pageOf([itemOf(1)], { filter: { space: '', state: 'done' } })).events).toEqual([]);
 });
@@ -116,4 +179,13 @@ test('the parked events of several subscriptions are merged, without erased and 
   const visible = subscriptionsWith({ crm: 'parked', erp: 'parked' }, { newestIn });
   const { events } = await finder.page({ ...LIST, visible, filter: { space: '', state: 'parked' } });
   expect(events.map(({ id }) => id)).toEqual(items.slice(0, -2).map(({ id }) => id));
+});
+
+test('failing events are found without reading the others', async () => {
+  const newestIn = async (_name: string, state: string, partition: number) =>
+    state === 'failing' && partition === 0 ? [{ position: { ms: 6, seq: 0, partition } }] : [];
+  const finder = new EventFinder(logOf([]), { find } as unknown as ItemStore, { times: NEVER });
+  const visible = subscriptionsWith({ crm: 'waiting' }, { newestIn });
+  const { events } = await finder.page({ ...LIST, visible, filter: { space: '', state: 'failing' } });
+  expect(events).toMatchObject([{ id: '6-0-0' }]);
 });

@@ -1,11 +1,13 @@
 // Searches leave the instance to saves: they rest, end in time, and only a few run at once.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NO_DETAILS } from '../../../src/items/content.ts';
 import { itemAt } from '../../../src/items/item.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';
 import { createPace } from '../../../src/search/pace.ts';
 import { Query } from '../../../src/search/query.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { memoryEventLog } from '../../support/memory-event-log.ts';
 
 const END = { ms: 10 ** 12, seq: 0 };
 const SEARCH: PageRequest = {
@@ -46,6 +48,39 @@ test('a rest goes on while saves are on their way, but not for ever', async () =
   await createPace(() => ++asked < 5)();
   expect(asked).toBe(5);
   await createPace(() => true)();
+});
+
+test('work goes on for 2 ms, and rests after each such slice', async () => {
+  useFakeTime();
+  const pace = createPace(() => false);
+  const rests = [];
+  for (const workMs of [0, 1, 1, 1, 1]) {
+    vi.advanceTimersByTime(workMs);
+    const paced = pace();
+    rests.push(vi.getTimerCount());
+    await vi.runAllTimersAsync();
+    await paced;
+  }
+  expect(rests).toEqual([1, 0, 1, 0, 1]);
+});
+
+const ITEM = itemAt({ ms: 1, seq: 0, partition: 0 }, { content: { kind: 'string', text: 'a' }, details: {} }, 'shop');
+
+test.each<[string, (finder: EventFinder) => Promise<unknown>]>([
+  ['passing over the items of others', (finder) => finder.page({ ...SEARCH, filter: { space: 'acme' } })],
+  ['making rows', (finder) => finder.summariesOf([ITEM], null)],
+])('%s gives way to saves, too', async (_name, work) => {
+  const isSaving = vi.fn<() => boolean>(() => false);
+  await work(new EventFinder(memoryEventLog(1, async () => [ITEM]), { find: async () => null }, { isSaving }));
+  expect(isSaving).toHaveBeenCalled();
+});
+
+test('a search can rest before each member of pasted JSON', async () => {
+  let rests = 0;
+  const text = '{"a":1,"b":2,"c":3}';
+  const rest = () => new Promise<void>((resolve) => setImmediate(() => (rests++, resolve())));
+  await new Query(text, 'whole').findIn({ content: { kind: 'json', text }, details: {} }, rest);
+  expect(rests).toBe(3);
 });
 
 test('a page without results ends when its time is up, and has got further', async () => {

@@ -56,6 +56,7 @@ describe('what a support desk types', () => {
     [String.raw`{"a":"\u00fc","b":10.50,"c":10.0}`, '{"b":10.5,"a":"ü","c":10}'],
     ['<a>\r\n  <b>1</b>\r\n</a>', '<a><b>1</b></a>'],
     ['"<b>" isn\'t', '<a>&quot;&lt;b&gt;&quot; isn&apos;t</a>'],
+    ['total:', 'total : 5'],
     ['order 4711', String.raw`{"note":"order\t4711"}`],
     ['jo@example.com', 'payload=%7B%22url%22%3A%22%3Fto%3Djo%5Cu002540example.com%22%7D'],
     ['[{"b":2,"a":1}]', '{"a":1,"b":2}'],
@@ -86,6 +87,7 @@ describe('what a support desk types', () => {
     ['{"order":4711,"paid":true}', '{"order":4711,"paid":false}'],
     ['a-b', 'a - b'],
     ['a b', '{"sum":"a+b"}'],
+    ['{"a":1,"b":2', '{"b":2,"a":1}'],
     ['[1,2]', '[2,1]'],
     ['["a",4711]', '["a",14711]'],
     ['{"total":100}', '{"total":1}'],
@@ -116,6 +118,20 @@ describe('what a support desk types', () => {
 
   test('pasted JSON is not searched again anywhere, because its members are always whole', () => {
     expect(new Query('{"order":4711}', 'whole').match).toBe('anywhere');
+  });
+
+  test('a word is not searched again anywhere, because it is found inside others at once', async () => {
+    expect(new Query('miller', 'whole').match).toBe('anywhere');
+    expect(await find('miller', '{"name":"Windmillers"}')).not.toBeNull();
+  });
+
+  test('a code inside a text leaves the ends of the text open', async () => {
+    expect(await find('der k7q2xz pai', 'order K7Q2XZ paid')).not.toBeNull();
+  });
+
+  test('escapes are undone three times, and no more', async () => {
+    expect(await find('a@b', 'a%252540b')).not.toBeNull();
+    expect(await find('a@b', 'a%25252540b')).toBeNull();
   });
 
   test('the headers of an item without an original request are searched too', async () => {

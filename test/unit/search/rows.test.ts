@@ -29,6 +29,7 @@ test.each([
   ['delivered', 'MessageSid=SM1&MessageStatus=delivered', {}],
   ['stock.low', '{"event":"stock.low","type":"warehouse"}', { 'x-event-id': 'e1' }],
   [null, '{"type":7,"event":"<b>hello</b>"}', {}],
+  ['a'.repeat(100), `{"type":"${'a'.repeat(100)}"}`, {}],
   [null, 'only words', {}],
   ['Issue.create', '{"action":"create"}', { 'linear-event': 'Issue' }],
   ['repo:push', '{"action":"sync"}', { 'x-event-key': 'repo:push' }],
@@ -79,8 +80,18 @@ test.each([
   ['{"title":"","subject":"Hi","a":1,"b":2,"c":3}', 'subject: Hi · a: 1 · b: 2'],
   [`{"text":"${'😀'.repeat(100)}","n":1}`, `text: ${'😀'.repeat(29)}\uFFFD… · n: 1`],
   ['two\n  lines', 'two lines'],
+  ['{"a":{"b":{"c":{"fourth":4,"d":{"fifth":5}}}}}', 'fourth: 4'],
+  ['x'.repeat(160), 'x'.repeat(160)],
   ['[1,2]', '[1,2]'],
   ['x '.repeat(500), `${'x '.repeat(79)}x…`],
 ])('the preview of %s', (text, preview) => {
   expect(rowOf(text).preview).toBe(preview);
+});
+
+test.each([
+  [131_072, 'total: 5 · a: 1'],
+  [131_073, 'a: 1'],
+])('with a part of %i bytes, the preview is "%s", because reading larger ones would delay saves', (bytes, preview) => {
+  const part = `${'{"total":5'.padEnd(bytes - 1)}}`;
+  expect(rowOf(`{"a":1,"order":${part}}`).preview).toBe(preview);
 });

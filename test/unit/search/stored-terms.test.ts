@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { FilterWriter } from '../../../src/archive/search-filter.ts';
-import { TERMS_VERSION } from '../../../src/search/terms.ts';
+import { findTerms, TERMS_VERSION } from '../../../src/search/terms.ts';
 
 test('the same items give the same filter', () => {
   const writer = new FilterWriter();
@@ -14,4 +14,19 @@ test('the same items give the same filter', () => {
   writer.add({ ...key, source: 'form', kind: 'string', content: 'a=ab12cd+1234', details: null, original });
   writer.closeBlock();
   expect([TERMS_VERSION, hash('sha256', writer.finish()).slice(0, 16)]).toEqual([1, 'c222b4033c996afa']);
+});
+
+test.each([
+  ['123 000123 ab1cd abcdefghijk', []],
+  ['1234 0001234', ['number 1234', 'number 0001234']],
+  ['so4711x', ['number 4711']],
+  ['ab1cde a12b34 abcdefghij1', ['code ab1cde', 'code a12b34', 'code abcdefghij1']],
+  ['abcdefghijkl', ['piece abcdefghijkl']],
+  ['abcdefghijk1', ['piece abcdefghijk1']],
+  ['123456789012', ['number 123456789012']],
+  ['ü1234ü', ['number 1234']],
+])('the terms of "%s" are %j', (text, expected) => {
+  const found: string[] = [];
+  findTerms(text, (_term, kind, start, end) => found.push(`${kind} ${text.slice(start, end)}`));
+  expect(found).toEqual(expected);
 });

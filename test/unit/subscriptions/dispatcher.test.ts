@@ -91,6 +91,8 @@ async function afterSilence() {
 
 test('a pull parks an item whose workers never respond, with the attempts that were made, and takes the next', async () => {
   useFakeTime();
+  // The instance has run for long.
+  vi.advanceTimersByTime(3_600_000);
   const { deliveries, take } = await afterSilence();
   const waiting = take(600_000);
   const parked = async () => (await deliveries.parked('shop', null, 9)).items;
@@ -98,6 +100,19 @@ test('a pull parks an item whose workers never respond, with the attempts that w
   const item = deliveries.save('next');
   expect(await waiting).toMatchObject([{ item }]);
   expect(await parked()).toMatchObject([{ attempts: 2, reason: 'no response from a worker in 2 attempts' }]);
+});
+
+test('a pull that parks such an item hands out the others that it has taken', async () => {
+  const deliveries = new MemoryDeliveries();
+  const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 0 });
+  const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":1}}}').get('shop')!;
+  const take = () => dispatcher.take(consumer, { max: 2, leaseMs: 1_000, waitMs: 0 });
+  deliveries.save('silent');
+  await take();
+  deliveries.nowMs += 2_000;
+  const item = deliveries.save('next');
+  expect(await take()).toMatchObject([{ item }]);
+  expect(await deliveries.state('shop')).toMatchObject({ parked: 1, leased: 1 });
 });
 
 test('a pull does not fail because such an item cannot be parked', async () => {

@@ -72,6 +72,8 @@ test.each<[object, boolean]>([
   [{ '/total': { gte: 12.51 } }, false],
   [{ '/total': { lte: 12.49 } }, false],
   [{ '/lines/1/n': { gt: 7 } }, false],
+  [{ '/lines/1/n': { gt: 6.5, lt: '7.5' } }, true],
+  [{ '/type/name': 'invoice.paid' }, false],
   [{ '/lines/1/n': { gte: 7, lte: 7 } }, true],
   [{ '/type': ['x', { prefix: 'invoice.' }] }, true],
   [{ '/type': { prefix: 'invoice.', not: 'invoice.paid' } }, false],
@@ -151,6 +153,12 @@ describe('an order key', () => {
     expect(keyOf('[17,18]')).toBe(keyOf('17'));
   });
 
+  test('of release 0.3.0 is missing for a header, and for what is neither a text nor a number', () => {
+    const item = json('{}', { details: { headers: { 'x-order': '17' } } });
+    expect(formerOrderKeyOf('header:x-order', item)).toBe('');
+    expect(['true', '{}', '[17]'].map((id) => keyOf(id, formerOrderKeyOf))).toEqual(['', '', '']);
+  });
+
   // The results of string.format('%.17g', …) in the Lua of Redis.
   test.each([
     ['17', '17'],
@@ -201,6 +209,7 @@ describe('a warning', () => {
   test.each<[object, string]>([
     [{ where: { '/content/type': 'a' } }, 'none of the newest 2 items has a value there'],
     [{ where: { 'header:x-topic': 'a' } }, 'none of the newest 2'],
+    [{ where: { '/kind': { prefix: 'a' } } }, 'none of the newest 2'],
     [{ where: { '/buyer': 'a' } }, 'have an object there'],
     [{ orderKey: '/order' }, 'orderKey "/order": none of the newest 2 items has a value there. Items without a key'],
     [{ orderKey: '/buyer' }, 'have an object there'],
@@ -208,6 +217,35 @@ describe('a warning', () => {
   ])('is given for %j once there are items', (entry, expected) => {
     expect(warnings(entry)).toEqual([]);
     expect(warnings(entry, ORDER, ORDER)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  test('is about the items of its own sources', () => {
+    const entry = { sources: ['shop', 'shops'], where: { '/a': 1 } };
+    expect(warnings(entry, json('{}'), json('{"a":1}', { source: 'chat' }))).toEqual([
+      'sources: there is no webhook source or API client named "shops"',
+      'where "/a": the newest item has no value there',
+    ]);
+  });
+
+  test('is not given for a header as the order key, nor for the largest exact number', () => {
+    const item = json('{"id":9007199254740991}', { details: { headers: { 'x-order': '17' } } });
+    expect(warnings({ orderKey: 'header:x-order', where: { '/id': 9_007_199_254_740_991 } }, item)).toEqual([]);
+  });
+
+  test.each([
+    ['few items', 1_000, null],
+    ['many items', 30_000, { ms: 1, seq: 0, partition: 0 }],
+  ])('costs one read of a space with %s in %i ms, for all its subscriptions', async (_name, keptMs, next) => {
+    useFakeTime();
+    const list = vi.fn<ItemStore['list']>().mockResolvedValue({ items: [ORDER], next });
+    const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
+    const reads = [];
+    for (const ms of [0, keptMs - 1, 1]) {
+      vi.advanceTimersByTime(ms);
+      await Promise.all(['/type', '/id'].map((orderKey) => all.of(subscriptionWith({ orderKey }))));
+      reads.push(list.mock.calls.length);
+    }
+    expect(reads).toEqual([1, 1, 2]);
   });
 
   test('is about the newest items of its own space', async () => {
@@ -273,6 +311,16 @@ describe('a finished item', () => {
 
   test('is not sent again to another space', () => {
     expect(refusalToResend(paid, json('{"type":"paid"}', { source: 'acme/shop' }), 'done')).toBe('not-found');
+  });
+
+  test('of a space is sent again only there', () => {
+    const ofSpace = subscriptionWith({ space: 'acme' });
+    const refusals = ['acme/shop', 'shop'].map((source) => refusalToResend(ofSpace, json('{}', { source }), 'done'));
+    expect(refusals).toEqual([null, 'not-found']);
+  });
+
+  test('has no known outcome after it was erased', () => {
+    expect(outcomeUnder(filterText(paid), null)).toBeNull();
   });
 
   test('is not sent again without its content', () => {

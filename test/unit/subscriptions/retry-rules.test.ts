@@ -1,6 +1,6 @@
 // The pauses between the attempts of an item, and when it gets no more.
 import { expect, test } from 'vitest';
-import { isHopeless, pauseAfter } from '../../../src/subscriptions/retry-rules.ts';
+import { isHopeless, isLastAttempt, pauseAfter } from '../../../src/subscriptions/retry-rules.ts';
 
 test('the last pause of the list holds for all further attempts', () => {
   const rules = { retryAfterMs: [10_000, 60_000], parkAfter: { attempts: 100 } };
@@ -22,3 +22,18 @@ test('a pause is up to a tenth longer, so that items that failed together do not
   const rules = { retryAfterMs: [10_001], parkAfter: { attempts: 100 } };
   expect([0, 0.5, 1].map((random) => pauseAfter(rules, 1, random))).toEqual([10_001, 10_501, 11_001]);
 });
+
+test('a failure parks an item from the moment at which its time is over', () => {
+  const rules = { retryAfterMs: [10_000], parkAfter: { ms: 60_000 } };
+  const attempt = { attemptNumber: 2, failingSinceMs: 1_000 };
+  expect([60_999, 61_000].map((nowMs) => isLastAttempt(rules, attempt, nowMs))).toEqual([false, true]);
+});
+
+test.each([[{ attempts: 3 }], [{ ms: 20_000 }]])(
+  'with pauses of ten seconds and the limit %j, an item whose workers crash gets three attempts',
+  (parkAfter) => {
+    const isGivenUpBefore = (attemptNumber: number) =>
+      isHopeless({ retryAfterMs: [10_000], parkAfter }, { attemptNumber, failingSinceMs: 0, mayBeParked: true }, 90_000);
+    expect([3, 4].map(isGivenUpBefore)).toEqual([false, true]);
+  },
+);

@@ -29,6 +29,10 @@ test('times have a unit, and the first item can be chosen by its time', () => {
   });
 });
 
+test.each(['wait', 'continue'])('with an order key, whenParked can be %s', (whenParked) => {
+  expect(subscriptionWith({ orderKey: '/order', whenParked })).toMatchObject({ orderKey: '/order', whenParked });
+});
+
 test('the examples of the documentation are right', () => {
   const page = readFileSync(new URL('../../../docs/subscriptions.md', import.meta.url), 'utf8');
   const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, text = '']) => [
@@ -104,6 +108,38 @@ test('a file has at most 100 subscriptions', () => {
 
 const pushWith = (more: object) =>
   subscriptionWith({ push: { url: 'https://a.example', secretFile: 'a.secret', ...more } }).push;
+
+test('a receiver gets items as JSON, ten at a time, and has 15 seconds for each', () => {
+  expect(pushWith({})).toMatchObject({ as: 'item', concurrency: 10, timeoutSeconds: 15, accept: [], allow: [] });
+});
+
+const namesOf = (length: number): string[] => Array.from({ length }, (_, n) => `name-${n}`);
+const headerFilesOf = (count: number) => Object.fromEntries(namesOf(count).map((name) => [name, 'file']));
+
+test.each<[string, number, number, (n: number) => unknown]>([
+  ['sources', 1, 200, (n) => subscriptionWith({ sources: namesOf(n) })],
+  ['leaseSeconds', 1, 43_200, (n) => subscriptionWith({ leaseSeconds: n })],
+  ['retryAfter', 1, 32, (n) => subscriptionWith({ retryAfter: Array(n).fill('1s') })],
+  ['parkAfter', 1, 1_000, (n) => subscriptionWith({ parkAfter: n })],
+  ['where', 1, 100, (n) => subscriptionWith({ where: { '/type': namesOf(n) } })],
+  ['prefix', 1, 1_000, (n) => subscriptionWith({ where: { '/type': { prefix: 'x'.repeat(n) } } })],
+  ['accept', 200, 599, (n) => pushWith({ accept: [n] })],
+  ['timeoutSeconds', 1, 300, (n) => pushWith({ timeoutSeconds: n })],
+  ['concurrency', 1, 100, (n) => pushWith({ concurrency: n })],
+  ['perSecond', 1, 10_000, (n) => pushWith({ perSecond: n })],
+])('the size of %s is from %i to %i', (member, least, most, read) => {
+  for (const size of [least, most]) expect(() => read(size)).not.toThrow();
+  for (const size of [least - 1, most + 1]) expect(() => read(size)).toThrow(member);
+});
+
+test.each<[string, number, (n: number) => unknown]>([
+  ['headerFiles', 16, headerFilesOf],
+  ['allow', 16, (n) => Array(n).fill('10.2.0.0/16')],
+  ['accept', 32, (n) => Array(n).fill(409)],
+])('%s has at most %i entries', (member, most, entriesOf) => {
+  expect(() => pushWith({ [member]: entriesOf(most) })).not.toThrow();
+  expect(() => pushWith({ [member]: entriesOf(most + 1) })).toThrow(member);
+});
 
 test('a single address allows a receiver no other one', () => {
   expect(pushWith({ allow: ['10.2.3.4', 'fd00::1'] })?.allow).toEqual([

@@ -26,3 +26,10 @@ test('a subscription with a receiver is blocked like any other, and names the it
     problem: expect.stringContaining('1000-0-3') as string,
   });
 });
+
+test.each([
+  [60_000, 'active'],
+  [60_001, 'stopped'],
+])('%i ms after the last report of the push workers, a subscription is %s', (ageMs, state) => {
+  expect(statusOf({ push }, { ...BEHIND, receiver: { ageMs, problem: '' } } as SubscriptionState).state).toBe(state);
+});

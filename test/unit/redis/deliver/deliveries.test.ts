@@ -86,6 +86,11 @@ test('a subscription that only some partitions have is known, and is created in 
   expect(await deliveries.create({ ...BILLING, space: 'acme', from: 'now' })).toBe(true);
 });
 
+test('a subscription that could not be stored is an error', async () => {
+  const { deliveries } = deliveriesWith(({ kind }) => (kind === 'create' ? FAILED : []));
+  await expect(deliveries.create({ ...BILLING, from: 'now' })).rejects.toThrow('the delivery script failed');
+});
+
 test('a subscription is not created while one partition has it in another space', async () => {
   const { deliveries } = deliveriesWith(({ partition }) => [partition === 0 ? 'acme' : 'former']);
   expect(await deliveries.create({ ...BILLING, space: 'acme', from: 'now' })).toBe(false);
@@ -151,6 +156,8 @@ describe('the state', () => {
       {},
       { pausedUntilMs: null, isAtRate: false },
     ],
+    ['the pause and the rate of one partition', {}, { paused: 5_001, rate: 5_001 }, { pausedUntilMs: 5_001, isAtRate: true }],
+    ['no limit, and no count of 0.3.0, unless a partition has one', {}, {}, { blockedBy: null, hasFormerDone: false }],
     ['the estimate of one partition', {}, { isGuessed: true }, { isUnreadGuessed: true }],
     ['the limit of one partition', {}, { limit: 'parked-items' }, { blockedBy: { limit: 'parked-items' } }],
     [

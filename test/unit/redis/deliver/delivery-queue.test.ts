@@ -13,7 +13,7 @@ const confirm = (replies: readonly unknown[]): Result => ({ kind: 'confirmed', n
 const lose = (mayHaveRun: number | null): Result => ({ kind: 'unknown', reason: 'connection', mayHaveRun });
 
 /** The first batches get these results. After them, the reply to a call is its name. */
-function queueWith(...results: Result[]) {
+function queueWith(...results: (Result | Promise<Result>)[]) {
   const batches: Call[][] = [];
   const run = async (_: Shard, texts: readonly string[]): Promise<Result> => {
     const calls = texts.map((text) => JSON.parse(text) as Call);
@@ -35,6 +35,61 @@ test('calls that the script had no budget for run next, before later ones', asyn
     ['1', 200],
     ['201', 1],
   ]);
+});
+
+test.each([
+  [65_535, [3, 1]],
+  [65_536, [2, 2]],
+])('a batch ends at 128 KiB: calls of %i characters go in batches of %j', async (length, sizes) => {
+  const { queue, batches } = queueWith();
+  const name = 'x'.repeat(length - '{"kind":"remove","name":""}'.length);
+  await Promise.all(Array.from({ length: 4 }, () => queue.run('remove', { name }, Infinity)));
+  expect(batches.map((batch) => batch.length)).toEqual(sizes);
+});
+
+const passTurns = async (): Promise<void> => {
+  for (let turn = 0; turn < 5; turn++) await setImmediate();
+};
+
+test('one batch runs at a time, and the calls that arrive meanwhile are the next one', async () => {
+  const slow = Promise.withResolvers<Result>();
+  const { batches, call } = queueWith(slow.promise);
+  const replies = [];
+  for (const name of ['a', 'b', 'c']) {
+    replies.push(call(name));
+    await passTurns();
+  }
+  slow.resolve(confirm(['a']));
+  expect(await Promise.all(replies)).toEqual(['a', 'b', 'c']);
+  expect(batches).toMatchObject([[{ name: 'a' }], [{ name: 'b' }, { name: 'c' }]]);
+});
+
+test('a batch waits for work that leads to a call', async () => {
+  useFakeTime();
+  const { queue, batches, call } = queueWith();
+  await Promise.all([call('a'), queue.holdFor(passTurns()).then(() => call('b'))]);
+  expect(batches).toMatchObject([[{ name: 'a' }, { name: 'b' }]]);
+});
+
+test('a batch waits only 5 ms for work that hangs', async () => {
+  useFakeTime();
+  const { queue, batches, call } = queueWith();
+  void queue.holdFor(new Promise(() => {}));
+  void call('a');
+  await passTurns();
+  vi.advanceTimersByTime(5);
+  await passTurns();
+  expect(batches).toHaveLength(1);
+});
+
+test('a lost batch is sent again only after a pause', async () => {
+  useFakeTime();
+  const { batches, call } = queueWith(lose(null));
+  const reply = call('a');
+  await passTurns();
+  expect(batches).toHaveLength(1);
+  vi.advanceTimersByTime(100);
+  expect(await reply).toBe('a');
 });
 
 test('after lost batches, all that was handed out since the first of them is given back', async () => {
@@ -59,7 +114,7 @@ test.each([
   await expect(call('a', 0)).rejects.toMatchObject({ code: 'store-unavailable' });
   if (isClosed) queue.close();
   vi.advanceTimersByTime(ms);
-  for (let turn = 0; turn < 5; turn++) await setImmediate();
+  await passTurns();
   expect(batches).toHaveLength(1);
 });
 

@@ -59,6 +59,57 @@ test('no entry of a former connection is used, because its id can belong to anot
   expect([await has(1), await has(2)]).toEqual([false, false]);
 });
 
+test('a single entry of a former connection is not used either', async () => {
+  const { reconnect, read, has } = cacheOf();
+  await read(1);
+  reconnect();
+  expect(await has(1)).toBe(false);
+});
+
+test('an expiry leaves later entries in the cache', async () => {
+  const { cache, read, has } = cacheOf();
+  for (const ms of [1, 2]) await read(ms);
+  cache.observe([{ ...LOG, expired: '1-0' }]);
+  expect([await has(1), await has(2)]).toEqual([false, true]);
+});
+
+test('a log keeps its newest 16 pages', async () => {
+  const { read, has } = cacheOf();
+  for (let ms = 1; ms <= 17; ms++) await read(ms);
+  expect([await has(1), await has(2)]).toEqual([false, true]);
+});
+
+test.each([
+  ['many have passed', false],
+  ['the connection has changed', true],
+])('the cache has room for seven entries of 2 MiB, also after %s', async (_, isReconnected) => {
+  const { reconnect, read, has } = cacheOf('x'.repeat(2_097_152));
+  for (let ms = 1; ms <= 12; ms++) await read(ms);
+  if (isReconnected) reconnect();
+  for (let ms = 13; ms <= 20; ms++) await read(ms);
+  expect([await has(13), await has(14)]).toEqual([false, true]);
+});
+
+test.each([
+  ['as many entries as are wanted', 1, 5, 5],
+  ['at most 192 small entries', 1, 1_000, 192],
+  ['at most 192 of all logs together', 4, 1_000, 48],
+  ['at least one of each log', 256, 5, 1],
+])('a read asks for %s', async (_, partitions, wanted, count) => {
+  const { cache, log, read } = cacheOf();
+  for (let ms = 1; ms <= 9; ms++) await read(ms);
+  using after = vi.spyOn(log, 'after');
+  await cache.read(Array.from({ length: partitions }, (_entry, partition) => ({ partition, id: '9-0' })), wanted);
+  expect(after.mock.lastCall?.[2]).toBe(count);
+});
+
+test('pulls that want the same entries at the same time share one read', async () => {
+  const { log, read } = cacheOf();
+  using after = vi.spyOn(log, 'after');
+  await Promise.all([read(1), read(1)]);
+  expect(after).toHaveBeenCalledOnce();
+});
+
 test('large entries push the oldest ones out', async () => {
   const { read, has } = cacheOf('x'.repeat(2_097_152));
   for (let ms = 1; ms <= 9; ms++) await read(ms);

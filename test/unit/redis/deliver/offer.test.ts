@@ -73,6 +73,25 @@ test('the count of saved items is given only for a log that is offered to its en
   ]);
 });
 
+test('the count of saved items is not given for a log whose page ends before the log does', async () => {
+  const { cache, offer } = cacheOf(upTo(3));
+  await cache.read([at(0, 0)], 2);
+  expect((await offer({ needed: 2, isAlone: true })).logs).toMatchObject([{ last: '2-0', saved: undefined }]);
+});
+
+test('an offer merges the logs by id, and has the unwanted entries at their ends', async () => {
+  const { offer } = cacheOf([2, 3, 5], [1, 4]);
+  const { logs, steps } = await offer({ needed: 9, decide: ({ position }) => (position.ms < 4 ? { key: '' } : null) });
+  expect(steps).toMatchObject([at(1, 1), at(0, 2), at(0, 3), { ...at(1, 4), unwanted: 1 }, { ...at(0, 5), unwanted: 1 }]);
+  expect(logs).toMatchObject([{ from: '0-0', last: '5-0' }, { from: '0-0', last: '4-0' }]);
+});
+
+test('an offer ends when it has enough items with different order keys', async () => {
+  const { offer } = cacheOf(upTo(50));
+  const { entries } = await offer({ isOrdered: true, isAlone: true, needed: 3, decide: ({ id }) => ({ key: id }) });
+  expect(entries.size).toBe(3);
+});
+
 test('an offer looks past items of the same order key, until enough can be handed out together', async () => {
   const { offer } = cacheOf(upTo(50));
   const { entries } = await offer({

@@ -1,4 +1,5 @@
 // Pulls that share their calls: which master they ask, what they wait for, and when they end.
+import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
@@ -17,6 +18,7 @@ import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());
 const BILLING: Subscription = { name: 'billing', from: 'now' };
+const ORDERED = { ...BILLING, orderKey: '/order' };
 const FIELDS = entryFieldsOf({ content: { kind: 'json', text: event(1).body }, details: {} }, 'shop', 'token');
 const WAITS = { waitMs: 600_000 };
 const NOW_MS = 50_000;
@@ -218,6 +220,56 @@ describe('a waiting pull', () => {
     expect([...results.map(({ ids }) => ids), waits.size]).toEqual([[], undefined, 1]);
   });
 
+  test('ends if its time runs out while a reply is on its way', async () => {
+    const { script, pull } = atOneMaster();
+    script.replyMs = 1_000;
+    const result = pull({ waitMs: 500 });
+    await pass(3_000);
+    expect(result.ids).toEqual([]);
+  });
+
+  test('gives its items back if it was aborted while they were on their way', async () => {
+    const { script, settle, pull } = atOneMaster();
+    const ending = new AbortController();
+    script.due.push('1-0');
+    script.onCall = (call) => void (call.pulls.length > 0 && ending.abort());
+    const result = pull({ ...WAITS, signal: ending.signal });
+    await pass();
+    expect(result.ids).toEqual([]);
+    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'release' }]]]);
+  });
+
+  test('takes nothing if it was aborted before', async () => {
+    const { script, pull } = atOneMaster();
+    script.due.push('1-0');
+    const result = pull({ ...WAITS, signal: AbortSignal.abort() });
+    await pass();
+    expect([result.ids, script.due]).toEqual([[], ['1-0']]);
+  });
+
+  test('leaves no timer and no listener behind', async () => {
+    const { script, pulls, pull } = atOneMaster();
+    const { signal } = new AbortController();
+    Object.assign(script, { limit: 'pause', waitMs: 3_000 });
+    const result = pull({ ...WAITS, signal });
+    await pass();
+    pulls.close();
+    await pass();
+    expect([result.ids, getEventListeners(signal, 'abort'), vi.getTimerCount()]).toEqual([[], [], 0]);
+  });
+
+  test('with an order key does not ask again and again while a partition is at its limit', async () => {
+    const { script, log, calls, pull } = atOneMaster();
+    script.isBlocked = true;
+    log.after.mockImplementation(async (_redis, [from]) => {
+      const id = `${Number.parseInt(from!.id, 10) + 1}-0`;
+      return [{ partition: 0, entries: [[id, FIELDS]], isEnd: false }];
+    });
+    pull({ ...WAITS, current: () => ORDERED });
+    await pass();
+    expect(calls.filter(({ pulls }) => pulls.length > 0)).toHaveLength(1);
+  });
+
   test('takes nothing after its subscription has left the file, and the others do', async () => {
     const { script, pulls, pull } = atOneMaster();
     let current: Subscription | undefined = BILLING;
@@ -263,10 +315,11 @@ test('a round has the limits of its latest pull, because the file may have chang
 
 test('a round has the subscription of its latest pull', async () => {
   const { calls, pull } = atOneMaster();
-  for (const subscription of [BILLING, { ...BILLING, orderKey: '/order' }]) {
+  for (const subscription of [BILLING, ORDERED]) {
     pull({ ...WAITS, current: () => subscription });
     await pass();
   }
+  expect(calls.at(0)).toMatchObject({ isOrdered: false });
   expect(calls.at(-1)).toMatchObject({ pulls: { length: 2 }, isOrdered: true });
 });
 

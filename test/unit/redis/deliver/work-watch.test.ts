@@ -115,3 +115,31 @@ test('reading and counting begin again after nobody has waited', async () => {
   }
   expect(woken).toHaveLength(4);
 });
+
+test('subscriptions share one read and one count, five times a second, and none runs when nobody waits', async () => {
+  const { counts, count, read, add } = watching();
+  const names = ['billing', 'audit', 'reports'];
+  for (const name of names) add(name, after(5));
+  await pass();
+  expect([read.mock.calls.length, count.mock.calls.length]).toEqual([5, 5]);
+  for (const name of names) counts[name] = 1;
+  await pass();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('the count is of the kind of items that each subscription waits for', async () => {
+  const { count, add } = watching();
+  for (const open of ['due', 'ready', { leasedBelow: 0 }] as const) add('billing', { open });
+  await pass();
+  expect(count.mock.lastCall?.[2].match(/^[a-z]+/gm)).toEqual(['due', 'ready', 'leased']);
+});
+
+test('a read that has failed is repeated only after a pause', async () => {
+  const { read, add } = watching();
+  read.mockImplementationOnce(() => {
+    throw new Error('Connection is closed.');
+  });
+  add('billing', after(5));
+  await vi.advanceTimersByTimeAsync(400);
+  expect(read).toHaveBeenCalledOnce();
+});
