@@ -49,7 +49,9 @@ async function start(env: Record<string, string> = {}, shards = SHARDS) {
     return 'OK';
   });
   const config = loadKeeperConfig({ REDIS_CLUSTER: `${A}:1`, PORT: '0', ...env }, () => '');
-  const keeper = await startKeeper(config, '1.0.0', createLogger('silent'));
+  const log: unknown[] = [];
+  const logger = createLogger('info', { write: (line: string) => void log.push(JSON.parse(line)) });
+  const keeper = await startKeeper(config, '1.0.0', logger);
   atEnd(() => keeper.close());
   await pass(1_000);
   async function read(path: string): Promise<string> {
@@ -59,6 +61,7 @@ async function start(env: Record<string, string> = {}, shards = SHARDS) {
   return {
     cluster,
     keeper,
+    log,
     read,
     openNodes,
     series: async () => Object.fromEntries(readSeries(await read('/metrics'))),
@@ -84,8 +87,11 @@ test('is not ready while no master has a replica', async () => {
   expect(await read('/readyz')).toContain('"starting"');
 });
 
-test('counts the nodes that it redirects, and the changes that fail', async () => {
-  const { cluster, series } = await start();
+const lineOf = (level: string, node: string, msg: string, more = {}): unknown =>
+  expect.objectContaining({ level, node, msg: expect.stringContaining(msg), ...more });
+
+test('counts and logs the nodes that it redirects, and the changes that fail', async () => {
+  const { cluster, series, log } = await start();
   const failures = 'keeper_action_failures_total';
   async function countedAfter(...replies: [string, unknown][]): Promise<string[]> {
     const before = await series();
@@ -98,10 +104,12 @@ test('counts the nodes that it redirects, and the changes that fail', async () =
   const refusal: [string, unknown] = [`${A}:1 CONFIG SET cluster-replica-no-failover yes`, new Error('NOPERM')];
   expect(await countedAfter([`${B}:1 ROLE`, ['master', 1, []]])).toEqual(['keeper_demotions_total']);
   expect(await countedAfter(marked, refusal)).toEqual([failures]);
+  expect(log).toContainEqual(lineOf('warn', `${B}:1`, 'redirected', { master: `${A}:1` }));
+  expect(log).toContainEqual(lineOf('warn', `${A}:1`, 'rejected', { action: 'set_priority', reason: 'NOPERM' }));
 });
 
 test('lets a replica be promoted only if it lags by less than instances wait for', async () => {
-  const { cluster } = await start();
+  const { cluster, log } = await start();
   const isMarkedWithLag = async (lagMs: number): Promise<boolean> => {
     for (let n = 0; n < 100; n++) {
       const offset = performance.now();
@@ -111,6 +119,7 @@ test('lets a replica be promoted only if it lags by less than instances wait for
     return cluster.changes.has(`${B}:2 CONFIG SET cluster-replica-no-failover no`);
   };
   expect([await isMarkedWithLag(2_000), await isMarkedWithLag(1_000)]).toEqual([false, true]);
+  expect(log).toContainEqual(lineOf('info', `${B}:2`, 'a node can be promoted'));
 });
 
 test('leaves no connection open at its end', async () => {
@@ -144,10 +153,11 @@ test('counts the nodes of each shard, and forgets a shard that has left', async 
 });
 
 test('lets a replica take over if most masters stay on one host', async () => {
-  const { cluster } = await start();
+  const { cluster, log } = await start();
   expect([...cluster.changes]).toEqual([]);
   await pass(31_000);
   expect([...cluster.changes]).toEqual([`${B}:1 CLUSTER FAILOVER`]);
+  expect(log).toContainEqual(lineOf('warn', `${B}:1`, 'becomes master'));
 });
 
 test('makes every node write at once with DURABILITY=disk', async () => {

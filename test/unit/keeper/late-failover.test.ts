@@ -88,6 +88,13 @@ test('does nothing while one Sentinel is in a failover', () => {
   expect(results).toEqual([null, null]);
 });
 
+test('does nothing while the master responds to the keeper, although the Sentinels report it as down', () => {
+  const late = new LateFailover();
+  const { confirmed } = poll(0, null);
+  const results = [0, 30, 60].map((second) => late.update({ ...poll(second, [5, 5, 5]), confirmed }));
+  expect(results).toEqual([null, null, null]);
+});
+
 test('waits again for the whole time after the master was back', () => {
   const late = new LateFailover();
   const looks = [poll(0, null), poll(1, [1, 1, 1]), poll(10, null), poll(20, [10, 10, 10]), poll(35, [25, 25, 25])];

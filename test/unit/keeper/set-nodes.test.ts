@@ -68,6 +68,7 @@ test.each([
   [0, 64, []],
   [8, 64, [1]],
   [512, 64, [32]],
+  [512, 32, []],
   [512, 16, []],
   [1_024, 128, []],
 ])('with a limit of %i MiB, a backlog of %i MiB is set to %j', async (limitMiB, backlogMiB, sizes) => {
@@ -93,6 +94,31 @@ test.each<['follow' | 'promote' | 'forgetLoss', keyof typeof TARGETS, string[]]>
   const { nodes, changes } = nodesOf(kind);
   await nodes[change](REPLICA, MASTER);
   expect(changes).toEqual(commands);
+});
+
+test('in a set, a replica gets the priority itself', async () => {
+  const { nodes, changes } = nodesOf('set');
+  for (const priority of [0, 100]) await nodes.setPriority(REPLICA, priority);
+  expect(changes).toEqual(['CONFIG SET replica-priority 0', 'CONFIG SET replica-priority 100']);
+});
+
+test.each<[string, keyof typeof TARGETS, (nodes: SetNodes) => Promise<void>]>([
+  ['CONFIG SET replica-priority 100', 'set', (nodes) => nodes.setPriority(REPLICA, 100)],
+  ['REPLICAOF 192.0.2.1 7001', 'set', (nodes) => nodes.follow(REPLICA, MASTER)],
+  ['EXEC', 'set', (nodes) => nodes.forgetLoss(REPLICA, MASTER)],
+  ['CLUSTER REPLICATE one', 'cluster', (nodes) => nodes.follow(REPLICA, MASTER)],
+  ['CLUSTER FAILOVER', 'cluster', (nodes) => nodes.promote(REPLICA)],
+])('a change fails if the node rejects %s', async (command, kind, change) => {
+  const { nodes } = nodesOf(kind, { [command]: replyError('NOPERM no permissions') });
+  await expect(change(nodes)).rejects.toThrow('NOPERM');
+});
+
+test('a node has one connection, until the end', async () => {
+  const { nodes, openNodes } = nodesOf('set');
+  for (let n = 0; n < 3; n++) await nodes.read(REPLICA);
+  expect(openNodes()).toEqual([REPLICA]);
+  await nodes.close();
+  expect(openNodes()).toEqual([]);
 });
 
 test('the connection to a node that has left is closed', async () => {

@@ -1,9 +1,11 @@
 // One request to a receiver: connections, the address guard, certificates and proxies. Every name leads to loopback.
-import { once } from 'node:events';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { getEventListeners, once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, createServer as createTcpServer, type LookupFunction, type Socket } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ProblemError, UnreachableError } from '../../../client/errors.ts';
@@ -187,6 +189,30 @@ test.each([
   expect(answer.status !== null && String(answer.body)).toBe(kept);
 });
 
+test.each([
+  [299, 50],
+  [300, 500],
+])('after the status %i, the rest of a body holds up the result for %i ms', async (status, waitMs) => {
+  using to = await startReceiver((response) => response.writeHead(status).flushHeaders());
+  useFakeTime();
+  const { promise: head, resolve: onHead } = Promise.withResolvers<unknown>();
+  subscribe('http.client.response.finish', onHead);
+  onTestFinished(() => void unsubscribe('http.client.response.finish', onHead));
+  const answer = senderTo({ url: to.url })();
+  await head;
+  const resultAfter = (ms: number) => {
+    vi.advanceTimersByTime(ms);
+    return Promise.race([answer, setImmediate('none')]);
+  };
+  expect([await resultAfter(waitMs - 1), await resultAfter(1)]).toEqual(['none', status]);
+});
+
+test('a result does not wait for more of a body than is kept', async () => {
+  using to = await startReceiver((response) => response.writeHead(500).write('x'.repeat(4_096)));
+  useFakeTime();
+  expect(await senderTo({ url: to.url })()).toBe(500);
+});
+
 test('the body of a response is still read after many requests that have ended', async () => {
   using to = await startReceiver((response) => response.writeHead(500).end('no such order'));
   useFakeTime();
@@ -266,6 +292,30 @@ test('a pull at the service ends with its signal', async () => {
   onTestFinished(() => channels.close());
   const pull = channels.of('shop', {}).send('pull', {}, { signal: end.signal, timeoutMs: 300_000 });
   await expect(pull).rejects.toThrow('the request was ended');
+});
+
+test('a pull at the service is not sent after its signal has ended', async () => {
+  using to = await startReceiver((response) => response.end('{"deliveries":[]}'));
+  const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  await expect(channels.of('shop', {}).send('pull', {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+  expect(to.received).toEqual([]);
+});
+
+test('only pulls at the service get the added members, and no call leaves a timer or a listener behind', async () => {
+  using to = await startReceiver((response) => response.end('{"results":[]}'));
+  const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+  onTestFinished(() => channels.close());
+  useFakeTime();
+  const { signal } = new AbortController();
+  for (const action of ['pull', 'settle'] as const)
+    await channels.of('shop', { original: true }).send(action, {}, { signal });
+  expect(to.received.map(({ url, headers, body }) => [url, headers.authorization, String(body)])).toEqual([
+    ['/v1/subscriptions/shop/pull', undefined, '{"original":true}'],
+    ['/v1/subscriptions/shop/settle', undefined, '{}'],
+  ]);
+  await setImmediate();
+  expect([vi.getTimerCount(), getEventListeners(signal, 'abort')]).toEqual([0, []]);
 });
 
 test.each([
@@ -404,6 +454,17 @@ describe('a proxy', () => {
     expect(await send('other.test', {})).toMatch(/^unreached: .* for another name/);
     expect(await send('127.0.0.1', {})).toBe(200);
     expect(await send('unknown.test', { allow: [] })).toBe(200);
+  });
+
+  test('that refuses does not keep its connection', async () => {
+    using to = await startReceiver(undefined, server);
+    const { address, connected } = await startSilent();
+    const answer = senderTo({ url: to.url }, proxyIn(address))();
+    const [socket] = await connected;
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    socket.write('HTTP/1.1 300 Elsewhere\r\n\r\n');
+    expect(await answer).toMatch(/\(status 300\)$/);
+    await closed;
   });
 
   test('is named in its failures', async () => {

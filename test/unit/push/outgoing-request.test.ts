@@ -17,6 +17,12 @@ test('the token of a header is a credential also without the name of its scheme'
   expect(credentialsIn(destination, [])).toEqual(['Bearer a-long-token', 'a-long-token']);
 });
 
+test('a credential has at least 8 characters, or 20 in the path', () => {
+  const url = new URL(`https://hooks.example/${'a'.repeat(19)}/${'b'.repeat(20)}`);
+  const destination = { url, keys: [], headers: {}, signerOf: () => null };
+  expect(credentialsIn(destination, ['1234567', '12345678'])).toEqual(['b'.repeat(20), '12345678']);
+});
+
 test('a request that is not signed anew has our id and time, because a receiver rejects the old time of its sender', () => {
   const headers = { 'webhook-id': 'msg_1', 'webhook-timestamp': '1000', 'webhook-signature': 'v1,old' };
   const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };

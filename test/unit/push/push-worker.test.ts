@@ -89,8 +89,10 @@ test('the secrets that sign a request are withheld from its answer', async () =>
 });
 
 test('a worker asks again if the instances do not know its subscription yet', async () => {
-  const { reported } = start([new ProblemError(404, new Headers(), {}), ['a']], []);
+  const { reported, logger } = start([new ProblemError(404, new Headers(), {}), ['a']], []);
+  const warnings = vi.spyOn(logger, 'warn');
   await vi.advanceTimersByTimeAsync(500);
+  expect(warnings.mock.calls).toMatchObject([[{ subscription: 'erp' }, 'no items can be taken']]);
   expect(reported('done')).toEqual([]);
   await vi.advanceTimersByTimeAsync(5_000);
   expect(reported('done')).toMatchObject([{ receipt: 'a' }]);

@@ -1,5 +1,6 @@
 // For which subscriptions the push workers go on reporting. No receiver has a secret here, so nothing is pulled or pushed.
 import { renameSync, writeFileSync } from 'node:fs';
+import { Server } from 'node:http';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
@@ -16,7 +17,10 @@ async function start(...names: string[]) {
   const path = join(temporaryFolder('push'), 'subscriptions.json');
   const subscribe = (...next: string[]): void => {
     const entry = { push: { url: 'https://receiver.test', secretFile: 'missing' } };
-    writeFileSync(`${path}.next`, JSON.stringify({ subscriptions: Object.fromEntries(next.map((name) => [name, entry])) }));
+    writeFileSync(
+      `${path}.next`,
+      JSON.stringify({ subscriptions: Object.fromEntries(next.map((name) => [name, entry])) }),
+    );
     renameSync(`${path}.next`, path);
   };
   subscribe(...names);
@@ -46,11 +50,15 @@ test('the log names each mistake once, also if the file changes elsewhere', asyn
   subscribe('kept', 'added');
   await expect.poll(reported).toContain('added');
   const reason = expect.stringMatching(/^missing: /) as string;
-  expect(errors.mock.calls.map(([fields]) => fields)).toEqual(['kept', 'added'].map((subscription) => ({ subscription, reason })));
+  expect(errors.mock.calls.map(([fields]) => fields)).toEqual(
+    ['kept', 'added'].map((subscription) => ({ subscription, reason })),
+  );
 });
 
-test('nothing is reported after the end', async () => {
+test('after the end, nothing is reported, and the port is closed', async () => {
+  using closed = vi.spyOn(Server.prototype, 'close');
   const { reported, close } = await start('kept');
   await close();
+  expect(closed).toHaveBeenCalled();
   expect(await reported()).toEqual([]);
 });

@@ -31,6 +31,7 @@ test.each([
 test.each([
   ['has no control characters', 500, 'a\u001b[2J\0\tb\r\n', 'a\uFFFD[2J\uFFFD\tb\r\n'],
   ['is short for a success', 200, 'x'.repeat(900), 'x'.repeat(201)],
+  ['is longer for a failure', 500, 'x'.repeat(2_000), 'x'.repeat(1_001)],
   ['has no beginning of a credential at its end', 200, `${'x'.repeat(195)}our-token`, `${'x'.repeat(195)}(withh`],
 ])('what is kept of an answer %s', (_name, status, text, kept) => {
   const answer = answered(status, text);

@@ -65,7 +65,11 @@ test('the last page has no rest, and names nothing as unreadable', async () => {
 test('the time of a page counts from its own start', async () => {
   const now = performance.now.bind(performance);
   using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 2e9);
-  const { events } = await pageOf([1, 3, 5].map((ms) => itemOf(ms)), {}, { emptyMs: 1e9, startedMs: 1e9 });
+  const { events } = await pageOf(
+    [1, 3, 5].map((ms) => itemOf(ms)),
+    {},
+    { emptyMs: 1e9, startedMs: 1e9 },
+  );
   expect(events).toHaveLength(3);
 });
 
@@ -153,7 +157,10 @@ test.each([
     subscription: 'billing',
     ...({ '1-0-1': { state: 'finished', outcome: 'done' }, '3-0-1': { state: 'leased' } }[id] ?? { state: 'unread' }),
   });
-  const visible = subscriptionsWith({ billing: '' }, { statesOf: async (_: unknown, some: Item[]) => some.map((item) => [stateOf(item)]) });
+  const visible = subscriptionsWith(
+    { billing: '' },
+    { statesOf: async (_: unknown, some: Item[]) => some.map((item) => [stateOf(item)]) },
+  );
   const items = ['code', 'shop', 'code', 'code'].map((source, n) => itemOf(n + 1, 'order', source));
   const { events } = await pageOf(items, { visible, filter: { space: '', subscription: 'billing', state } });
   expect(events.map(({ dedupKey }) => dedupKey)).toEqual(keys);

@@ -71,7 +71,13 @@ test.each<[string, (finder: EventFinder) => Promise<unknown>]>([
   ['making rows', (finder) => finder.summariesOf([ITEM], null)],
 ])('%s gives way to saves, too', async (_name, work) => {
   const isSaving = vi.fn<() => boolean>(() => false);
-  await work(new EventFinder(memoryEventLog(1, async () => [ITEM]), { find: async () => null }, { isSaving }));
+  await work(
+    new EventFinder(
+      memoryEventLog(1, async () => [ITEM]),
+      { find: async () => null },
+      { isSaving },
+    ),
+  );
   expect(isSaving).toHaveBeenCalled();
 });
 

@@ -33,7 +33,11 @@ test.each([[{ attempts: 3 }], [{ ms: 20_000 }]])(
   'with pauses of ten seconds and the limit %j, an item whose workers crash gets three attempts',
   (parkAfter) => {
     const isGivenUpBefore = (attemptNumber: number) =>
-      isHopeless({ retryAfterMs: [10_000], parkAfter }, { attemptNumber, failingSinceMs: 0, mayBeParked: true }, 90_000);
+      isHopeless(
+        { retryAfterMs: [10_000], parkAfter },
+        { attemptNumber, failingSinceMs: 0, mayBeParked: true },
+        90_000,
+      );
     expect([3, 4].map(isGivenUpBefore)).toEqual([false, true]);
   },
 );

@@ -99,7 +99,10 @@ test.each([
   const { cache, log, read } = cacheOf();
   for (let ms = 1; ms <= 9; ms++) await read(ms);
   using after = vi.spyOn(log, 'after');
-  await cache.read(Array.from({ length: partitions }, (_entry, partition) => ({ partition, id: '9-0' })), wanted);
+  await cache.read(
+    Array.from({ length: partitions }, (_entry, partition) => ({ partition, id: '9-0' })),
+    wanted,
+  );
   expect(after.mock.lastCall?.[2]).toBe(count);
 });
 

@@ -82,8 +82,17 @@ test('the count of saved items is not given for a log whose page ends before the
 test('an offer merges the logs by id, and has the unwanted entries at their ends', async () => {
   const { offer } = cacheOf([2, 3, 5], [1, 4]);
   const { logs, steps } = await offer({ needed: 9, decide: ({ position }) => (position.ms < 4 ? { key: '' } : null) });
-  expect(steps).toMatchObject([at(1, 1), at(0, 2), at(0, 3), { ...at(1, 4), unwanted: 1 }, { ...at(0, 5), unwanted: 1 }]);
-  expect(logs).toMatchObject([{ from: '0-0', last: '5-0' }, { from: '0-0', last: '4-0' }]);
+  expect(steps).toMatchObject([
+    at(1, 1),
+    at(0, 2),
+    at(0, 3),
+    { ...at(1, 4), unwanted: 1 },
+    { ...at(0, 5), unwanted: 1 },
+  ]);
+  expect(logs).toMatchObject([
+    { from: '0-0', last: '5-0' },
+    { from: '0-0', last: '4-0' },
+  ]);
 });
 
 test('an offer ends when it has enough items with different order keys', async () => {
