@@ -147,16 +147,18 @@ test('an event is in a state if it is in any subscription, or in the one that is
   expect([await countIn(), await countIn('erp'), await countIn('crm')]).toEqual([1, 1, 0]);
 });
 
+/** The first event is done, the third is leased, and the others are unread. */
+const stateOf = ({ id }: Item) => ({
+  subscription: 'billing',
+  ...({ '1-0-1': { state: 'finished', outcome: 'done' }, '3-0-1': { state: 'leased' } }[id] ?? { state: 'unread' }),
+});
+
 test.each([
   ['wanted', undefined, ['key-4', 'key-3', 'key-1']],
   ['done', 'done', ['key-1']],
   ['filtered', 'filtered', ['key-2']],
   ['unread', 'unread', ['key-4']],
 ] as const)('the events of a subscription that are %s are listed', async (_name, state, keys) => {
-  const stateOf = ({ id }: Item) => ({
-    subscription: 'billing',
-    ...({ '1-0-1': { state: 'finished', outcome: 'done' }, '3-0-1': { state: 'leased' } }[id] ?? { state: 'unread' }),
-  });
   const visible = subscriptionsWith(
     { billing: '' },
     { statesOf: async (_: unknown, some: Item[]) => some.map((item) => [stateOf(item)]) },
@@ -188,11 +190,12 @@ test('the parked events of several subscriptions are merged, without erased and 
   expect(events.map(({ id }) => id)).toEqual(items.slice(0, -2).map(({ id }) => id));
 });
 
+const oneFailing = async (_name: string, state: string, partition: number) =>
+  state === 'failing' && partition === 0 ? [{ position: { ms: 6, seq: 0, partition } }] : [];
+
 test('failing events are found without reading the others', async () => {
-  const newestIn = async (_name: string, state: string, partition: number) =>
-    state === 'failing' && partition === 0 ? [{ position: { ms: 6, seq: 0, partition } }] : [];
   const finder = new EventFinder(logOf([]), { find } as unknown as ItemStore, { times: NEVER });
-  const visible = subscriptionsWith({ crm: 'waiting' }, { newestIn });
+  const visible = subscriptionsWith({ crm: 'waiting' }, { newestIn: oneFailing });
   const { events } = await finder.page({ ...LIST, visible, filter: { space: '', state: 'failing' } });
   expect(events).toMatchObject([{ id: '6-0-0' }]);
 });
