@@ -33,6 +33,33 @@ test('a part in UTF-16 is decoded, although its bytes are valid UTF-8', () => {
 });
 
 test.each([
+  ['utf-16le', 'ab', 'ab'],
+  ['koi8-r', '\xc3\xa4\0', 'ä\0'],
+])('a part that claims %s is read as UTF-8 if its bytes look like that', (charset, bytes, a) => {
+  const text = part('a', bytes, `Content-Type: text/plain; charset=${charset}\r\n`) + END;
+  expect(fieldsOf(bodyOf(text, MULTIPART))).toEqual({ a });
+});
+
+test('XML whose declaration is readable without UTF-16 is never decoded as that', () => {
+  const xml = '<?xml version="1.0" encoding="utf-16"?><a>\xe4\xe4</a>';
+  expect(bodyOf(xml, 'text/xml').text).toBe(xml);
+});
+
+test.each([
+  [1_000, 'Д'],
+  [1_001, 'ä'],
+])('the list of charsets of SendGrid counts only up to a size: with %i bytes, a field is %s', (bytes, a) => {
+  const text = part('a', '\xe4') + part('charsets', '{"a":"koi8-r"}'.padEnd(bytes)) + END;
+  expect(fieldsOf(bodyOf(text, MULTIPART))).toMatchObject({ a });
+});
+
+test('the parts of a form with too many are not decoded one by one', () => {
+  const labelled = part('a', '\xe4', 'Content-Type: text/plain; charset=koi8-r\r\n');
+  const bodies = [999, 1_000].map((parts) => bodyOf(labelled.repeat(parts) + END, MULTIPART));
+  expect(bodies.map(({ hasRawBytes }) => hasRawBytes)).toEqual([false, true]);
+});
+
+test.each([
   ['escapes in UTF-8', 'a=%C3%A4', '; charset=koi8-r', 'ä'],
   ['escapes in the charset of the request', 'a=%E4', '; charset=koi8-r', 'Д'],
   ['other escapes as Latin-1', 'a=%E4', '', 'ä'],
@@ -51,11 +78,13 @@ test.each([
   ['escaped line breaks in a name', part('a%0D%0Ab', '1'), { 'a\r\nb': '1' }],
   ['a name in capitals', part('a', '1').replace('name=', 'NAME='), { a: '1' }],
   ['a name that comes twice', part('a', '1') + part('a', '2'), { a: ['1', '2'] }],
+  ['an empty value', part('a', ''), { a: '' }],
   ['a file', part('a"; filename="a.txt', '1'), { a: { filename: 'a.txt', type: 'text/plain', text: '1' } }],
   ['no name', part('a', '1').replace('name=', 'other='), null],
   ['no form data', part('a', '1').replace('form-data', 'form-date'), null],
   ['an invalid header', part('a', '1', 'no colon\r\n'), null],
   ['its boundary in a value', part('a', 'the b0 of it'), null],
+  ['its last boundary in a value', part('a', 'the b0-- of it'), null],
 ])('a multipart form with %s', (_, parts, fields) => expect(fieldsOf(bodyOf(parts + END, MULTIPART))).toEqual(fields));
 
 test.each([

@@ -99,6 +99,19 @@ describe('JSON', () => {
     expect(JsonValue.in(Buffer.from(text))?.scalarAt(pathOf(pointer) ?? [])).toBe(scalar);
   });
 
+  test.each([
+    ['"a, [b]"', 1],
+    ['[1, 2, 3]', 4],
+    ['{"a":{"b":[]},"c":1}', 5],
+  ])('%s counts as %i values towards the limit of a body', (text, values) => {
+    expect(JsonValue.in(Buffer.from(text))?.outline.values).toBe(values);
+  });
+
+  test('keeps the places of at most 1,000 elements, so that a check of a huge list needs little memory', () => {
+    const lists = [1_000, 1_001].map((length) => JsonValue.in(Buffer.from(`[${'0,'.repeat(length - 1)}0]`)));
+    expect(lists.map((list) => list?.outline.parts?.length)).toEqual([1_000, undefined]);
+  });
+
   test('can be very long and very deep', () => {
     const numbers = Array.from({ length: 5_000 }, (_, i) => i);
     expect(JsonValue.in(Buffer.from(JSON.stringify(numbers)))?.scalarAt(['4999'])).toBe('4999');

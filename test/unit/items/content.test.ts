@@ -123,3 +123,8 @@ test.each([
   const item = { content: text('paid'), details: NO_DETAILS };
   expect(contentDiffers({ ...item, original: sent }, { ...item, ...(saved && { original: saved }) })).toBe(expected);
 });
+
+test('the item of a client has no query that could differ from that of a saved webhook', () => {
+  const item = { content: text('paid'), details: NO_DETAILS };
+  expect(contentDiffers(item, { ...item, original: sentWith('a=1') })).toBeUndefined();
+});

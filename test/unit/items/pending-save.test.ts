@@ -1,6 +1,6 @@
 // Which requests a command speaks for, and what each verdict means for them.
 import { expect, test } from 'vitest';
-import { identityOf, type NewItem } from '../../../src/items/content.ts';
+import { EncodedContent, identityOf, type NewItem } from '../../../src/items/content.ts';
 import { PendingSave } from '../../../src/items/pending-save.ts';
 import type { Verdict } from '../../../src/items/ports.ts';
 import type { SaveRequest } from '../../../src/items/save.ts';
@@ -127,4 +127,9 @@ test.each([
 ] as const)('the size of a webhook includes %s', (_name, members, length) => {
   const original = { method: 'POST', query: '', headers: {}, ...members };
   expect(saveOf({ item: { ...ITEM, original } }).pending.contentLength).toBe(length);
+});
+
+test('the size of a content that came as bytes is their number', () => {
+  const content = new EncodedContent('string', Buffer.from('日本'));
+  expect(saveOf({ item: { ...ITEM, content } }).pending.contentLength).toBe(6);
 });

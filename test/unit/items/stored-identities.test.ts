@@ -79,6 +79,9 @@ test('a cursor has the text that earlier releases gave out', () => {
   expect(decodeCursor(CURSOR, 3)).toEqual(cursor);
 });
 
-test.each(['x1~0.0', 'a1~0.-1', 'a1~0.0~2.0', 'a1~0.NaN'])('%s is no cursor', (plain) => {
-  expect(decodeCursor(Buffer.from(plain).toString('base64url'), plain.split('~').length - 1)).toBeNull();
-});
+test.each(['x1~0.0', 'a1~0.-1', 'a1~0.0~2.0', 'a1~0.NaN', `a1~0.${(2 ** 53).toString(36)}`])(
+  '%s is no cursor',
+  (plain) => {
+    expect(decodeCursor(Buffer.from(plain).toString('base64url'), plain.split('~').length - 1)).toBeNull();
+  },
+);
