@@ -58,6 +58,19 @@ test('keys are equal only for equal values, even if they are long, malformed or 
   );
 });
 
+test.each([
+  ['255 characters', 'x'.repeat(255), true],
+  ['256 characters', 'x'.repeat(256), false],
+  ['the form of a digest', 'sha256:1', false],
+])('a key with %s is replaced by its digest only if it must be', (_name, id, isPlain) => {
+  expect(idOf(JSON.stringify({ id })) === id).toBe(isPlain);
+});
+
+test('as a key, a body that is no JSON counts with all its spaces and commas', () => {
+  const texts = ['paid 17', 'paid  17', 'paid, 17', 'paid 18'];
+  expect(new Set(texts.map((text) => key(['body'], text))).size).toBe(4);
+});
+
 const rest = (json: string, ...pointers: string[]) =>
   keyOfRest(
     json,
@@ -76,6 +89,15 @@ describe('a body without some of its members', () => {
     expect(rest('[{"t":1,"*":1},{"t":2}]', '/*/t')).toBe(rest('[{"t":3,"*":1},{}]', '/*/t'));
     expect(rest('{"a":1,"*":1}', '/*')).toBe(rest('{"a":1}', '/*'));
     expect(rest('"text"', '/sentAt')).not.toBeNull();
+  });
+
+  test('lacks each of several members of one object', () => {
+    const ignored = ['/meta/attempt', '/meta/sentAt'];
+    expect(rest('{"meta":{"attempt":1,"sentAt":2,"id":3}}', ...ignored)).toBe(rest('{"meta":{"id":3}}'));
+  });
+
+  test.each(['"a"', '17', 'null'])('keeps %s where the path expects an object', (value) => {
+    expect(rest(`{"meta":${value}}`, '/meta/attempt')).toBe(rest(`{"meta":${value}}`));
   });
 
   test('has no key when it has no canonical form', () => {

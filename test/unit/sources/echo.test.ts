@@ -59,6 +59,7 @@ test.each([
 
 test.each([
   ['query:check', 'check=abc', { headers: {}, body: 'abc' }],
+  [{ from: 'query:check', to: 'query:code' }, 'check=abc', { headers: {}, body: 'abc' }],
   [{ from: 'query:check', to: 'body:/data/code' }, 'check=abc', { headers: {}, body: { data: { code: 'abc' } } }],
   [{ from: 'query:check', to: 'header:x-check' }, 'check=a%0Ab', undefined],
   ['query:check', `check=${'a'.repeat(4_097)}`, undefined],
@@ -74,4 +75,9 @@ test('an event of Mandrill is not its empty list', () => {
     undefined,
     undefined,
   ]);
+});
+
+test('a request of Event Grid without a code is an event, whatever its header says', () => {
+  const sent = webhook({ headers: { 'aeg-event-type': 'SubscriptionValidation' }, body: '[{"data":{}}]' });
+  expect(answerToCheck(sourceWith({ verify: 'none' }), sent, 'a-secret')).toBeUndefined();
 });

@@ -2,8 +2,8 @@
 import { createHmac, hash } from 'node:crypto';
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
-import { requestOf } from '../../../src/items/original.ts';
+import { IMPORTED, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
+import { type OriginalRequest, requestOf } from '../../../src/items/original.ts';
 import { importedItem } from '../../../src/sources/imported-item.ts';
 import { signAnew, type SignedRequest } from '../../../src/sources/signing/sign-anew.ts';
 import type { Source } from '../../../src/sources/source.ts';
@@ -300,4 +300,73 @@ test('an imported event of Twilio in JSON is covered by its hash in the address'
 test('a token in the query replaces one in the address of the receiver', async () => {
   const { url } = signedLater(await itemOf('monday'), sourceNamed('monday'), `${RECEIVER}?token=former`);
   expect(new URL(url).searchParams.getAll('token')).toEqual([SECRET]);
+});
+
+test('the address of the receiver stays as it is if the request has no query', () => {
+  const request = { method: 'POST', query: '', headers: {}, body: Buffer.from('{}') };
+  expect(signAnew(request, null, { url: `${RECEIVER}?v=2`, nowMs: NOW_MS }).url).toBe(`${RECEIVER}?v=2`);
+});
+
+/** Signs a request that has proven itself in the first way of this source. */
+function renewed(
+  verify: object,
+  secrets: string,
+  { body = '{}', ...request }: Partial<Omit<OriginalRequest, 'body'>> & { body?: string },
+) {
+  const { signer } = sourceWith({ verify: { secretFile, ...verify } }, secrets);
+  const stored = {
+    method: 'POST',
+    query: '',
+    headers: {},
+    proof: { way: IMPORTED },
+    body: Buffer.from(body),
+    ...request,
+  };
+  return signAnew(stored, signer, { url: RECEIVER, nowMs: LATER_MS });
+}
+
+const LATER = LATER_MS / 1_000;
+const IN_HEADER = { scheme: 'hmac', header: 'x-signature', encoding: 'hex' };
+
+test('a signature without a prefix keeps its time and its separator, and the header keeps its name', () => {
+  const { headers } = renewed({ ...IN_HEADER, signs: '{t}.{body}' }, SECRET, { headers: { signature: 't=1; 00' } });
+  expect(headers).toEqual({ signature: `t=${LATER}; ${hmac(`${LATER}.{}`)}` });
+});
+
+test('a request that lacks a signed parameter says that it is not signed', () => {
+  const { headers, unsigned } = renewed({ ...IN_HEADER, signs: '{query:id}{body}' }, SECRET, {});
+  expect([headers, unsigned]).toEqual([{}, expect.stringContaining('lacks what the scheme signs')]);
+});
+
+describe('a second signature that came along is renewed', () => {
+  test('under the name that it had', () => {
+    const { headers } = renewed({ scheme: 'github' }, SECRET, { withheld: ['header:hub-signature'] });
+    expect(headers['hub-signature']).toBe(`sha1=${hmac('{}', 'hex', 'sha1')}`);
+  });
+
+  test('in the version that HubSpot names', () => {
+    const request = { headers: { 'x-hubspot-signature-version': 'v1' }, withheld: ['header:x-hubspot-signature'] };
+    const { headers } = renewed({ scheme: 'hubspot' }, SECRET, request);
+    expect(headers['x-hubspot-signature']).toBe(hash('sha256', `${SECRET}{}`));
+  });
+
+  test('in each payment of Adyen', () => {
+    const bodyWith = (hmacSignature: string) =>
+      JSON.stringify({
+        notificationItems: [{ NotificationRequestItem: { pspReference: '7', additionalData: { hmacSignature } } }],
+      });
+    const { body } = renewed({ scheme: 'adyen' }, 'user:pass\n00ff', { body: bodyWith('AA==') });
+    expect(String(body)).toBe(
+      bodyWith(createHmac('sha256', Buffer.from('00ff', 'hex')).update('7:::::::').digest('base64')),
+    );
+  });
+});
+
+test('a body stays valid JSON if it has something else where time and signature belong', () => {
+  const inText = renewed({ scheme: 'mailgun' }, SECRET, { body: '{"signature":null,"a":1}' });
+  expect(JSON.parse(String(inText.body))).toEqual({
+    signature: { timestamp: LATER, signature: hmac(`${LATER}`) },
+    a: 1,
+  });
+  expect(String(renewed({ scheme: 'linear' }, SECRET, { body: '[{"a":1}]' }).body)).toBe('[{"a":1}]');
 });

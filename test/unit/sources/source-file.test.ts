@@ -129,8 +129,31 @@ test.each([
   [{ dedupKey: 'query:a b' }, 'dedupKey.0: must be'],
   [{ dedupKey: 'cookie:/id' }, 'dedupKey.0: must be'],
   [{ space: 'a/b' }, 'space: must be'],
+  [{ verify: { ...HMAC, header: undefined, in: 'body:signature' } }, 'verify.in: must be like'],
+  [{ verify: { ...HMAC, header: undefined, in: 'query:a b' } }, 'verify.in: must be like'],
+  [{ verify: { ...HMAC, header: undefined, in: 'header:a b' } }, 'verify.in: must be like'],
+  [{ verify: { ...HMAC, url: 'ftp://hooks.example' } }, 'verify.url: '],
+  [{ verify: null }, 'verify: '],
+  [{ preset: {} }, 'preset: is not a member of a source'],
 ])('%j is a mistake', (entry, mistake) => {
   expect(() => sourceWith(entry)).toThrow(`sources.one.${mistake}`);
+});
+
+test.each([null, 'none'])('a source that is only %j is a mistake with its name', (entry) => {
+  expect(mistakes({ a: entry })).toEqual([expect.stringMatching(/^sources\.a: /)]);
+});
+
+test('the mistake of an unknown scheme lists the known ones', () => {
+  expect(() => sourceWith(withSecret('secret', 'strype'))).toThrow(/must be hmac, .* senders: adyen, .*stripe/);
+});
+
+test.each([
+  ['response', 1_000, (text: string) => ({ response: text })],
+  ['verify.prefix', 100, (text: string) => ({ verify: { ...HMAC, prefix: text } })],
+  ['verify.signs', 1_000, (text: string) => ({ verify: { ...HMAC, signs: text } })],
+])('%s can have %i characters, and no more', (member, length, entryWith) => {
+  expect(() => sourceWith(entryWith('{body}'.padEnd(length)))).not.toThrow();
+  expect(() => sourceWith(entryWith('{body}'.padEnd(length + 1)))).toThrow(`sources.one.${member}: `);
 });
 
 test('each secret of Standard Webhooks must be in base64, and Adyen can have four', () => {
@@ -147,6 +170,19 @@ test.each([
   [{ headers: ['authorization'] }, '', 'are not stored'],
 ])('%j gets a warning', (entry, secrets, warning) => {
   expect(sourceWith(entry, secrets).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+test.each([
+  [{ dedupKey: ['body:/id', 'query:order'] }, ''],
+  [{ verify: HMAC }, 'a long secret with a colon:1'],
+  [withSecret('secret'), 'a-password-without-a-user'],
+])('%j gets no warning', (entry, secret) => expect(sourceWith(entry, secret).warnings).toEqual([]));
+
+test('only a token in the query is taken out of it', () => {
+  const sources = ['query:t', 'header:t'].map((at) =>
+    sourceWith({ verify: { scheme: 'token', in: at, secretFile: 'secret' } }),
+  );
+  expect(sources.map(({ secretParameter }) => secretParameter)).toEqual(['t', null]);
 });
 
 test.each([

@@ -1,6 +1,7 @@
 // Signatures of deliveries: valid ones from the documentation or libraries of senders, and invalid ones.
 import { createHash, createHmac, generateKeyPairSync, sign } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { verify as proofOf, type Verifier } from '../../../src/sources/signing/verify.ts';
 import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 
 type Sent = Parameters<typeof webhook>[0];
@@ -291,7 +292,7 @@ const inJson = (count: number) => (sig: string) =>
 const inForm = (count: number) => (sig: string) => `id=7&sig=${sig}${'&more=0'.repeat(count)}`;
 
 test.each([
-  ['JSON', inJson(60_000), inJson(70_000)],
+  ['JSON', inJson(65_532), inJson(65_533)],
   ['a form', inForm(998), inForm(999)],
 ])('a signature inside %s is only looked for up to a size', (_name, small, large) => {
   const verify = { scheme: 'hmac', in: 'body:/sig', signs: '{body:/id}', encoding: 'hex' };
@@ -344,6 +345,14 @@ test.each<[string, object, string, Sent, boolean]>([
   ['a repeated field is the last one', { signs: '{body:/id}' }, '2', { body: 'id=1&id=2' }, true],
   ['a form keeps the order of its values', { signs: '{form}' }, 'a2a1a1b0', { body: 'b=0&a=2&a=1&a=1' }, true],
   ['JSON has no fields, if the body is signed too', { signs: '{form}{body}' }, '{}', { body: '{}' }, true],
+  ['JSON has no fields, if its checksum is signed', { signs: '{form}{crc32}' }, '2745614147', { body: '{}' }, true],
+  [
+    'the escapes of the address stay',
+    { signs: '{url}', url: 'https://hooks.example/a' },
+    'https://hooks.example/a?by=a%40b',
+    { query: 'by=a%40b' },
+    true,
+  ],
   [
     'the address is that of the file, with its query',
     { signs: '{url}{body}', url: 'https://hooks.example/a?shop=1' },
@@ -399,4 +408,87 @@ test('while a sender replaces its key, the file can have both as PEM', () => {
     const headers = { 'x-signature': sign(null, Buffer.from('{}'), privateKey).toString('hex') };
     expect(isGenuine({ ...OWN, scheme: 'public-key' }, pem, { headers, body: '{}' })).toBe(true);
   }
+});
+
+test('a public key can be one line of base64, as SendGrid shows it', () => {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+  const line = publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
+  const headers = { 'x-signature': sign('sha256', Buffer.from('{}'), privateKey).toString('hex') };
+  expect(isGenuine({ ...OWN, scheme: 'public-key' }, line, { headers, body: '{}' })).toBe(true);
+});
+
+test('a signed payment does not cover another one beside it', () => {
+  const hmacSignature = createHmac('sha256', Buffer.from('00ff', 'hex')).update('7:::::::').digest('base64');
+  const isAccepted = (...references: string[]) => {
+    const notificationItems = references.map((pspReference) => ({
+      NotificationRequestItem: { pspReference, additionalData: { hmacSignature } },
+    }));
+    return isGenuine({ scheme: 'adyen' }, '00ff', { body: JSON.stringify({ notificationItems }) });
+  };
+  expect([isAccepted('7'), isAccepted('7', '8'), isAccepted('8', '7')]).toEqual([true, false, false]);
+});
+
+test('Standard Webhooks separates the signatures of two secrets by a space', () => {
+  const { verify, secret, body, atSeconds } = STANDARD;
+  const headers = {
+    'webhook-id': REFERENCE.id,
+    'webhook-timestamp': `${atSeconds}`,
+    'webhook-signature': `v1,AAAA ${REFERENCE.signature}`,
+  };
+  expect(isGenuine(verify, secret, { body, headers }, atSeconds)).toBe(true);
+});
+
+describe('Twilio', () => {
+  const url = 'https://hooks.example/twilio';
+  const isAccepted = (signed: string, sent: Sent): boolean => {
+    const headers = {
+      'x-twilio-signature': createHmac('sha1', 'secret')
+        .update(url + signed)
+        .digest('base64'),
+    };
+    return isGenuine({ scheme: 'twilio', url }, 'secret', { headers, ...sent });
+  };
+
+  test('sorts a form by names and values, and signs a repeated field once', () => {
+    expect(isAccepted('a2a3b3c1', { body: 'b=3&a=3&c=1&a=2&a=3' })).toBe(true);
+  });
+
+  test('signs JSON by its hash in the address, which covers no other body', () => {
+    const query = `bodySHA256=${createHash('sha256').update('{"a":1}').digest('hex')}`;
+    expect(['{"a":1}', '{"a":2}'].map((body) => isAccepted(`?${query}`, { query, body }))).toEqual([true, false]);
+  });
+
+  test('can send a form through a proxy that adds a query', () => {
+    expect(isAccepted('a1', { query: 'via=proxy', body: 'a=1' })).toBe(true);
+  });
+});
+
+function verdictOf(verify: object, secret: string, sent: Sent, nowMs = 0) {
+  const { signer } = sourceWith({ verify: { secretFile: 'secret', ...verify } }, secret);
+  return proofOf(signer as Verifier, webhook(sent), nowMs);
+}
+
+test('only a right signature is called stale, from the first millisecond after five minutes', () => {
+  const { verify, secret, headers, body, atSeconds = 0 } = STRIPE;
+  const after = (ms: number, text = body) => verdictOf(verify, secret, { headers, body: text }, atSeconds * 1_000 + ms);
+  expect([after(300_000), after(300_001), after(300_001, '{}')]).toMatchObject([{ secret: 0 }, 'stale', 'wrong']);
+});
+
+// A stored item is signed anew only in the way with this name.
+test.each<[string, object, Sent]>([
+  ['hmac header:x-signature sha256', OWN, { headers: { 'x-signature': hmacOf('{}') }, body: '{}' }],
+  [
+    'hmac body:/proof/sig sha256',
+    { scheme: 'hmac', in: 'body:/proof/sig', signs: '{method}', encoding: 'hex' },
+    { body: JSON.stringify({ proof: { sig: hmacOf('POST') } }) },
+  ],
+  ['token query:t', { scheme: 'token', in: 'query:t' }, { query: 't=secret' }],
+  ['basic header:authorization', { scheme: 'basic' }, { headers: { authorization: `Basic ${btoa('secret')}` } }],
+  [
+    'client-state body:/value/*/clientState',
+    { scheme: 'microsoft-graph' },
+    { body: JSON.stringify(notifications('secret')) },
+  ],
+])('the name of a proof stays as it is stored: %s', (way, verify, sent) => {
+  expect(verdictOf(verify, 'secret', sent)).toEqual({ way, secret: 0 });
 });

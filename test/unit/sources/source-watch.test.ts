@@ -42,6 +42,8 @@ test.each([
 
 test.each([
   ['the same delivery id', (n: number) => repeat(byContent, { 'x-delivery-id': 'd1', 'x-request-id': `${n}` })],
+  ['the same id and another date', (n: number) => repeat(byContent, { 'x-delivery-id': 'd1', date: `${n}` })],
+  ['the attempts of our proxy, which are no duplicates', () => repeat(byContent, {}, { isDuplicate: false })],
   ['an id of its event as the key', () => repeat(sourceWith({ dedupKey: 'header:x-event-id' }))],
   ['the rule of a preset', () => repeat(sourceWith({ verify: { scheme: 'stripe', secretFile: 'secret' } }))],
   ['an id of Standard Webhooks', (n: number) => repeat(byContent, { 'webhook-id': 'm1', 'webhook-timestamp': `${n}` })],
@@ -99,6 +101,16 @@ test('a duplicate is noticed among new items, and after thousands of others', ()
   );
   for (let n = 0; n < 5; n++) watch.accepted(byContent, { headers: {} }, [found(6_000 + n, false), found(n, true)]);
   expect(watch.problems).toHaveLength(1);
+});
+
+test('an item is forgotten after ten thousand others, so that the watch does not grow', () => {
+  watch.accepted(
+    byContent,
+    { headers: {} },
+    Array.from({ length: 10_005 }, (_, n) => found(n, false)),
+  );
+  for (let n = 0; n < 5; n++) watch.accepted(byContent, { headers: {} }, [found(n, true)]);
+  expect(watch.problems).toEqual([]);
 });
 
 test('rejections of different sources do not add up', () => {

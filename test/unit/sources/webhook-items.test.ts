@@ -69,6 +69,28 @@ describe('the stored request', () => {
     expect(item?.original?.withheld).toEqual(withheld);
   });
 
+  test('lacks a credential in the query, also if there is no body', () => {
+    expect(itemsIn({}, { query: 'token=b&a=1' })[0]?.original).toMatchObject({
+      query: 'a=1',
+      withheld: ['query:token'],
+    });
+  });
+
+  test.each([
+    ['the whole body', {}, body, {}],
+    ['an element', { items: 'body:/events' }, `{"events":[${body}]}`, { around: ['{"events":[', ']}'] }],
+  ])('has no second copy of a content that is %s', (_name, entry, text, rest) => {
+    expect(itemsIn(entry, { body: text })[0]?.original).toEqual({ method: 'POST', query: '', headers: {}, ...rest });
+  });
+
+  test('of an element has its envelope, also if some bytes of the JSON were no text', () => {
+    const items = itemsIn({ items: 'body:/events' }, { body: Buffer.from('{"by":"\xe4","events":[1,2]}', 'latin1') });
+    expect(items.map((item) => String(requestOf(item).body))).toEqual([
+      '{"by":"ä","events":[1]}',
+      '{"by":"ä","events":[2]}',
+    ]);
+  });
+
   test('of an element is only the element if the form has files, and keeps its proof', () => {
     const form = Buffer.from(`${part('events', '[{"a":1},{"a":2}]')}${part('scan', '\xff\xd8')}--b0--\r\n`, 'latin1');
     const proof = { way: 'token query:t', secret: 0 };
@@ -92,6 +114,8 @@ describe('the key', () => {
     ['the rule before the rest of the body', { dedupKey: 'body:/sku', ignore: ['/at'] }, {}, /^\w{9}$/],
     ['the rest of the body before webhook-id', { ignore: ['/at'] }, { 'webhook-id': 'm1' }, /^sha256:/],
     ['webhook-id before the id of a CloudEvent', {}, { 'webhook-id': 'm1', ...CLOUD_EVENT }, /^m1$/],
+    ['svix-id before webhook-id', {}, { 'svix-id': 's1', 'webhook-id': 'm1' }, /^s1$/],
+    ['webhook-id if svix-id is empty', {}, { 'svix-id': '', 'webhook-id': 'm1' }, /^m1$/],
     ['source and id of a CloudEvent together', {}, CLOUD_EVENT, /^\["\/shop","1"\]$/],
   ])('is from %s', (_name, entry, headers, key) => {
     expect(keysIn(entry, { body, headers })[0]).toMatch(key);
@@ -101,6 +125,20 @@ describe('the key', () => {
     const entry = { items: 'body:/*', dedupKey: 'body' };
     const other = event(2, 'small').body;
     expect(keysIn(entry, { body: `[${other},${body}]` })[1]).toBe(keysIn(entry, { body: `[${body}]` })[0]);
+  });
+
+  test('of a multipart form that is compared as a whole does not depend on its boundary', () => {
+    const keyOf = (boundary: string, value: string) => {
+      const form = `${part('a', value)}--b0--\r\n`.replaceAll('b0', boundary);
+      const headers = { 'content-type': `multipart/form-data; boundary=${boundary}` };
+      return keysIn({ dedupKey: 'body' }, { body: form, headers })[0];
+    };
+    expect([keyOf('b1', 'paid'), keyOf('b0', 'sent')].map((key) => key === keyOf('b0', 'paid'))).toEqual([true, false]);
+  });
+
+  test('of a multipart form that names its charset is the one that earlier releases gave it', () => {
+    const form = Buffer.from(`${part('_charset_', 'koi8-r')}${part('a', '\xe4')}--b0--\r\n`, 'latin1');
+    expect(itemsOf(sourceWith({}), webhook({ body: form, headers: MULTIPART }))).toMatchObject([{ earlier: [] }]);
   });
 
   test('is not the spare one of the sender for elements, which would share it', () => {
@@ -163,6 +201,13 @@ describe('the events of Okta', () => {
   });
 });
 
+test.each([
+  [96, 'json'],
+  [97, 'string'],
+])('JSON with %i levels is stored as %s', (levels, kind) => {
+  expect(itemsIn({}, { body: '['.repeat(levels) + ']'.repeat(levels) })[0]?.content.kind).toBe(kind);
+});
+
 test('each element is looked up by its own earlier form', () => {
   const source = sourceWith(preset('zoom', { items: 'body:/*' }));
   const texts = [body, event(2, 'small').body];
@@ -185,8 +230,28 @@ describe('an imported event', () => {
   test.each([
     ['is made of several', ['header:x-id', 'header:x-shop'], '["1","a"]'],
     ['is not for a header', 'header:x-id', 'Köln 📦'],
+    ['is in the body', 'body:/id', 'k1'],
   ])('has no header with a key that %s', (_name, rule, key) => {
     expect(imported({ dedupKey: rule }, 'json', body, key).headers).toEqual({ 'content-type': 'application/json' });
+  });
+
+  test.each([
+    [
+      'its own, not that of a list in it',
+      { items: 'body:/events', dedupKey: 'body:/id' },
+      '{"id":"e1","events":[{"id":"e2"}]}',
+      'e1',
+    ],
+    ['that of the webhook if it has several events', preset('okta'), ofOkta({ uuid: 'a' }, { uuid: 'b' }).body, 'd1'],
+    ['none if it lacks a key that earlier releases did not need', preset('adyen'), '{"live":"true"}', undefined],
+  ])('is accepted without a given key, and has %s', (_name, entry, text, key) => {
+    const { item, lacksKey } = importedItem(sourceWith(entry), { content: { kind: 'json', text }, details: {} });
+    expect([item.details.dedupKey, lacksKey]).toEqual([key, false]);
+  });
+
+  test.each(['json', 'string'] as const)('of the kind %s is looked up as that by its earlier form', (kind) => {
+    const { earlier } = importedItem(sourceWith(preset('zoom')), { content: { kind, text: body }, details: {} });
+    expect(earlier.map(({ content }) => content.kind)).toEqual([kind]);
   });
 
   test('that is a text is not called JSON', () => {
