@@ -8,6 +8,8 @@ import type { FastifyInstance } from 'fastify';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../../src/access/key-file.ts';
 import * as apps from '../../../src/http/app.ts';
+import type { AppDeps } from '../../../src/http/app-deps.ts';
+import { itemAt } from '../../../src/items/item.ts';
 import { type StoreProblem, systemClock } from '../../../src/items/ports.ts';
 import * as tracing from '../../../src/observability/tracing-export.ts';
 import { start } from '../../../src/process/runtime.ts';
@@ -20,11 +22,12 @@ import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { readSeries } from '../../support/metrics-text.ts';
-import { identityOfContent } from '../../support/new-item.ts';
+import { identityOfContent, newItem } from '../../support/new-item.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { MemoryItems } from '../../support/test-app.ts';
+import { settle } from '../../support/virtual-clock.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 /** An instance goes on serving for so long after its shutdown has begun. */
@@ -82,6 +85,7 @@ async function running(env: Env = {}, store = memoryStore()) {
     app,
     streams,
     ops,
+    deps: builds[0]?.mock.calls[0]?.[0] as AppDeps,
     store,
     openStore,
     lines,
@@ -246,6 +250,32 @@ test('a batch that is larger than MAX_PENDING_SAVES is saved in parts', async ()
   expect(store.redis.saved.size).toBe(40);
 });
 
+test('a list of events rests only while saves are on their way', async () => {
+  const { deps, store, post } = await ready();
+  const item = itemAt({ ms: 1, seq: 0, partition: 0 }, newItem('listed'), 'shop');
+  const listed = vi.fn<() => void>();
+  const passSlowly = async (ms: number) => {
+    for (let n = 0; n < ms; n++) await pass(1).then(settle);
+  };
+  const { begun, release } = hold(store);
+  const saved = post('/v1/items', { content: 'waits' }).then(({ statusCode }) => statusCode);
+  await begun;
+  void deps.events.summariesOf([item], null).then(listed);
+  await passSlowly(10);
+  expect(listed).not.toHaveBeenCalled();
+  release();
+  await saved;
+  await passSlowly(3);
+  expect(listed).toHaveBeenCalled();
+});
+
+test('cursors are encrypted with the secret in the store, so that each instance can read those of the others', async () => {
+  const { deps, store } = await ready();
+  const secret = Buffer.from('the secret that all instances share');
+  store.deliveries.receiptSecret = async () => secret;
+  expect(await deps.cursorSecret()).toEqual(secret);
+});
+
 test('the store reads from the archive of the settings', async () => {
   const ARCHIVE_URL = temporaryFolder('archive');
   const { openStore } = await ready({ ARCHIVE_URL });
@@ -313,10 +343,9 @@ describe('with API keys', () => {
   });
 
   test('subscriptions can name each client and source, and requests without a key', async () => {
-    const buildApp = vi.spyOn(apps, 'buildApp');
     const SOURCES_FILE = fileWith({ sources: { chat: { verify: 'none' } } });
-    await ready({ API_KEYS_FILE: fileWith(file), SOURCES_FILE });
-    expect(buildApp.mock.calls[0]?.[0].senders()).toEqual(['anonymous', 'acme/shop', 'chat']);
+    const { deps } = await ready({ API_KEYS_FILE: fileWith(file), SOURCES_FILE });
+    expect(deps.senders()).toEqual(['anonymous', 'acme/shop', 'chat']);
   });
 
   test.each([
