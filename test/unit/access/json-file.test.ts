@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { doubtsAbout } from '../../../src/access/file-findings.ts';
 import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
+import { nearest } from '../../../src/access/schema-messages.ts';
 import { secretLinesIn } from '../../../src/access/secret-file.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -30,6 +31,9 @@ test('comments and commas before a bracket are accepted', () => {
 
 test.each([
   ['"b": 1\n  "c": 2', 4, 'a comma is missing after line 3'],
+  ['"b": "one" 2', 3, 'a comma is missing, or a text has a quote too many'],
+  ['"b": [1 }', 3, 'a bracket or colon does not fit here'],
+  ['"b": "hunter2,\n  "c": True', 3, 'no closing quote'],
   ['"b": 1,,', 3, 'remove a comma'],
   ['"b": ,', 3, 'a value is missing'],
   ['"b" 1', 3, 'a colon is missing'],
@@ -64,6 +68,25 @@ test.each(['', '\n// nothing\n', '['.repeat(100_000)])('a text without a value i
 });
 
 test.each([
+  ['// nothing', 'line 1: it is empty'],
+  ['}', 'line 1: it is not valid JSON'],
+  ['null', 'the file: must be an object'],
+  ['7', 'the file: must be an object'],
+])('the file %j is rejected with "%s"', (text, message) => {
+  expect(() => parseFile(z.object({}), text)).toThrow(message);
+});
+
+test('members are not checked while the structure is unclear', () => {
+  const parse = () => parseFile(z.object({ a: z.number() }), '{ "a" 1 }');
+  expect(parse).toThrow(new FileError('line 1: it is not valid JSON: a colon is missing after the name'));
+});
+
+test('the first 20 mistakes of the syntax are listed', () => {
+  expect(() => jsonIn(`[${'True,\n'.repeat(30)}]`)).toThrow(/^(line \d+: .*\n){19}line 20: .*$/);
+});
+
+test.each([
+  ['UTF-16LE', Buffer.from('\uFEFF{"ä":1}', 'utf16le')],
   ['UTF-16BE', Buffer.from('\uFEFF{"ä":1}', 'utf16le').swap16()],
   ['UTF-16BE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le').swap16()],
   ['UTF-16LE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le')],
@@ -128,6 +151,8 @@ test.each([
   [z.number().min(1).max(9), 0, 'must be at least 1'],
   [z.number().min(1).max(9), 10, 'must be at most 9'],
   [z.array(z.number()).max(1), [1, 2], 'can have at most 1 entries'],
+  [z.array(z.number()).min(1), [], 'must not be empty'],
+  [z.string().min(1), '', 'must not be empty'],
   [z.string().max(2), 'abc', 'can have at most 2 characters'],
   [z.string(), undefined, 'is missing; it must be a text in double quotes'],
   [z.enum(['hex', 'base64']), 'text', 'must be hex or base64'],
@@ -143,6 +168,17 @@ test.each([
   ],
 ])('a wrong member is told what it can be (%#)', (schema, a, message) => {
   expect(() => parseFile(z.object({ a: schema }), JSON.stringify({ a }))).toThrow(new FileError(`a: ${message}`));
+});
+
+test.each([
+  ['edupKey', 'dedupKey'],
+  ['xxdedupKey', 'dedupKey'],
+  ['dadupKayValue', undefined],
+  ['xxxdedupKey', undefined],
+  ['ded', undefined],
+  ['Source', 'source'],
+])('the suggestion for the name %s is %s', (typed, meant) => {
+  expect(nearest(typed, ['dedupKey', 'sources', 'source'])).toBe(meant);
 });
 
 test('a file can have 8 MiB, and no more', () => {

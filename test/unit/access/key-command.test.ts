@@ -61,6 +61,13 @@ test('a key works for exactly its days', () => {
   expect([worksAfter(2 * 86_400_000 - 1), worksAfter(2 * 86_400_000)]).toEqual([true, false]);
 });
 
+test('the command says whether a key expires, and when', () => {
+  expect(run('create', '--client', 'acme')).toContain('items:read, does not expire.');
+  expect(run('list')).toMatch(/ never expires$/);
+  const args = ['create', '--client', 'old', '--expires-days', '1', '--file', path];
+  expect(runKeyCommand(args, new Date(0), { cwd: dir, env: {} }).text).toContain('expires at 1970-01-02T00:00:00.000Z');
+});
+
 test('a key can be limited to subscriptions', () => {
   const { key } = create('--scopes', 'items:deliver', '--subscriptions', 'billing, warehouse');
   const keyring = new Keyring(readKeyFile(path));
@@ -91,6 +98,12 @@ test('an invalid file is not changed', () => {
   expect(() => create()).toThrow(FileError);
   expect(readFileSync(path, 'utf8')).toBe('{"version":1');
   expect(readdirSync(dir)).toEqual(['keys.json']);
+});
+
+test('a folder that cannot be made is not taken for another edit', () => {
+  writeFileSync(path, '');
+  path = join(path, 'folder', 'keys.json');
+  expect(() => create()).toThrow(`${path}: it cannot be written: ENOTDIR`);
 });
 
 test('nothing is changed during another edit', () => {
@@ -206,6 +219,13 @@ test('comments that were added by hand stay when keys come and go', () => {
   expect(idsAfterRevoking(second)).toEqual([]);
   create();
   expect(readFileSync(path, 'utf8')).toMatch(/\/\/ one\n"\$schema"[^]*\/\/ two/);
+});
+
+test('a key can be added to a list that ends with a comma', () => {
+  const first = create();
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/\}\n {2}\]/, '}, // ours\n]'));
+  const second = create();
+  expect(readKeyFile(path).keys.map(({ id }) => id)).toEqual([first.id, second.id]);
 });
 
 test('a mistake in the file has its line', () => {

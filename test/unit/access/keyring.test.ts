@@ -9,7 +9,7 @@ import {
   revokeKey,
   SCOPES,
 } from '../../../src/access/key-file.ts';
-import { Keyring, pushMarkOf } from '../../../src/access/keyring.ts';
+import { isPushKey, Keyring, pushMarkOf } from '../../../src/access/keyring.ts';
 
 const NOW = new Date('2026-11-21T12:00:00Z');
 const nowMs = NOW.getTime();
@@ -107,6 +107,10 @@ test('a client in a space has two keys of its own', () => {
   const spaced = createKey(file, { client: 'acme', space: 'shop', scopes: SCOPES, expiresAt: null }, NOW).file;
   expect([new Keyring(file).hasSpaces, new Keyring(spaced).hasSpaces]).toEqual([false, true]);
   expect([...new Keyring(spaced).clients]).toEqual(['acme', 'shop/acme']);
+});
+
+test('without a key for the push workers, no header passes for theirs', () => {
+  for (const header of [undefined, 'Bearer ', 'Bearer undefined']) expect(isPushKey(header, undefined)).toBe(false);
 });
 
 test('each service marks its pushes differently, and not with its key', () => {

@@ -1,15 +1,18 @@
 // The format of the files: what is written comes back, and no change of a file goes unnoticed.
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { readErased, storeErased } from '../../../src/archive/erased-file.ts';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
 import { writeVerified } from '../../../src/archive/file-store.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { gapsIn, isIn, NO_ID } from '../../../src/archive/ids.ts';
+import { gapsIn, idBefore, isAfter, isIn, NO_ID } from '../../../src/archive/ids.ts';
 import { chainOf } from '../../../src/archive/inventory.ts';
-import { type ArchivedItem, itemIn } from '../../../src/archive/line.ts';
-import { listSegments, newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
+import { storeJournal } from '../../../src/archive/journal-file.ts';
+import { type ArchivedItem, itemIn, lineOf } from '../../../src/archive/line.ts';
+import { ERASED, listOurs, listSegments, newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
 import { parsePlace } from '../../../src/archive/place.ts';
+import { PAGE_BYTES } from '../../../src/archive/search-filter.ts';
 import { SegmentCache } from '../../../src/archive/segment-cache.ts';
 import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
 import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
@@ -174,6 +177,70 @@ test('a filter leads to the blocks that have all terms of any one list', async (
   expect(await reader.blocksWith([[termOfOrigin('space', 'acme')]], blocks)).toEqual([blocks[1]]);
 });
 
+/** Each item is a block, and has enough words for a filter of several pages. */
+async function withLongFilter() {
+  const wordsOf = (n: number): string[] => Array.from({ length: 500 }, (_, i) => `${10_000 * (n + 1) + i}`);
+  const items = [0, 1, 2].map((n) => ({ ...eventItem(n), content: wordsOf(n).join(' ') }));
+  const { files, segment } = await stored(items, 1);
+  const reader = await openSegment(files, segment, 'parts');
+  const { blocks, filter } = reader.table;
+  const blocksWith = async (word: string): Promise<number[]> =>
+    (await reader.blocksWith(new Query(word, 'whole').terms, blocks)).map((block) => blocks.indexOf(block));
+  return { files, segment, filter: filter!, blocksWith };
+}
+
+test('a filter of several pages leads to the block of each word', async () => {
+  const { filter, blocksWith } = await withLongFilter();
+  expect(filter.pages).toBeGreaterThan(2);
+  expect(await Promise.all(['10000', '10499', '20007', '30123'].map(blocksWith))).toEqual([[0], [0], [1], [2]]);
+});
+
+test('a filter that is damaged or cut rules out nothing', async () => {
+  const { files, segment, filter, blocksWith } = await withLongFilter();
+  const bytes = files.bytes.get(segment.name) as Buffer;
+  bytes.fill(0, filter.at, filter.at + filter.pages * PAGE_BYTES);
+  expect(await blocksWith('20007')).toEqual([0, 1, 2]);
+  await files.write(segment.name, bytes.subarray(0, filter.at));
+  expect(await blocksWith('20007')).toEqual([0, 1, 2]);
+});
+
+test('a file that is written again from its lines is the same, with its filter', () => {
+  const [first, again] = [new FileWriter(), new FileWriter()];
+  for (const item of events.slice(0, 3)) {
+    first.add(item);
+    again.addLine(item, lineOf(item));
+  }
+  expect(again.finish({}).equals(first.finish({}))).toBe(true);
+});
+
+test('a block ends with the line that fills 256 KiB', async () => {
+  const items = [0, 1, 2, 3, 4].map((n) => ({ ...eventItem(n), content: ' '.repeat(100_000) }));
+  const { files, segment } = await stored(items);
+  const { table } = await openSegment(files, segment, 'parts');
+  expect(table.blocks.map(({ last }) => last)).toEqual(['1800000000002-0-3', '1800000000004-0-3']);
+});
+
+test('a list of erased items has their ids, with their partitions', async () => {
+  const files = new MemoryFiles();
+  await storeErased(files, ['7-0-0', '7-12-255']);
+  const [file] = await listOurs(files, ERASED);
+  expect(await readErased(files, file!)).toEqual(['7-0-0', '7-12-255']);
+});
+
+test('a file that is read whole does not depend on the store afterwards', async () => {
+  const { files, segment } = await stored(events.slice(0, 1));
+  const reader = await openSegment(files, segment, 'whole');
+  await files.remove(segment.name);
+  expect((await Array.fromAsync(reader.allLines())).map(itemIn)).toEqual(events.slice(0, 1));
+});
+
+test('a file of more than 256 MiB is damaged, and is not read', async () => {
+  const files = new MemoryFiles();
+  const huge = { ...segmentOf(0, 9), size: 256 * 1_048_576 + 1 };
+  await expect(openSegment(files, huge, 'whole')).rejects.toMatchObject({ code: 'damaged' });
+  expect(files.longestRead).toBe(0);
+});
+
 test('a file with bytes after its end is damaged', async () => {
   const { files, segment } = await stored(events.slice(0, 1));
   await files.write(segment.name, Buffer.concat([files.bytes.get(segment.name) as Buffer, Buffer.alloc(1)]));
@@ -188,6 +255,49 @@ test('a read from a volume that hangs fails in time', async () => {
   new SegmentCache(files).keys(segment).catch(failed);
   await vi.advanceTimersByTimeAsync(10_000);
   expect(failed.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);
+});
+
+test('a volume that hangs gets 16 reads at once, and none that has waited too long for its turn', async () => {
+  useFakeTime();
+  const files = new MemoryFiles();
+  const volume = Promise.withResolvers<Buffer>();
+  const read = vi.spyOn(files, 'read').mockReturnValue(volume.promise);
+  const cache = new SegmentCache(files);
+  for (let n = 0; n < 20; n++) cache.keys({ ...segmentOf(n, n + 1), size: 100 }).catch(() => {});
+  await vi.advanceTimersByTimeAsync(10_000);
+  volume.resolve(Buffer.alloc(0));
+  await vi.advanceTimersByTimeAsync(1);
+  expect(read).toHaveBeenCalledTimes(16);
+});
+
+test('the cache keeps the latest 32 MiB of lines', async () => {
+  const files = new MemoryFiles();
+  const writer = new FileWriter({ hasFilter: false });
+  const line = Buffer.alloc(1_048_576, ' ');
+  line.write('{"id":"7-0-3"}');
+  line.write('\n', line.length - 1);
+  writer.addLine({ partition: 3, id: '7-0', digest: DIGEST, source: 'shop' }, line);
+  const range = { after: NO_ID, last: '7-0' };
+  const segment = await storeSegment(files, writer, { partition: 3, ...range, expired: NO_ID }, 0);
+  const cache = new SegmentCache(files);
+  const linesOf = (n: number) => Array.fromAsync(cache.lines({ ...segment, name: `${n}` }, range, 'asc'));
+  for (let n = 0; n < 32; n++) {
+    await files.write(`${n}`, files.bytes.get(segment.name) as Buffer);
+    await linesOf(n);
+  }
+  files.bytes.clear();
+  expect(await linesOf(1)).toHaveLength(1);
+  await expect(linesOf(0)).rejects.toMatchObject({ code: 'missing' });
+});
+
+test.each<[string, (files: MemoryFiles) => Promise<unknown>]>([
+  ['a segment', (files) => storeSegment(files, new FileWriter(), { ...segmentOf(0, 9), expired: NO_ID }, 0)],
+  ['a journal file', (files) => storeJournal(files, new FileWriter(), { parts: [] })],
+  ['a list of erased items', (files) => storeErased(files, ['7-0-0'])],
+])('%s does not count as stored if its write fails', async (_, store) => {
+  const files = new MemoryFiles();
+  files.write = () => Promise.reject(new Error('no space left'));
+  await expect(store(files)).rejects.toThrow('no space left');
 });
 
 test('an upload that the store confirms and cuts is noticed, and removed', async () => {
@@ -230,6 +340,11 @@ test('the cache returns the lines of any range in both orders, and keeps no fail
 
 const segmentOf = (after: number, last: number, version = 0): Segment =>
   newSegment({ partition: 0, after: `${after}-0`, last: `${last}-0`, version, items: 1 }, Buffer.alloc(1));
+
+test('ids of one millisecond are ordered by their numbers', () => {
+  expect([isAfter('7-10', '7-9'), isAfter('7-9', '7-10'), isAfter('7-9', '7-9')]).toEqual([true, false, false]);
+  expect(['7-10', '7-0', NO_ID].map(idBefore)).toEqual(['7-9', '6-999999999999999', NO_ID]);
+});
 
 test('a listing of segments begins after an id, and leaves out the files of other programs', async () => {
   const files = new MemoryFiles();
@@ -278,6 +393,10 @@ test.each([
 test.each([
   'https://store.example',
   'gs://events',
+  'ftp://store.example/events',
+  'https://store.example:port/events',
+  's3://:secret@events',
+  's3://events/a#b',
   's3://key:secret@events',
   's3://events?region=x',
   's3:events',

@@ -55,6 +55,18 @@ test('a write ends when the file, its name and the names of its new folders are 
   expect(synced).toEqual(['items', '.', 'items/000/one', 'items/000'].map(inodeOf));
 });
 
+test('a write and a read close all that they open', async () => {
+  const files = new FolderStore(temporaryFolder('archive'));
+  await using handle = await open(files.place);
+  const handles = Object.getPrototypeOf(handle) as FileHandle;
+  using sync = vi.spyOn(handles, 'sync').mockResolvedValue();
+  using read = vi.spyOn(handles, 'read');
+  await files.write('one', BYTES);
+  await files.read('one', 0, 4);
+  const used = [...sync.mock.contexts, ...read.mock.contexts] as FileHandle[];
+  expect(new Set(used.map(({ fd }) => fd))).toEqual(new Set([-1]));
+});
+
 test('the size of the disk is in bytes', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
   const { blocks, bsize } = statfsSync(files.place);

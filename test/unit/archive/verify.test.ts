@@ -183,6 +183,28 @@ test('the copy drops what the archive has replaced, and nothing else', async () 
   expect(backup.bytes).toEqual(files.bytes);
 });
 
+test('a copy fails if a replaced file stays in it, because that can have erased items', async () => {
+  const { files, backup } = await withBackup();
+  const [replaced = ''] = await journalOf(files);
+  await addJournal(files, 2);
+  await files.remove(replaced);
+  backup.remove = () => Promise.reject(new ArchiveError('unavailable', 'access denied'));
+  await expect(copy(files, backup)).rejects.toThrow('access denied');
+});
+
+test('a copy reports its progress, and fails if it cannot write its label', async () => {
+  const { files, segment } = await archiveOf('ours');
+  const backup = new MemoryFiles();
+  backup.write = async (name, bytes) => void (name !== LABEL && backup.bytes.set(name, bytes));
+  const progress: object[] = [];
+  await expect(copyArchive(files, backup, (step) => progress.push(step))).rejects.toThrow(`${LABEL} was written`);
+  const [first = 0, second = 0] = [segment, ...(await journalOf(files))].map((name) => files.bytes.get(name)?.length);
+  expect(progress).toEqual([
+    { files: 1, allFiles: 2, bytes: first },
+    { files: 2, allFiles: 2, bytes: first + second },
+  ]);
+});
+
 test('the newest round of the journal counts, or the one before if its file is damaged', async () => {
   const { files } = await archiveOf('ours');
   for (const round of [10, 9]) await addJournal(files, round);

@@ -106,3 +106,25 @@ test('large bodies are compared as text', () => {
   const [saved = '', repeated = ''] = [1, 2].map((n) => JSON.stringify({ file: 'x'.repeat(262_144), n }));
   expect(between(saved, repeated)).toEqual([['', expect.stringMatching(/1}$/), expect.stringMatching(/2}$/)]]);
 });
+
+test.each([
+  ['JSON that became a form', '{"a":"1"}', 'a=1'],
+  ['a form that became JSON', 'a=1', '{"a":"1"}'],
+])('%s is compared as text', (_what, saved, repeated) => {
+  expect(between(saved, repeated, 'string')).toEqual([['', saved, repeated]]);
+});
+
+test('bodies are compared by member up to 256 KiB, whichever is the larger one', () => {
+  const pathsFor = (bytes: number) => between('[1]', '[2]'.padEnd(bytes)).map(([path]) => path);
+  expect([pathsFor(262_144), pathsFor(262_145)]).toEqual([['/0'], ['']]);
+});
+
+test('a long value is shown from its beginning, unless that would hide its difference', () => {
+  const shownAfter = (equal: number) => between(`a=${'x'.repeat(equal)}1`, `a=${'x'.repeat(equal)}2`, 'string')[0]?.[1];
+  expect([shownAfter(100), shownAfter(101)]).toEqual([`${'x'.repeat(100)}1`, `…${'x'.repeat(20)}1`]);
+});
+
+test('a text that became shorter shows what it has lost, and an early difference has the offset 0', () => {
+  const { changes } = differences(itemOf('x'.repeat(50), 'string'), itemOf('x'.repeat(10), 'string'));
+  expect(changes).toEqual([{ in: 'body', path: '', offset: 0, saved: 'x'.repeat(50), repeated: 'x'.repeat(10) }]);
+});

@@ -179,3 +179,52 @@ test('a source whose totals begin again takes nothing away from its counts', asy
   await stop();
   expect(count.mock.lastCall?.[1]).toEqual([0, 0, 1]);
 });
+
+test('a second of repeats has one limit, also if they come one after another', async () => {
+  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  await vi.advanceTimersByTimeAsync(1);
+  for (let n = 0; n < 90; n++) {
+    recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  expect(addNotes.mock.calls.flat(2)).toHaveLength(50);
+});
+
+test.each<[string, (recorder: Recorder) => void]>([
+  ['a count', (recorder) => recorder.count({ kind: 'subscription', name: 'billing' }, [1, 0])],
+  ['a rejection', (recorder) => recorder.rejected('shop', 'too-large', () => ({}) as Rejection)],
+])('%s alone is written after a second', async (_name, record) => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  record(new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now));
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(addTallies).toHaveBeenCalledOnce();
+});
+
+test.each(['addNotes', 'addTallies'])('a flush waits for %s, and leaves no timer', async (write) => {
+  const store = Promise.withResolvers<void>();
+  const recorder = new Recorder({ ...NO_EVIDENCE, [write]: () => store.promise }, Date.now);
+  for (const result of ['delivered', 'failed']) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
+  recorder.count({ kind: 'subscription', name: 'billing' }, [1, 1]);
+  const flushed = vi.fn<() => void>();
+  const flushing = recorder.flush().then(flushed);
+  expect(vi.getTimerCount()).toBe(0);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(flushed).not.toHaveBeenCalled();
+  store.resolve();
+  await flushing;
+});
+
+test('a flush with nothing to write leaves the store alone', async () => {
+  const write = vi.fn<() => Promise<void>>(async () => {});
+  await new Recorder({ ...NO_EVIDENCE, addNotes: write, addTallies: write }, Date.now).flush();
+  expect(write).not.toHaveBeenCalled();
+});
+
+test('the totals of sources are not read after the end', async () => {
+  const totals = vi.fn<() => Promise<[]>>(async () => []);
+  await countSourceTraffic(totals, { count() {} })();
+  totals.mockClear();
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(totals).not.toHaveBeenCalled();
+});

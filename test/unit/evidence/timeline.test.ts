@@ -135,3 +135,26 @@ test('the success of another subscription does not close the gap', () => {
   const { gap } = timelineOf({ ...KNOWN, deliveries, kept: { ...kept, notes: [delivered(2_000)] } });
   expect(gap).toEqual(expect.stringContaining('a successful attempt'));
 });
+
+test('the notes of a subscription that the reader may not see are left out, and no attempt shows its tag', () => {
+  const { entries } = timelineWith({ ...failed(2_000), subscription: 'shop', tag: 'other' }, delivered(3_000));
+  expect(entries.slice(1)).toMatchObject([{ subscription: 'billing', atMs: 3_000 }]);
+  expect(entries[1]).not.toHaveProperty('tag');
+});
+
+test('a failure does not close the gap of a success', () => {
+  expect(timelineWith(failed(2_000)).gap).toEqual(expect.stringContaining('a successful attempt'));
+});
+
+test('nothing is missing for an item that still waits, or for repeats whose changes are known', () => {
+  const deliveries = [{ ...DONE, state: 'waiting', outcome: null } as ItemDelivery];
+  const repeats = [{ atMs: 2_000, count: 1, differing: 0 }];
+  expect(timelineOf({ ...KNOWN, deliveries, repeats }).gap).toBeNull();
+});
+
+test('a note does not stand for a later attempt with its number and another error', () => {
+  const attempts = ['status 500', 'status 503'].map((outcome, n) => ({ atMs: 2_000 + n, attemptNumber: 1, outcome }));
+  const notes = [failed(2_000)];
+  const { entries } = timelineOf({ ...KNOWN, deliveries: [{ ...DONE, attempts }], kept: { ...kept, notes } });
+  expect(entries.slice(1)).toMatchObject([{ error: 'status 500' }, { error: 'status 503' }]);
+});
