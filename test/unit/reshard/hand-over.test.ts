@@ -83,6 +83,25 @@ test('it fails if the masters do not agree within the time of a failover', async
   await expect(handing).rejects.toThrow('the masters do not agree');
 });
 
+test('a hand-over late in a long command has its full time', async () => {
+  const { watch, to, replies, start } = await locked();
+  await pass(600_000);
+  const { handing } = start();
+  await pass(0);
+  replies['PEXPIRE'] = MOVED;
+  await pass(1_000);
+  watch.shardOf = () => to;
+  expect(await outcomeOf(handing)).toBeTypeOf('number');
+});
+
+test('the target is not asked if its time cannot be limited', async () => {
+  const { sentWith, start } = await locked({ WATCH: replyError('NOPERM') });
+  const { handing } = start();
+  await pass(0);
+  expect(sentWith('EXEC')).toEqual([]);
+  await expect(handing).rejects.toThrow('NOPERM');
+});
+
 test('the target is not asked if the lock expires just before it is extended', async () => {
   const { sentWith, start } = await locked({ PEXPIRE: 0 });
   const { handing } = start();
@@ -161,6 +180,14 @@ describe('if the target falls silent', () => {
     start();
     await pass(5_000);
     expect(sent.at(-1)).toBe(`${SOURCE} CLUSTER BUMPEPOCH`);
+  });
+
+  test('the source gets no new epoch while the other masters name the target', async () => {
+    const { watch, to, sentWith, start } = await silent();
+    watch.shardOf = () => to;
+    start();
+    await pass(5_000);
+    expect(sentWith('BUMPEPOCH')).toEqual([]);
   });
 
   test('neither it nor its successor gets a new epoch', async () => {

@@ -112,6 +112,21 @@ test('after a failed copy, the set saves again, and the next attempt begins with
   expect(steps).toEqual(['clear', 'copy', 'clear', 'copy', OPEN]);
 });
 
+test('a partition that the set has given up does not count as imported until the cluster has opened it', async () => {
+  const { stored, said, start } = importing((command, node) =>
+    node === TARGET && command.startsWith('EVAL') ? slowly(replyError('OOM')) : undefined,
+  );
+  stored.set(AT_TARGET, IMPORTING).set(IN_SET, IN_CLUSTER);
+  expect(await outcomeOf(start())).toContain('partition 0 was not moved: OOM');
+  expect(said.join()).not.toContain(DONE);
+});
+
+test('a subscription without order queues does not hold up the import', async () => {
+  const { said, start } = importing((command) => (command.startsWith('SMEMBERS') ? ['billing'] : undefined));
+  await outcomeOf(start());
+  expect(said.at(-1)).toContain(DONE);
+});
+
 test('a master of the cluster that fails holds up no other, and the import does not count as done', async () => {
   const { stored, said, start } = importing((command, node) =>
     node === TARGET && command.includes('GETKEYSINSLOT') ? slowly(replyError('OOM')) : undefined,

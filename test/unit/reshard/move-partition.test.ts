@@ -115,6 +115,12 @@ test('partial copies are removed from a master, but not its own partitions or th
   expect(sent).toContain(`${TARGET} CLIENT SETNAME items-shards-2`);
 });
 
+test('a failed move ends only when its copy is removed, because its connections close then', async () => {
+  const { handOver, move, steps } = cluster();
+  handOver.mockRejectedValue(new Error('the target fell silent'));
+  expect(await outcomeOf(move().catch(() => steps().slice(-2)))).toEqual([clearing(TARGET, SOURCE)[1], stable(TARGET)]);
+});
+
 test('keys that only the replicas may have are written before they are deleted', async () => {
   const { resharding, sent } = cluster();
   using master = await connectToOne(TARGET, resharding.access);

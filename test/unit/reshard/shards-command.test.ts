@@ -34,6 +34,8 @@ function clusterOf(shards: Record<string, number[]>) {
     ),
     known: new Map(members.map((node) => [node, new Set(members)])),
     down: new Set<string>(),
+    /** Commands of the cluster that fail, such as `FORGET`. */
+    refused: new Set<string>(),
     metas: new Map([['own:meta:{0}', [`${PARTITIONS.length}`, '8']]]),
     /** The master of a Sentinel set, which then has the hashes instead of the master of partition 0. */
     set: null as string | null,
@@ -76,6 +78,7 @@ function clusterOf(shards: Record<string, number[]>) {
     if (name !== 'CLUSTER' && self !== (cluster.set ?? owners.get(slotOf(0)))) return replyError('MOVED');
     if (name === 'HMGET') return metas.get(args[0]!) ?? [null, null];
     if (name === 'SCAN') return ['0', [...metas.keys()].filter((key) => key.endsWith(args[2]!.slice(1)))];
+    if (cluster.refused.has(args[0]!)) return replyError(`NOPERM ${args[0]}`);
     if (args[0] === 'MYID') return idOf(self);
     if (args[0] === 'NODES') return [...knownBy(self)].map((node) => lineOf(node, self)).join('\n');
     changes.push(`${self} ${args.join(' ')}`);
@@ -147,6 +150,19 @@ test.each([
   expect(await run([command, node])).toContain('another service has data here (REDIS_KEY_PREFIX=other:)');
   expect([changes, movePartition.mock.calls]).toEqual([[], []]);
   expect(await run(['list'])).toHaveLength(4);
+});
+
+test.each([
+  ['add', shardOf(D).join(), 'REPLICATE', THREE],
+  ['add', shardOf(D).join(), 'SETSLOT', THREE],
+  ['remove', C, 'SETSLOT', THREE],
+  ['remove', C, 'SETSLOT', { [A]: [1, 4], [B]: [0, 3], [C]: [2, 5] }],
+  ['remove', C, 'FORGET', THREE],
+  ['remove', C, 'RESET', THREE],
+])('%s %s fails with the reason if %s is refused (%#)', async (command, nodes, step, shards) => {
+  const { refused } = clusterOf(shards);
+  refused.add(step);
+  expect(await run([command, nodes])).toBe(`ReplyError: NOPERM ${step}`);
 });
 
 describe('a shard that is added', () => {
@@ -291,5 +307,8 @@ describe('the import', () => {
     // The setting can stay for other commands.
     expect(await run([], env)).toHaveLength(3);
     expect(importSet).toHaveBeenCalledOnce();
+    cluster.set = D;
+    importSet.mockRejectedValue(new Error('partition 0 was not moved'));
+    expect(await run(['import'], env)).toBe('Error: partition 0 was not moved');
   });
 });

@@ -85,6 +85,14 @@ test('a mover waits until the lock of a dead one has expired, and then begins a 
   expect(ofList()).toEqual([`${SOURCE} DEL ${list}`, `${SOURCE} RPUSH ${list} `]);
 });
 
+test.each(['CLIENT KILL', 'HSET', 'RPUSH'])('a move does not begin if %s fails', async (failing) => {
+  const { resharding, from, to } = scriptedMasters((command) => {
+    if (command === 'CLIENT LIST') return 'id=1 addr=192.0.2.9:1 name=items-shards-0 age=1';
+    return command.startsWith(failing) ? CLOSED : undefined;
+  });
+  await expect(openMove(resharding, 0, from, to).then(begin)).rejects.toBe(CLOSED);
+});
+
 describe('a write', () => {
   test('is repeated until a late replica has it', async () => {
     const { move, from, lagging } = await opened();
@@ -138,6 +146,14 @@ describe('the hand-over', () => {
     expect(await run()).toContain(`not on all replicas of ${master}`);
     expect(sent).not.toContain('hand-over');
     expect(performance.now() - startedAtMs).toBeLessThan(10_000);
+  });
+
+  test('waits for a replica that is two seconds late, and reports only the time after the lock', async () => {
+    const { lagging, run } = await copying();
+    await pass(60_000);
+    lagging.add(SOURCE);
+    setTimeout(() => lagging.clear(), 2_000);
+    expect(await run()).toBe(`0 items moved to ${TARGET}, 40 ms without saves`);
   });
 
   test('is left out if the source has become a replica', async () => {
