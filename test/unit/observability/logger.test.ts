@@ -38,6 +38,11 @@ test.each<[string, unknown]>([
   expect(logged({ value, before: 1 }).line).toMatchObject({ value: '[object]', before: 1, msg: 'said' });
 });
 
+test('plain values stay, also beside an object', () => {
+  const fields = { master: null, shard: 'a', isReady: false };
+  expect(logged({ ...fields, value: {} }).line).toMatchObject(fields);
+});
+
 test('of an error, code, command and nested errors are logged', () => {
   const inner = hostile({ code: 'ECONNREFUSED' });
   expect(logged({ err: hostile({ code: 'E', command: { name: 'get' }, errors: [inner] }) }).line).toMatchObject({

@@ -25,6 +25,12 @@ test('names follow the rules of Prometheus, and every metric has a help text', a
   expect(text).not.toMatch(/^# HELP \S+\s*$/m);
 });
 
+test('the first scrape has the version and the figures of the process', async () => {
+  const series = read(await createMetrics(LABELS).registry.metrics());
+  expect(series.get('build_info{version="1.2.3",node="v24.0.0"}')).toBe(1);
+  expect(series.get('process_resident_memory_bytes')).toBeGreaterThan(0);
+});
+
 const single = (outcome: string) => [`item_saves_total{outcome="${outcome}",mode="single"}`];
 
 describe('requests', async () => {
