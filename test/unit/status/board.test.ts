@@ -222,6 +222,22 @@ test('shortens its problems, so that the others accept its report', async () => 
   expect(readReport(published[0] ?? '')?.problems).toHaveLength(6);
 });
 
+test('the others accept the report of a busy instance with the most sources and problems', async () => {
+  const counts = {
+    saved: 1e6,
+    duplicate: 1e6,
+    invalid: 1e6,
+    failed: 1e6,
+    lastAt: Date.now(),
+    expectEveryMs: 86_400_000,
+  };
+  const sources = Array.from({ length: 200 }, (_, n) => ({ name: `${n}`.padEnd(64, 'x'), ...counts }));
+  const problems = Array.from({ length: 6 }, () => 'x'.repeat(512));
+  open('a', () => ({ sources, problems, waiting: 10_000 }));
+  await vi.advanceTimersByTimeAsync(PAST_SECONDS * 1_000);
+  expect(readReport(published.at(-1) ?? '')).toMatchObject({ sources, problems });
+});
+
 test('while draining it accepts no viewers, but still reports to the others', async () => {
   const board = open('a', () => ({ state: 'draining' }));
   await vi.advanceTimersByTimeAsync(0);

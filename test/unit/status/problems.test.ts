@@ -16,7 +16,9 @@ test('a problem that several instances report is listed once, with the source th
 
 test.each([
   [119, '119 s'],
+  [120, '2 min'],
   [7_199, '119 min'],
+  [7_200, '2 h'],
   [172_799, '47 h'],
   [172_800, '2 days'],
 ])('only a source that is overdue is listed: after %i s', (seconds, time) => {
