@@ -1,5 +1,6 @@
 // The settings: defaults, invalid values, and no secrets in messages.
 import { describe, expect, test } from 'vitest';
+import { accessOf } from '../../../src/process/config.ts';
 import { SECRET_SETTINGS, settingsSchema } from '../../../src/process/settings.ts';
 import { type Env, load, refusal, SENTINELS } from '../../support/load-config.ts';
 
@@ -49,6 +50,7 @@ test.each<[string, string, unknown]>([
   ['METRICS_PORT', '0', 0],
   ['METRICS_PORT', '65535', 65_535],
   ['ACKS', '2', 2],
+  ['REDIS_SENTINELS', 's1:65535', [{ host: 's1', port: 65_535 }]],
   ['LOG_LEVEL', 'silent', 'silent'],
   ['REDIS_KEY_PREFIX', 'acme:', 'acme:'],
   ['CONTENT_RETENTION', '36h', 129_600_000],
@@ -119,6 +121,25 @@ describe('an invalid value is rejected by name', () => {
   });
 });
 
+test.each([
+  ['MAX_CONTENT_BYTES', 1_024, 4_194_304],
+  ['MAX_CONTENT_LEVELS', 1, 1_000_000],
+  ['MAX_PENDING_SAVES', 1, 1_000_000],
+  ['MAX_FEED_CONSUMERS', 0, 10_000],
+  ['MAX_REQUESTS_PER_CLIENT', 1, 100_000],
+  ['RATE_LIMIT_PER_SECOND', 1, 1_000_000],
+  ['PARTITIONS', 1, 256],
+  ['INDEX_BUCKETS', 1, 65_536],
+  ['ACK_TIMEOUT_MS', 50, 60_000],
+  ['LOCK_WAIT_MS', 0, 60_000],
+  ['REPLICA_GRACE_MS', 0, 3_600_000],
+  ['SHUTDOWN_GRACE_MS', 100, 600_000],
+])('%s can be from %i to %i', (name, min, max) => {
+  const envWith = (value: number) => ({ ...SENTINELS, SAVE_DEADLINE_MS: '300000', [name]: `${value}` });
+  for (const value of [min, max]) expect(load(envWith(value))).toHaveProperty(name, value);
+  for (const value of [min - 1, max + 1]) expect(refusal(envWith(value))).toMatch(new RegExp(`^${name} must be`));
+});
+
 describe('contradictions', () => {
   test.each<[string, Env, ...string[]]>([
     ['a node and Sentinels', { ...STANDALONE, ...SENTINELS }, 'REDIS_URL', 'REDIS_SENTINELS'],
@@ -170,6 +191,17 @@ describe('secrets', () => {
     expect(message).toContain(`${name} and ${name}_FILE`);
   });
 
+  test('a file that cannot be read is not called missing', () => {
+    const message = refusal({ ...SENTINELS, REDIS_PASSWORD_FILE: '/a' }, () => {
+      throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
+    });
+    expect(message).toBe('REDIS_PASSWORD_FILE cannot be read: EACCES');
+  });
+
+  test('the CA from a file reaches the connections to Redis', () => {
+    expect(accessOf(load({ ...SENTINELS, REDIS_TLS_CA_FILE: '/ca' }, () => CA)).tlsCa).toBe(CA);
+  });
+
   test('a missing file is named, and its setting', () => {
     expect(refusal({ ...SENTINELS, REDIS_PASSWORD_FILE: '/none' }, readFile)).toBe(
       'REDIS_PASSWORD_FILE: there is no file /none; create or restore it',
@@ -182,8 +214,17 @@ test.each([
   ['REDIS_PASSWORD_FLIE', 'REDIS_PASSWORD_FILE'],
   ['LOCK_WAIT', 'LOCK_WAIT_MS'],
   ['redis_password', 'REDIS_PASSWORD'],
+  ['AUDITLOG', 'AUDIT_LOG'],
 ])('%s is rejected as misspelled', (name, meant) => {
   expect(refusal({ ...SENTINELS, [name]: 'hunter2' })).toBe(`${name} is not a setting; did you mean ${meant}?`);
+});
+
+test.each([
+  ['is short', 'PUSHKEY'],
+  ['is like a short setting', 'PUBLISHER'],
+  ['differs in three letters', 'REDIS_URL_RO'],
+])('a variable that %s can belong to another program: %s', (_why, name) => {
+  expect(() => load({ ...SENTINELS, [name]: '1' })).not.toThrow();
 });
 
 describe('without API keys', () => {

@@ -7,6 +7,7 @@ import { createLogger } from '../../../src/observability/logger.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 import { openFile } from '../../../src/process/open-file.ts';
 import { readSources } from '../../../src/sources/source-file.ts';
+import { atEnd } from '../../support/ending.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
@@ -47,6 +48,26 @@ test('a change of a referenced file is noticed, too', async () => {
   open((readFile) => readFile(join(dir, readFile(join(dir, 'sources')))));
   put('secret', 'b');
   await expect.poll(() => seen, eventually).toEqual(['a', 'b']);
+});
+
+test('nothing is loaded again without a change, nor after the stop', async () => {
+  const loaded: string[] = [];
+  const watch = (name: string) => {
+    put(name, name);
+    const load = (readFile: ReadFile) => readFile(join(dir, name));
+    return openFile('API_KEYS_FILE', load, (text) => loaded.push(text), { metrics, logger: createLogger('silent') }, 5);
+  };
+  atEnd(watch('unchanged'));
+  watch('stopped')();
+  put('stopped', 'changed');
+  // The changes of a third file show that several polls have passed.
+  put('clock', '0');
+  open((readFile) => readFile(join(dir, 'clock')));
+  for (const text of ['1', '2', '3']) {
+    put('clock', text);
+    await expect.poll(() => seen.at(-1), eventually).toBe(text);
+  }
+  expect(loaded).toEqual(['unchanged', 'stopped']);
 });
 
 test('the message about a missing file says which one, and what to do', () => {

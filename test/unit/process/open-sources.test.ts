@@ -1,11 +1,12 @@
 // The sources file while it changes, and the series of its sources.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
-import { openSources } from '../../../src/process/open-sources.ts';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { openSources, watchSources } from '../../../src/process/open-sources.ts';
 import { atEnd } from '../../support/ending.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { recordedReporting } from '../../support/reporting.ts';
+import { sourceWith } from '../../support/sources.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 let path = '';
@@ -69,4 +70,16 @@ test('a source must say how it is verified if other machines can post without an
 test('a warning about a source is logged with its name', () => {
   write({ shop: { verify: 'none', headers: ['authorization'] }, other: { verify: 'none' } });
   expect(open().lines).toMatchObject([{ level: 'warn', source: 'shop', msg: expect.stringContaining('not stored') }]);
+});
+
+test('the last webhook of a source is a time in seconds, and its problems are warnings with its name', async () => {
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000);
+  const { metrics, logger, series, lines } = recordedReporting();
+  const watch = watchSources(metrics, logger);
+  watch.accepted(sourceWith({}), { headers: {} }, []);
+  for (let n = 0; n < 5; n++) watch.rejected('one');
+  expect(await series('source_last')).toEqual({
+    'source_last_delivery_timestamp_seconds{source="one"}': 1_800_000_000,
+  });
+  expect(lines).toMatchObject([{ level: 'warn', source: 'one', msg: expect.stringContaining('rejected') }]);
 });

@@ -59,6 +59,27 @@ test('a subscription that is added to the file is created as soon as the file is
   expect(await created).toBe(1);
 });
 
+test('a subscription is created once, and measured every ten seconds until the stop', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  const spies = [vi.spyOn(deliveries, 'create'), vi.spyOn(deliveries, 'state')];
+  const { opened } = open({ work: {} }, deliveries);
+  await vi.advanceTimersByTimeAsync(25_000);
+  opened.stop();
+  await vi.advanceTimersByTimeAsync(25_000);
+  expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 3]);
+});
+
+test('a subscription that the store no longer has does not hide the counts of the others', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  const { opened } = open({ deleted: {}, work: {} }, deliveries);
+  await vi.advanceTimersByTimeAsync(1);
+  deliveries.known.delete('deleted');
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(opened.counts()).toMatchObject([{ name: 'work' }]);
+});
+
 test('the last counts stay while the store is away', async () => {
   useFakeTime();
   const deliveries = new MemoryDeliveries();

@@ -163,6 +163,13 @@ describe('at a shutdown', () => {
     expect(store.evidence.addTallies).toHaveBeenCalledBefore(store.close);
   });
 
+  test('no regular work is left', async () => {
+    const { close } = await ready({ SUBSCRIPTIONS_FILE: fileWith({ subscriptions: { billing: {} } }) });
+    await Promise.all([close(), pass(DRAIN_MS)]);
+    await pass(20_000);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   test('the last spans are sent', async () => {
     let isSent = false;
     const send = (limitMs: number) =>
@@ -274,6 +281,21 @@ test('cursors are encrypted with the secret in the store, so that each instance 
   const secret = Buffer.from('the secret that all instances share');
   store.deliveries.receiptSecret = async () => secret;
   expect(await deps.cursorSecret()).toEqual(secret);
+});
+
+test('no further port is opened unless it is set, and plain origins cause no warning', async () => {
+  const { streams, ops, lines } = await running({
+    STREAM_PORT: '',
+    METRICS_PORT: '',
+    CORS_ORIGINS: 'https://app.example',
+  });
+  expect([streams, ops, lines.filter(({ level }) => level !== 'info')]).toEqual([undefined, undefined, []]);
+});
+
+test('the metrics have the problems of the store, for the alerts', async () => {
+  const { store, series } = await ready();
+  store.setup.problems.push({ kind: 'eviction', effect: 'warns', text: 'Redis evicts keys' });
+  expect(await series()).toMatchObject({ 'setup_problems{kind="eviction"}': 1 });
 });
 
 test('the store reads from the archive of the settings', async () => {
