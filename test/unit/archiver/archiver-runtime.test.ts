@@ -3,8 +3,11 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { FolderStore } from '../../../src/archive/folder-store.ts';
+import type { Segment } from '../../../src/archive/names.ts';
 import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
+import * as archivers from '../../../src/archiver/archiver.ts';
 import { Journal } from '../../../src/archiver/journal.ts';
 import { Pairing } from '../../../src/archiver/pairing.ts';
 import { Sweeper } from '../../../src/archiver/sweep.ts';
@@ -16,6 +19,7 @@ import * as migrations from '../../../src/redis/topology/open-migration.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, SENTINELS } from '../../support/load-config.ts';
+import { readSeries } from '../../support/metrics-text.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -50,11 +54,13 @@ async function start(env: Env = {}) {
   let closing: Promise<void> | undefined;
   const close = () => (closing ??= program.close());
   atEnd(() => Promise.all([close(), pass(config.SHUTDOWN_GRACE_MS)]));
-  async function readiness(): Promise<string> {
-    const [response] = (await once(get(`${program.url}/readyz`, { agent: false }), 'response')) as [IncomingMessage];
+  async function textAt(path: string): Promise<string> {
+    const [response] = (await once(get(`${program.url}${path}`, { agent: false }), 'response')) as [IncomingMessage];
     return text(response);
   }
-  return { ...spies, setup, closeRedis, lines, close, readiness };
+  const readiness = () => textAt('/readyz');
+  const metrics = async () => Object.fromEntries(readSeries(await textAt('/metrics')));
+  return { ...spies, setup, closeRedis, lines, close, readiness, metrics };
 }
 
 async function working() {
@@ -77,6 +83,11 @@ test('its steps are confirmed as the saves of the instances are', async () => {
     replicaGraceMs: 900,
     isOnDisk: true,
   });
+});
+
+test('its steps do not wait for the disk unless the saves do', async () => {
+  const { openMasters } = await start();
+  expect(openMasters.mock.calls[0]?.[0]).toMatchObject({ isOnDisk: false });
 });
 
 test('it follows the items from a Sentinel set to a cluster', async () => {
@@ -122,6 +133,51 @@ test('it stays ready through a failover, which is only a warning, but not withou
   expect(lines).toMatchObject([{ level: 'warn', task: 'journal' }]);
   await pass(10_000);
   expect(await readiness()).toContain('"store-unreachable"');
+});
+
+test('it counts and logs what its jobs do, and warns of damage and of restored items', async () => {
+  const created = vi.spyOn(archivers, 'Archiver');
+  const { lines, metrics } = await working();
+  const { observer } = created.mock.calls[0]![0];
+  const segment = { name: 'segment', items: 3, size: 700 } as Segment;
+  observer.sealed(segment);
+  observer.trimmed(segment);
+  for (const why of ['erasure', 'expiry', 'expiry', 'damage'] as const) observer.rewritten(segment, why);
+  observer.caughtUp(42);
+  observer.noticed('warn', 'a file is lost');
+  expect(await metrics()).toMatchObject({
+    'archive_segments_total{event="sealed"}': 1,
+    'archive_segments_total{event="trimmed"}': 1,
+    'archive_segments_total{event="erasure"}': 1,
+    'archive_segments_total{event="expiry"}': 2,
+    'archive_segments_total{event="damage"}': 1,
+    archive_sealed_bytes_total: 700,
+    archive_restored_items_total: 42,
+  });
+  expect(lines).toMatchObject([
+    { level: 'info', file: 'segment', items: 3, msg: 'sealed a segment' },
+    { level: 'info', file: 'segment', items: 3, msg: 'trimmed a segment' },
+    ...['erasure', 'expiry', 'expiry'].map((why) => ({ level: 'info', file: 'segment', why })),
+    { level: 'warn', file: 'segment', why: 'damage' },
+    { level: 'warn', items: 42 },
+    { level: 'warn', msg: 'a file is lost' },
+  ]);
+});
+
+test('only a job that fails is counted as failed', async () => {
+  const { trim, metrics } = await working();
+  trim.mockRejectedValueOnce(new Error('no disk'));
+  await pass(2_000);
+  expect(await metrics()).toMatchObject({
+    'archive_job_failures_total{task="trim"}': 1,
+    'archive_job_failures_total{task="journal"}': 0,
+  });
+});
+
+test('when its shutdown has ended, its files are closed', async () => {
+  const closeFiles = vi.spyOn(FolderStore.prototype, 'close');
+  const { close } = await working();
+  await Promise.all([close().then(() => expect(closeFiles).toHaveBeenCalledOnce()), pass(5_000)]);
 });
 
 test('at a shutdown, it is not ready, and keeps Redis open for its last journal and for a running job', async () => {

@@ -76,6 +76,28 @@ test('only partitions that are due are sealed, without a pause, and lost files a
   expect(checkLost).toHaveBeenCalledTimes(3);
 });
 
+test.each(['seal', 'checkLost'])(
+  'a failure of %s is a problem, and the job is repeated after a second',
+  async (part) => {
+    const { archiver, start, read, seal } = idleArchiver();
+    read.mockResolvedValue([{ ...IDLE, oldestUnsealed: '1-0' }]);
+    const failing = part === 'seal' ? seal : vi.spyOn(archiver.damage, 'checkLost');
+    failing.mockRejectedValue(new Error('no disk'));
+    start();
+    await pass(2.5);
+    expect([archiver.problems, failing.mock.calls.length]).toEqual([['no disk'], 3]);
+  },
+);
+
+test('an erasure does not put off a sweep that is due sooner', async () => {
+  const { start, sweep, states } = idleArchiver();
+  start();
+  await pass(45);
+  states[1] = { ...IDLE, erasures: 1 };
+  await pass(17);
+  expect(sweep).toHaveBeenCalledOnce();
+});
+
 test('trims follow each other without a pause', async () => {
   const { start, trim } = idleArchiver();
   trim.mockResolvedValueOnce(true).mockResolvedValueOnce(true).mockResolvedValue(false);

@@ -1,5 +1,5 @@
 // Which partitions an archiver works on, and when it begins an archive.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { FileWriter } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
 import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
@@ -97,4 +97,18 @@ test('a new archive gets the id that a partition has, or the one that Redis choo
   raced.ledger.chooseArchive = async () => 'of the faster one';
   for (const { pairing } of [begun, raced]) await pairing.states();
   expect([await readLabel(begun.files), await readLabel(raced.files)]).toEqual(['begun', 'of the faster one']);
+});
+
+test('no job works before the label of a new archive is stored', async () => {
+  const { files, pairing } = pairingWith({}, {});
+  files.write = () => Promise.reject(new Error('read-only volume'));
+  await expect(pairing.states()).rejects.toThrow('read-only volume');
+});
+
+test('the journal is listed once for each connection, because a bucket charges for that', async () => {
+  const { files, pairing } = pairingWith({}, {});
+  await addJournal(files, 5);
+  using list = vi.spyOn(files, 'list');
+  for (let n = 0; n < 3; n++) await pairing.states();
+  expect(list).toHaveBeenCalledOnce();
 });

@@ -92,6 +92,23 @@ test('a burst raises the data version six seconds before memory is short, and sl
   expect(steps).toEqual([[], [], [], [], ['raiseVersion 1']]);
 });
 
+/** The steps of five runs a second, while a master uses so much memory. */
+const stepsAt = async (...megabytes: number[]): Promise<string[]> => {
+  const runAt = trimmerOf([partitionWith(0), partitionWith(1, { raised: 0 })]);
+  const steps = [];
+  for (const used of megabytes) {
+    steps.push(...(await runAt(used * MB)));
+    vi.advanceTimersByTime(200);
+  }
+  return steps;
+};
+
+test('a short leap of the memory does not raise the data version, and a burst does although it is watched closely', async () => {
+  useFakeTime();
+  expect(await stepsAt(10, 12, 12, 12)).toEqual([]);
+  expect(await stepsAt(10, 12, 14, 16)).toEqual(['raiseVersion 1']);
+});
+
 /** Two masters with 100 MB each, of which they use 60. Each has one partition with one segment. */
 function shortOfMemory() {
   const memory = ['a', 'b'].map((shard) => ({ shard, usedBytes: 60 * MB, limitBytes: 100 * MB }));
@@ -99,9 +116,11 @@ function shortOfMemory() {
   const step = vi.fn<() => Promise<boolean>>().mockResolvedValue(true);
   const trimmed = vi.fn<() => void>();
   const damage = { lost: new Map<string, object>(), check: async () => true };
-  const context = { ledger: { memory: async () => memory, step }, observer: { trimmed }, limits: LIMITS };
+  const noticed = vi.fn<() => void>();
+  const context = { ledger: { memory: async () => memory, step }, observer: { trimmed, noticed }, limits: LIMITS };
   const deps = { pairing: { states: async () => states }, damage };
-  return { memory, step, trimmed, damage, trimmer: new Trimmer(context as unknown as Context, deps as never) };
+  const trimmer = new Trimmer(context as unknown as Context, deps as never);
+  return { memory, states, step, trimmed, noticed, damage, trimmer };
 }
 
 test('a lost file is an obstacle only while memory is short', async () => {
@@ -110,6 +129,23 @@ test('a lost file is an obstacle only while memory is short', async () => {
   expect([await trimmer.relieve(), trimmer.obstacle]).toEqual([false, expect.stringContaining('damaged or missing')]);
   for (const master of memory) master.usedBytes = 10 * MB;
   expect([await trimmer.relieve(), trimmer.obstacle]).toEqual([false, null]);
+});
+
+test('the entries of a segment that cannot be read stay in Redis', async () => {
+  const { step, damage, trimmer } = shortOfMemory();
+  damage.check = async () => false;
+  await trimmer.relieve();
+  expect(step).not.toHaveBeenCalled();
+});
+
+test('nothing is trimmed until the data version is raised, and the log says what that means for backups', async () => {
+  const { states, step, trimmed, noticed, trimmer } = shortOfMemory();
+  states[1]!.raised = 0;
+  step.mockRejectedValueOnce(new Error('no replica'));
+  await expect(trimmer.relieve()).rejects.toThrow('no replica');
+  expect(trimmed).not.toHaveBeenCalled();
+  await trimmer.relieve();
+  expect(noticed.mock.calls).toEqual([['info', expect.stringContaining('backups must now include the archive')]]);
 });
 
 test('a master whose trim fails is reported, and the other one is trimmed', async () => {
