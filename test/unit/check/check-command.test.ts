@@ -202,6 +202,16 @@ test.each<[string, Record<string, string>, RegExp[]]>([
     [/^api-keys\.json:1: it is not valid JSON/],
   ],
   [
+    'no unknown source while the sources are a list',
+    { ...sourcesWith([]), ...billingWith({ sources: ['shop'] }) },
+    [/^sources\.json:1: sources: /],
+  ],
+  [
+    'an entry that is null',
+    { 'subscriptions.json': '{ "subscriptions": { "billing": null } }' },
+    [/^subscriptions\.json:1: subscriptions\.billing: /],
+  ],
+  [
     'an order key with several values',
     billingWith({ orderKey: '/lines/*/id' }),
     [/warning: .*only the first one counts/],
