@@ -257,13 +257,15 @@ test('a batch that is larger than MAX_PENDING_SAVES is saved in parts', async ()
   expect(store.redis.saved.size).toBe(40);
 });
 
+/** A list also needs turns of the event loop, which fake time does not give it. */
+const passSlowly = async (ms: number) => {
+  for (let n = 0; n < ms; n++) await pass(1).then(settle);
+};
+
 test('a list of events rests only while saves are on their way', async () => {
   const { deps, store, post } = await ready();
   const item = itemAt({ ms: 1, seq: 0, partition: 0 }, newItem('listed'), 'shop');
   const listed = vi.fn<() => void>();
-  const passSlowly = async (ms: number) => {
-    for (let n = 0; n < ms; n++) await pass(1).then(settle);
-  };
   const { begun, release } = hold(store);
   const saved = post('/v1/items', { content: 'waits' }).then(({ statusCode }) => statusCode);
   await begun;

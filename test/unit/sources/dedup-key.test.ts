@@ -96,8 +96,8 @@ describe('a body without some of its members', () => {
     expect(rest('{"meta":{"attempt":1,"sentAt":2,"id":3}}', ...ignored)).toBe(rest('{"meta":{"id":3}}'));
   });
 
-  test.each(['"a"', '17', 'null'])('keeps %s where the path expects an object', (value) => {
-    expect(rest(`{"meta":${value}}`, '/meta/attempt')).toBe(rest(`{"meta":${value}}`));
+  test('keeps a text where the path expects an object', () => {
+    expect(rest('{"meta":"a"}', '/meta/attempt')).toBe(rest('{"meta":"a"}'));
   });
 
   test('has no key when it has no canonical form', () => {

@@ -338,6 +338,11 @@ test('a request that lacks a signed parameter says that it is not signed', () =>
   expect([headers, unsigned]).toEqual([{}, expect.stringContaining('lacks what the scheme signs')]);
 });
 
+const paymentWith = (hmacSignature: string) =>
+  JSON.stringify({
+    notificationItems: [{ NotificationRequestItem: { pspReference: '7', additionalData: { hmacSignature } } }],
+  });
+
 describe('a second signature that came along is renewed', () => {
   test('under the name that it had', () => {
     const { headers } = renewed({ scheme: 'github' }, SECRET, { withheld: ['header:hub-signature'] });
@@ -351,13 +356,9 @@ describe('a second signature that came along is renewed', () => {
   });
 
   test('in each payment of Adyen', () => {
-    const bodyWith = (hmacSignature: string) =>
-      JSON.stringify({
-        notificationItems: [{ NotificationRequestItem: { pspReference: '7', additionalData: { hmacSignature } } }],
-      });
-    const { body } = renewed({ scheme: 'adyen' }, 'user:pass\n00ff', { body: bodyWith('AA==') });
+    const { body } = renewed({ scheme: 'adyen' }, 'user:pass\n00ff', { body: paymentWith('AA==') });
     expect(String(body)).toBe(
-      bodyWith(createHmac('sha256', Buffer.from('00ff', 'hex')).update('7:::::::').digest('base64')),
+      paymentWith(createHmac('sha256', Buffer.from('00ff', 'hex')).update('7:::::::').digest('base64')),
     );
   });
 });

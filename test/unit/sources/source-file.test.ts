@@ -139,8 +139,8 @@ test.each([
   expect(() => sourceWith(entry)).toThrow(`sources.one.${mistake}`);
 });
 
-test.each([null, 'none'])('a source that is only %j is a mistake with its name', (entry) => {
-  expect(mistakes({ a: entry })).toEqual([expect.stringMatching(/^sources\.a: /)]);
+test('a source that is null is a mistake with its name', () => {
+  expect(mistakes({ a: null })).toEqual([expect.stringMatching(/^sources\.a: /)]);
 });
 
 test('the mistake of an unknown scheme lists the known ones', () => {

@@ -103,6 +103,12 @@ describe('the stored request', () => {
   });
 });
 
+const keyOfForm = (boundary: string, value: string) => {
+  const form = `${part('a', value)}--b0--\r\n`.replaceAll('b0', boundary);
+  const headers = { 'content-type': `multipart/form-data; boundary=${boundary}` };
+  return keysIn({ dedupKey: 'body' }, { body: form, headers })[0];
+};
+
 describe('the key', () => {
   test('is never the secret in the query', () => {
     expect(keysIn({ dedupKey: 'query:t', verify: TOKEN }, { body, query: 't=a-secret' })).toEqual([undefined]);
@@ -128,12 +134,10 @@ describe('the key', () => {
   });
 
   test('of a multipart form that is compared as a whole does not depend on its boundary', () => {
-    const keyOf = (boundary: string, value: string) => {
-      const form = `${part('a', value)}--b0--\r\n`.replaceAll('b0', boundary);
-      const headers = { 'content-type': `multipart/form-data; boundary=${boundary}` };
-      return keysIn({ dedupKey: 'body' }, { body: form, headers })[0];
-    };
-    expect([keyOf('b1', 'paid'), keyOf('b0', 'sent')].map((key) => key === keyOf('b0', 'paid'))).toEqual([true, false]);
+    expect([keyOfForm('b1', 'paid'), keyOfForm('b0', 'sent')].map((key) => key === keyOfForm('b0', 'paid'))).toEqual([
+      true,
+      false,
+    ]);
   });
 
   test('of a multipart form that names its charset is the one that earlier releases gave it', () => {
