@@ -77,8 +77,9 @@ test.each([
 });
 
 test('members are not checked while the structure is unclear', () => {
-  const parse = () => parseFile(z.object({ a: z.number() }), '{ "a" 1 }');
-  expect(parse).toThrow(new FileError('line 1: it is not valid JSON: a colon is missing after the name'));
+  expect(() => parseFile(z.object({ a: z.number() }), '{ "a" 1 }')).toThrow(
+    new FileError('line 1: it is not valid JSON: a colon is missing after the name'),
+  );
 });
 
 test('the first 20 mistakes of the syntax are listed', () => {

@@ -177,9 +177,10 @@ test('a filter leads to the blocks that have all terms of any one list', async (
   expect(await reader.blocksWith([[termOfOrigin('space', 'acme')]], blocks)).toEqual([blocks[1]]);
 });
 
+const wordsOf = (n: number): string[] => Array.from({ length: 500 }, (_, i) => `${10_000 * (n + 1) + i}`);
+
 /** Each item is a block, and has enough words for a filter of several pages. */
 async function withLongFilter() {
-  const wordsOf = (n: number): string[] => Array.from({ length: 500 }, (_, i) => `${10_000 * (n + 1) + i}`);
   const items = [0, 1, 2].map((n) => ({ ...eventItem(n), content: wordsOf(n).join(' ') }));
   const { files, segment } = await stored(items, 1);
   const reader = await openSegment(files, segment, 'parts');

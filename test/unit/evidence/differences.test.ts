@@ -114,13 +114,15 @@ test.each([
   expect(between(saved, repeated, 'string')).toEqual([['', saved, repeated]]);
 });
 
+const pathsFor = (bytes: number) => between('[1]', '[2]'.padEnd(bytes)).map(([path]) => path);
+
 test('bodies are compared by member up to 256 KiB, whichever is the larger one', () => {
-  const pathsFor = (bytes: number) => between('[1]', '[2]'.padEnd(bytes)).map(([path]) => path);
   expect([pathsFor(262_144), pathsFor(262_145)]).toEqual([['/0'], ['']]);
 });
 
+const shownAfter = (equal: number) => between(`a=${'x'.repeat(equal)}1`, `a=${'x'.repeat(equal)}2`, 'string')[0]?.[1];
+
 test('a long value is shown from its beginning, unless that would hide its difference', () => {
-  const shownAfter = (equal: number) => between(`a=${'x'.repeat(equal)}1`, `a=${'x'.repeat(equal)}2`, 'string')[0]?.[1];
   expect([shownAfter(100), shownAfter(101)]).toEqual([`${'x'.repeat(100)}1`, `…${'x'.repeat(20)}1`]);
 });
 

@@ -34,7 +34,7 @@ async function copying() {
   });
   const { source, target } = await openMove(masters.resharding, 0, masters.from, masters.to);
   const read = vi.spyOn(log, 'readStored').mockImplementation(async () => {
-    return { entries: Array(script.entries.shift() ?? 0).fill(ENTRY) } as Awaited<ReturnType<typeof log.readStored>>;
+    return { entries: Array.from({ length: script.entries.shift() ?? 0 }, () => ENTRY), isLast: false };
   });
   onTestFinished(() => read.mockRestore());
   return { ...masters, script, target, newCopy: () => new PartitionCopy(KEYSPACE, 0, source, target) };

@@ -148,11 +148,11 @@ describe('the hand-over', () => {
     expect(performance.now() - startedAtMs).toBeLessThan(10_000);
   });
 
-  test('waits for a replica that is two seconds late, and reports only the time after the lock', async () => {
-    const { lagging, run } = await copying();
+  test('waits two seconds for a source that cannot confirm yet, and reports only the time after the lock', async () => {
+    const { from, run } = await copying();
     await pass(60_000);
-    lagging.add(SOURCE);
-    setTimeout(() => lagging.clear(), 2_000);
+    const fresh = vi.spyOn(from, 'fresh').mockReturnValue(null);
+    setTimeout(() => fresh.mockRestore(), 2_000);
     expect(await run()).toBe(`0 items moved to ${TARGET}, 40 ms without saves`);
   });
 
