@@ -1,7 +1,8 @@
 // CORS: off by default, for exact origins or all, with readable errors.
 import { describe, expect, test } from 'vitest';
 import { load, refusal, SENTINELS } from '../../../support/load-config.ts';
-import { sharedTestApp } from '../../../support/test-app.ts';
+import { problemOf } from '../../../support/problem-of.ts';
+import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
 const ORIGIN = 'https://app.example';
 const LOCAL = 'http://localhost:5173';
@@ -61,6 +62,22 @@ test('a preflight gets 204, Allow, and the allowed headers, unless it is of anot
   const refused = await preflight('https://evil.example');
   expect(refused.statusCode).toBe(204);
   expect(refused.headers).not.toHaveProperty('access-control-allow-origin');
+});
+
+test('OPTIONS for an unknown path is a 404, as without CORS', async () => {
+  problemOf(await named.app.inject({ method: 'OPTIONS', url: '/unknown' }), 404, 'not-found');
+});
+
+test('a script can read that its key is wrong, and the results of its stream', async () => {
+  await using guarded = await createTestApp({ corsOrigins: [ORIGIN], keys: keysFor({ right: ['items:write'] }) });
+  for (const [authorization, status] of [
+    ['wrong', 401],
+    ['right', 200],
+  ] as const) {
+    const headers = { origin: ORIGIN, authorization, 'content-type': 'application/x-ndjson' };
+    const answer = await guarded.post('{"content":1}\n', headers, '/v1/items/batch');
+    expect([answer.statusCode, answer.headers['access-control-allow-origin']]).toEqual([status, ORIGIN]);
+  }
 });
 
 describe('CORS_ORIGINS', () => {

@@ -10,7 +10,10 @@ import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app
 
 test.each([
   ['addresses', '127.0.0.1:8080 10.1.2.3 [::1]:8080 [::ffff:127.0.0.1]'],
-  ['names of this machine or network', 'localhost LOCALHOST:8080 localhost. a.localhost api:3000 printer.local'],
+  [
+    'names of this machine or network',
+    'localhost LOCALHOST:8080 localhost. a.localhost api:3000 printer.local shop.test',
+  ],
   ['names of containers', 'host.docker.internal:8080 api.items.svc:9464 api.items.svc.cluster.local'],
   ['the configured name', 'Items.Example:8443'],
 ])('%s are known', (_name, hosts) => {
@@ -18,11 +21,11 @@ test.each([
 });
 
 test.each([
-  ['other names', 'evil.example evil.example:8080 evil.example. xitems.example'],
+  ['other names', 'evil.example evil.example:8080 evil.example. xitems.example sub.items.example'],
   ['names that begin like known ones', '127.0.0.1.evil.example localhost.evil.example items.example.evil.example'],
   ['names that end like private ones', 'evil.latest evil.notlocal'],
   ['names that lead to addresses', '127.0.0.1.nip.io 0x7f.1 127.1'],
-  ['what is no name', '[evil.example] [::1 a:b:c 127.0.0.1@evil.example'],
+  ['what is no name', '[evil.example] [bad.cafe] [::1 a:b:c 127.0.0.1@evil.example'],
 ])('%s are unknown, unless all are allowed', (_name, hosts) => {
   expect(hosts.split(' ').filter((host) => isKnownHost(host, ['items.example']))).toEqual([]);
   expect(hosts.split(' ').filter((host) => !isKnownHost(host, ['*']))).toEqual([]);

@@ -13,6 +13,8 @@ test.each([
   ['* names none', crossSite(OURS), '*', null, false],
   ['with a key, any may', crossSite(OURS), '*', { client: 'acme' }, true],
   ['behind a proxy that drops the port, our own page may', { host, origin: `http://${host}:8080` }, '*', null, true],
+  ['a program, which names no origin, may', { host }, '*', null, true],
+  ['without *, the preflight decides, so a proxy can change the host', { host: 'api', origin: OURS }, null, null, true],
 ] as const)('%s', (_name, headers, origins, caller, isAllowed) => {
   const request = { headers, caller } as unknown as FastifyRequest;
   const outcome = Promise.try(() => rejectOtherWebsites(request, origins)).then(

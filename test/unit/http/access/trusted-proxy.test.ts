@@ -1,6 +1,6 @@
 // The trusted proxies: addresses, ranges and words in TRUST_PROXY.
 import { expect, test } from 'vitest';
-import { trustedProxies } from '../../../../src/http/access/trusted-proxy.ts';
+import { trustedProxies, withoutPorts } from '../../../../src/http/access/trusted-proxy.ts';
 
 test.each<[entries: string[], trusted: string, others: string]>([
   [[], '', '127.0.0.1 10.0.0.1 ::1 0.0.0.0'],
@@ -36,4 +36,12 @@ test.each([
     expect(() => trustedProxies(['loopback', entry]), entry).toThrow(/^TRUST_PROXY: .* is not an address/);
     expect(() => trustedProxies([entry])).toThrow(entry);
   }
+});
+
+test.each([
+  ['192.0.2.1:50001, 198.51.100.2:443,10.0.0.1:80', '192.0.2.1, 198.51.100.2, 10.0.0.1'],
+  ['[2001:db8::7]:50001, [2001:db8::8]', '2001:db8::7, 2001:db8::8'],
+  ['2001:db8::7:443, ::ffff:192.0.2.1', '2001:db8::7:443, ::ffff:192.0.2.1'],
+])('X-Forwarded-For: %s has the addresses %s', (sent, addresses) => {
+  expect(withoutPorts(sent)).toBe(addresses);
 });

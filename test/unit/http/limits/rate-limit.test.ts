@@ -1,6 +1,7 @@
 // Rate limits: clients, responses and headers.
 import { afterEach, expect, test, vi } from 'vitest';
 import { networkOf, RateLimit } from '../../../../src/http/limits/rate-limit.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sources } from '../../../support/source-app.ts';
 import { createTestApp, keysFor, PROXY_ADDRESS, type TestApp } from '../../../support/test-app.ts';
@@ -42,6 +43,13 @@ test('Retry-After is rounded up, so that it is long enough', async () => {
   expect((await service.get('/v1/items')).headers['retry-after']).toBe('2');
 });
 
+test('RateLimit has the time for one more request, and after a 429 what is left of it', async () => {
+  await limit(0.25, 1);
+  expect((await service.get('/v1/items')).headers['ratelimit']).toBe('"default";r=0;t=4');
+  nowMs += 1_000;
+  expect((await service.get('/v1/items')).headers['ratelimit']).toBe('"default";r=0;t=3');
+});
+
 test('without a limit there is no RateLimit header', async () => {
   service = await createTestApp();
   expect(Object.keys((await service.get('/v1/items')).headers).filter((name) => /rate/.test(name))).toEqual([]);
@@ -81,10 +89,11 @@ test('the addresses of one IPv6 network are one client', () => {
 });
 
 test('the items of a batch count, and later requests wait for them', async () => {
-  await limit(1, 5);
+  const pause = vi.spyOn(await limit(1, 5), 'pause');
   const items = Array.from({ length: 9 }, (_, i) => ({ content: `batch ${i}` }));
   const batch = await service.post(JSON.stringify({ items }), {}, '/v1/items/batch');
   expect(batch.json()).toMatchObject({ saved: 9 });
+  expect(pause).not.toHaveBeenCalled();
   expect((await service.get('/v1/items')).headers['retry-after']).toBe('6');
   nowMs += 6_000;
   expect((await service.get('/v1/items')).statusCode).toBe(200);
@@ -106,6 +115,24 @@ test('a stream is slowed down, not rejected, and at a shutdown its started lines
   await vi.waitFor(() => expect(service.items.saves).toHaveLength(1), SOON);
   rateLimit.release();
   expect((await answer).body.match(/"status":201/g)).toHaveLength(5);
+});
+
+test('each line of a stream waits as long as its client is over the limit', async () => {
+  const pause = vi.spyOn(await limit(2, 2), 'pause').mockResolvedValue();
+  await service.post('{"content":1}\n'.repeat(3), { 'content-type': 'application/x-ndjson' }, '/v1/items/batch');
+  expect(pause.mock.calls).toEqual([[500], [1_000]]);
+});
+
+test('a pause lasts its time, unless a shutdown ends it', async () => {
+  const rateLimit = await limit(1, 1);
+  useFakeTime();
+  const ended: number[] = [];
+  for (const ms of [500, 501, 60_000]) void rateLimit.pause(ms).then(() => ended.push(ms));
+  await vi.advanceTimersByTimeAsync(500);
+  expect(ended).toEqual([500]);
+  rateLimit.release();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(ended).toEqual([500, 501, 60_000]);
 });
 
 test('one concurrent request too many gets 429, until another one ends', async () => {
@@ -146,7 +173,8 @@ test('too many wrong keys get 429, for their address only; valid keys still work
   expect((await wrong('192.0.2.2')).statusCode).toBe(401);
   expect((await from('192.0.2.1', { authorization: 'right' })).statusCode).toBe(200);
   nowMs += 1_000;
-  expect((await wrong('192.0.2.1')).statusCode).toBe(401);
+  for (let i = 0; i < 5; i++) expect((await wrong('192.0.2.1')).statusCode).toBe(401);
+  expect((await wrong('192.0.2.1')).headers['retry-after']).toBe('1');
 });
 
 test('with keys, a client has one limit for all its addresses', async () => {

@@ -9,7 +9,7 @@ import {
   MAX_CONNECTIONS,
 } from '../../../../src/http/limits/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
-import { CLOSE, HEAD, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
+import { chunked, CLOSE, HEAD, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { settle } from '../../../support/virtual-clock.ts';
 
 const { service, open, exchange, expectAllClosed } = await sharedSocketApp();
@@ -49,6 +49,19 @@ describe('408 for a body that is late', () => {
     vi.useRealTimers();
     await expectAllClosed();
     expect(received()).not.toContain(' 408 ');
+  });
+
+  test('but not before 15 seconds have passed', async () => {
+    holdTimers();
+    const requested = once(service.app.server, 'request');
+    const { socket, received } = await open(`${head}{"content"`);
+    await requested;
+    await settle();
+    vi.advanceTimersByTime(14_999);
+    vi.useRealTimers();
+    socket.write(':"a"}');
+    await soon(() => expect(received()).toContain('HTTP/1.1 '));
+    expect(received()).toContain(' 201 ');
   });
 
   test('but not for a stream of items', async () => {
@@ -158,6 +171,17 @@ test('a client that leaves a large response unread is disconnected after two min
   expect(response.destroyed).toBe(false);
   vi.advanceTimersByTime(1);
   expect(response.destroyed).toBe(true);
+});
+
+test('a silent stream loses its connection, also if its client keeps its side open', async () => {
+  holdTimers();
+  const { received, ended } = await open(chunked('/v1/items/batch', 'application/x-ndjson'));
+  await soon(() => expect(received()).toContain(' 200 '));
+  vi.advanceTimersByTime(30_000);
+  await ended;
+  vi.advanceTimersByTime(1_000);
+  vi.useRealTimers();
+  await expectAllClosed();
 });
 
 test('the server has the limits for connections and headers that nginx relies on', () => {

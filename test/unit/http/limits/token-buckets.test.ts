@@ -39,3 +39,9 @@ test('a pause saves up no more than the burst', () => {
   buckets.take('a', 0);
   expect([1, 2, 3].map(() => buckets.take('a', 60_000).waitMs)).toEqual([0, 0, 1_000]);
 });
+
+test.each([3, 7, 30])('rounding errors cost no token at %i per second', (perSecond) => {
+  const buckets = new TokenBuckets({ perSecond, burst: 10, maxKeys: 1 });
+  const taken = Array.from({ length: 10 }, () => buckets.take('a', 123_456.789));
+  expect(taken).toEqual([9, 8, 7, 6, 5, 4, 3, 2, 1, 0].map((remaining) => ({ remaining, waitMs: 0 })));
+});
