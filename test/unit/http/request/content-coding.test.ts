@@ -1,7 +1,9 @@
 // Bodies with a Content-Encoding: accepted ones, and limits for hostile ones.
+import { PassThrough } from 'node:stream';
 import zlib from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
+import { unpack } from '../../../../src/http/request/content-coding.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -32,6 +34,7 @@ const WIDE_WINDOW = { params: { [zlib.constants.ZSTD_c_windowLog]: 24 } };
 test.each([
   ['plain text', 'gzip', Buffer.from(BODY)],
   ['nothing', 'gzip', Buffer.alloc(0)],
+  ['one byte of deflate', 'deflate', Buffer.of(0x78)],
   ['gzip that is cut off', 'gzip', half(gzip)],
   ['gzip with a wrong checksum', 'gzip', and(gzip.subarray(0, -8), Buffer.alloc(8))],
   ['gzip with something behind it', 'gzip', and(gzip, 'x')],
@@ -60,4 +63,31 @@ test('a body reserves memory for its unpacked size', async () => {
   using hold = vi.spyOn(MemoryShare.prototype, 'hold');
   await service.post(gzip, { 'content-encoding': 'gzip' });
   expect(hold.mock.calls.map(([bytes]) => bytes)).toEqual([Buffer.byteLength(BODY)]);
+});
+
+test('deflate without its header is decompressed, also if its first bytes have the checksum of one', async () => {
+  const body = zlib.deflateRawSync('{"content":"123456789"}', { level: 0 });
+  expect(body.readUInt16BE() % 31).toBe(0);
+  expect((await service.post(body, { 'content-encoding': 'deflate' })).statusCode).toBe(201);
+});
+
+test('a stream can be in deflate, although its beginning is not known in advance', async () => {
+  const headers = { 'content-type': 'application/x-ndjson', 'content-encoding': 'deflate' };
+  const answer = await service.post(zlib.deflateSync(`${BODY}\n`), headers, '/v1/items/batch');
+  expect(JSON.parse(answer.body)).toMatchObject({ status: 201 });
+});
+
+test.each([
+  [8_388_608, 201],
+  [8_388_609, 413],
+])('a body that unpacks to %i bytes is a %i', async (length, status) => {
+  const body = zlib.gzipSync('{"content":1}'.padEnd(length));
+  expect((await service.post(body, { 'content-encoding': 'gzip' })).statusCode).toBe(status);
+});
+
+test('a lost connection ends the decompression with its own error, and not as invalid data', async () => {
+  const [packed, lost] = [new PassThrough(), new Error('aborted')];
+  const unpacked = Array.fromAsync(unpack(packed, 'gzip'));
+  packed.write(gzip.subarray(0, 10), () => packed.destroy(lost));
+  await expect(unpacked).rejects.toBe(lost);
 });

@@ -1,11 +1,17 @@
 // POST /v1/items/batch as one JSON body: each item has its own result, in order, and is counted.
-import { describe, expect, test } from 'vitest';
-import { SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
 import { BatchAdmission } from '../../../../src/http/save/batch-admission.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { itemTokens } from '../../../../src/items/request-token.ts';
 import { problemOf } from '../../../support/problem-of.ts';
-import { createTestApp, type Headers, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
+import {
+  createTestApp,
+  type Headers,
+  MAX_CONTENT_BYTES,
+  PROXY_ADDRESS,
+  sharedTestApp,
+} from '../../../support/test-app.ts';
 
 const service = await sharedTestApp();
 
@@ -34,6 +40,15 @@ test('207 when an item fails: only that item, with pointers into the body', asyn
 });
 
 test.each([
+  ['is too large', `{"content":"${'x'.repeat(MAX_CONTENT_BYTES + 1)}"}`],
+  ['occurs twice', '{"content":1,"content":2}'],
+])('the pointer to a content that %s has the place of its item', async (_name, second) => {
+  expect((await send(`{"items":[{"content":"a"},${second}]}`)).json()).toMatchObject({
+    results: [{ status: 201 }, { status: 422, errors: [{ pointer: '/items/1/content' }] }],
+  });
+});
+
+test.each([
   ['overloaded', 503],
   ['store-unavailable', 503],
   ['storage-full', 507],
@@ -48,11 +63,14 @@ test.each([
   expect(results[1]).toEqual({ status, code, detail: expect.not.stringContaining('inside') as string });
 });
 
-test('an item that another instance is saving gets 409 save-in-progress, and counts as failed', async () => {
-  service.items.onSave = async () => ({ kind: 'busy' });
+test.each([
+  ['that another instance is saving', 409, 'save-in-progress', 'busy'],
+  ['whose Idempotency-Key was used for another one', 422, 'idempotency-key-reused', 'key_reused'],
+] as const)('an item %s gets %i %s, and counts as failed', async (_name, status, code, kind) => {
+  service.items.onSave = async () => ({ kind });
   const answer = await batch(['a']);
   expect(answer.statusCode).toBe(207);
-  expect(answer.json()).toMatchObject({ results: [{ status: 409, code: 'save-in-progress' }], failed: 1 });
+  expect(answer.json()).toMatchObject({ results: [{ status, code }], failed: 1 });
 });
 
 test('a repeated media type is accepted', async () => {
@@ -241,4 +259,17 @@ test('an item with too many levels can be sent again if the store cannot tell wh
   expect(answer.json()).toMatchObject({ results: [{ status: 503 }, { status: 201 }] });
   const counted = (await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0);
   expect(counted.map(({ labels }) => labels.outcome)).toEqual(['saved', 'failed']);
+});
+
+test('a batch for which this instance has no room is not counted as invalid', async () => {
+  using counted = vi.spyOn(service.metrics.itemSaves, 'inc');
+  using _ = vi.spyOn(MemoryShare.prototype, 'hold').mockImplementation(() => {
+    throw new ServiceFailure('overloaded', 'slow clients hold too much memory');
+  });
+  problemOf(await batch(['a'.repeat(SMALL_BODY_BYTES)]), 503, 'overloaded');
+  expect(counted).not.toHaveBeenCalled();
+});
+
+test('a batch goes on also with a queue of fewer than eight saves', () => {
+  expect(new BatchAdmission(7).batchWindow).toBe(1);
 });

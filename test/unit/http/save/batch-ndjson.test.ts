@@ -194,6 +194,15 @@ describe('lines as others send them', () => {
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
   });
 
+  test('with a carriage return after each line feed', async () => {
+    const lines = results((await send('{"content":"a"}\n\r{"content":"b"}\n\r')).body);
+    expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
+  });
+
+  test('with as many bytes as a body can have', async () => {
+    expect(results((await send(`${'{"content":"a"}'.padEnd(8_388_608)}\n`)).body)).toMatchObject([{ status: 201 }]);
+  });
+
   test('with several byte order marks, after an empty file was joined to them', async () => {
     const lines = results((await send('{"content":"a"}\n\ufeff\ufeff{"content":"b"}\n')).body);
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);

@@ -22,6 +22,9 @@ test.each([
   ['a surrogate in UTF-8', around(0xed, 0xa0, 0x80)],
   ['UTF-16', Buffer.from(A, 'utf16le')],
   ['two byte order marks', `\ufeff\ufeff${A}`],
+  ['another first byte than in a byte order mark', `\u1eff${A}`],
+  ['another second byte', `\uff3f${A}`],
+  ['another third byte', `\ufefc${A}`],
 ])('400 for a body that is not JSON: %s', async (_name, body) => {
   problemOf(await service.post(body), 400, 'malformed-json');
   expect(service.items.saves).toEqual([]);

@@ -207,3 +207,49 @@ test('a line that waits for the rate limit ends its part, so that results do not
   await stream.over;
   expect(parts).toEqual([1, 1, 1]);
 });
+
+test('all streams together take at most 4 MB, however long the save queue is', () => {
+  expect(new BatchAdmission(1_000_000).windowBytes).toBe(4_000_000);
+});
+
+test.each([
+  [10, [5, 5]],
+  [10_000, [2, 2]],
+])('while the store is silent, lines of %i bytes fill the window with parts of %j', async (length, expected) => {
+  useFakeTime();
+  const parts: number[] = [];
+  const save = (sent: Iterable<unknown>) => new Promise<never>(() => void parts.push([...sent].length));
+  const input = new PassThrough().end(`${'1'.repeat(length)}\n`.repeat(20));
+  const stream = new NdjsonStream(input, new PassThrough(), {
+    items: { counts: { saved: 0, replayed: 0, duplicates: 0, failed: 0 }, isDelayed: false, save },
+    results: new NdjsonResults(1, Infinity),
+    respondsAtEnd: false,
+    admission: { windowBytes: 40_000 },
+    limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
+  });
+  await settle();
+  stream.stop();
+  expect(parts).toEqual(expected);
+});
+
+test('a stream that is stopped sends no totals, which would say that it is complete', async () => {
+  const [input, output] = [new PassThrough(), new PassThrough()];
+  const { stream, counts } = streamOf(input, output, 0);
+  input.write('{"content":1}\n');
+  await settle();
+  stream.stop();
+  expect([await stream.over, counts.saved, output.read()]).toEqual(['stopped', 1, null]);
+});
+
+test.each([
+  ['input', 'fails', new Error('aborted')],
+  ['output', 'fails', new Error('broken pipe')],
+  ['output', 'closes', undefined],
+] as const)('a stream ends at once when its %s %s', async (side, _how, error) => {
+  const { ends, ...sides } = unreadStream();
+  sides.input.write('{"content":1}\n');
+  await pass(0);
+  sides[side].destroy(error);
+  await pass(0);
+  expect(ends).toEqual(['gone']);
+});

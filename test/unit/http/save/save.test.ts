@@ -1,5 +1,6 @@
 // POST /v1/items: the status, headers and body of every outcome, and what makes a request a retry.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { Recorder } from '../../../../src/evidence/recorder.ts';
 import { type FailureCode, ServiceFailure } from '../../../../src/items/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import {
@@ -168,4 +169,20 @@ describe('X-Attempt-Id', () => {
   test.each(['', 'a b', 'a,b', 'x'.repeat(65), '\u00e9'])('means nothing when it is %j', async (id) => {
     expect(await statusOfSecond(PROXY_ADDRESS, { 'x-attempt-id': id })).toBe(409);
   });
+});
+
+test('each request is counted once, and only a mistake of its client as invalid', async () => {
+  await using own = await createTestApp();
+  for (const body of ['{"content":1}', '{"content":1}', '{']) await own.post(body);
+  own.items.onSave = () => Promise.reject(new ServiceFailure('not-replicated', 'no replica'));
+  await own.save(2);
+  expect((await own.metrics.itemSaves.get()).values.filter(({ value }) => value > 0)).toEqual(
+    ['saved', 'duplicate', 'invalid', 'failed'].map((outcome) => ({ labels: { outcome, mode: 'single' }, value: 1 })),
+  );
+});
+
+test('only a duplicate with another content is compared for the timeline of its item', async () => {
+  using repeated = vi.spyOn(Recorder.prototype, 'repeated').mockReturnValue();
+  for (const content of ['a', 'a', 'b']) await service.post(JSON.stringify({ content, dedupKey: 'k' }));
+  expect(repeated.mock.calls).toMatchObject([[{ content: { text: 'a' } }, { content: { text: 'b' } }]]);
 });
