@@ -6,6 +6,7 @@ import { Recorder } from '../../../../src/evidence/recorder.ts';
 import type { EvidenceStore } from '../../../../src/evidence/store.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { formatItemId, type Item, itemAt } from '../../../../src/items/item.ts';
+import { encodeCursor } from '../../../../src/items/list-cursor.ts';
 import type { ItemStore } from '../../../../src/items/ports.ts';
 import { spaceOf } from '../../../../src/items/space.ts';
 import { EventFinder } from '../../../../src/search/event-finder.ts';
@@ -135,6 +136,16 @@ test.each([
     cursor = page.nextCursor;
   }
   expect(found).toEqual(expected.map((n) => ids[n]));
+});
+
+test('a search for whole numbers only does not go on inside longer ones', async () => {
+  save('shop', 'order 147110');
+  expect((await search({ text: '4711', match: 'whole' })).json()).toMatchObject({ events: [], nextCursor: null });
+});
+
+test('a cursor of a listing of items, which lacks positions, is none for events', async () => {
+  const cursor = encodeCursor({ order: 'desc', positions: Array.from({ length: PARTITIONS }, () => null) });
+  expect((await get(`events?cursor=${cursor}`)).statusCode).toBe(422);
 });
 
 test('the next page of a list with an end goes on where the last one stopped', async () => {

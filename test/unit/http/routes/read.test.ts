@@ -96,6 +96,12 @@ describe('GET /v1/items', () => {
     expect(await follow(`/v1/items?order=desc&limit=${limit}`)).toEqual({ ids: ids.toReversed(), pages });
   });
 
+  test('a page has 50 items by default', async () => {
+    const items = Array.from({ length: 50 }, (_, content) => ({ content }));
+    await service.post(JSON.stringify({ items }), {}, '/v1/items/batch');
+    expect((await service.get('/v1/items')).json<Page>().items).toHaveLength(50);
+  });
+
   test('a cursor keeps its order, and works with another limit and after inserts', async () => {
     const { nextCursor } = (await service.get('/v1/items?limit=2&order=desc')).json<Page>();
     await service.save('six');

@@ -1,6 +1,7 @@
 // Common behaviour of all routes: methods, unknown paths, request ids, draining, problem pages, probes and metrics.
+import type { FastifyInstance } from 'fastify';
 import { describe, expect, test } from 'vitest';
-import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
+import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../../../../src/http/app.ts';
 import { escaped } from '../../../../src/http/pages/page.ts';
 import { PROBLEMS } from '../../../../src/http/response/problems.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
@@ -127,4 +128,17 @@ test('/metrics has the label values of the first release only on request', async
 
 test('the status is a 503 while the instance shuts down, so that its client asks another one', async () => {
   problemOf(await service.get('/v1/status'), 503, 'draining');
+});
+
+test.each([
+  ['operators', buildOpsApp, '/livez', 'GET, HEAD, OPTIONS'],
+  ['streams', buildStreamApp, '/v1/items/batch', 'OPTIONS, POST'],
+])('the port for %s also names the methods of a path', async (_name, build, url, allow) => {
+  await using other = await createTestApp({}, build);
+  expect(await other.app.inject({ method: 'PUT', url })).toMatchObject({ statusCode: 405, headers: { allow } });
+});
+
+test('the URL of an application has an IPv6 address in brackets', () => {
+  const server = { address: () => ({ address: '::1', family: 'IPv6', port: 3_000 }) };
+  expect(urlOf({ server } as FastifyInstance)).toBe('http://[::1]:3000');
 });

@@ -6,6 +6,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { SubscriptionState } from '../../../../src/subscriptions/deliveries.ts';
+import { Dispatcher } from '../../../../src/subscriptions/dispatcher.ts';
 import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
 const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =
@@ -326,6 +327,17 @@ test('a pull keeps the limits of the receiver, and waits less long than a proxy'
   const options = taking.mock.lastCall?.[1];
   expect(options?.limits).toEqual({ leased: 3, perSecond: 2 });
   expect(options?.waitMs).toBeLessThanOrEqual(15_000);
+});
+
+test.each([
+  [{}, 0],
+  [{ waitSeconds: 7 }, 7_000],
+])('a pull with %j waits %i ms for an item', async (body, waitMs) => {
+  using taking = vi.spyOn(Dispatcher.prototype, 'take').mockResolvedValue([]);
+
+  await pull('shop', body);
+
+  expect(taking.mock.lastCall?.[1].waitMs).toBe(waitMs);
 });
 
 test('a pull whose acknowledgements fail does not wait for an item', async () => {

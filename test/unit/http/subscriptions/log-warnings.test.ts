@@ -5,7 +5,9 @@ import { logWarnings } from '../../../../src/http/subscriptions/log-warnings.ts'
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../../src/subscriptions/subscription-warnings.ts';
 import { atEnd } from '../../../support/ending.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
+import { createTestApp } from '../../../support/test-app.ts';
 
 test('a misspelt place is logged once, however many items show it', async () => {
   vi.useFakeTimers();
@@ -24,4 +26,23 @@ test('a misspelt place is logged once, however many items show it', async () => 
   expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
     { level: 'warn', subscription: 'billing', msg: expect.stringContaining('/tpye') },
   ]);
+});
+
+test('an application logs a warning once for each version of the file, until it is closed', async () => {
+  useFakeTime();
+  const FILE = '{"subscriptions":{"billing":{"sources":["shpo"]}}}';
+  let consumers = readSubscriptions(FILE);
+  const subscriptions = { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null };
+  await using service = await createTestApp({ subscriptions });
+  const warningsAfterReload = async () => {
+    consumers = readSubscriptions(FILE);
+    service.reset();
+    await vi.advanceTimersByTimeAsync(10_000);
+    return service.lines().filter(({ level }) => level === 'warn').length;
+  };
+  await vi.advanceTimersByTimeAsync(10_000);
+
+  expect(await warningsAfterReload()).toBe(1);
+  await service.app.close();
+  expect(await warningsAfterReload()).toBe(0);
 });

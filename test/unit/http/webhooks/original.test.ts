@@ -302,3 +302,8 @@ test('a duplicate with another content under the same key is reported as that, a
 test('a query keeps all that comes after a second question mark', async () => {
   expect(await requestOf(await send('open?next=/a?b=1&c=2', '{}'))).toMatchObject({ query: 'next=/a?b=1&c=2' });
 });
+
+test('the Content-Type is kept, also after a header that has this name as its value', async () => {
+  const headers = { 'x-signed-headers': 'Content-Type', 'content-type': 'no type' };
+  expect((await requestOf(await send('open', '{}', headers))).headers).toMatchObject(typed('no type'));
+});

@@ -59,7 +59,7 @@ test.each([
   expect(JSON.stringify(addTallies.mock.calls)).toContain(detail);
 });
 
-test('each webhook is counted once, by its outcome', async () => {
+test('each webhook is counted and logged once, by its outcome', async () => {
   const source = sourceWith({ verify: { scheme: 'token', in: 'header:x-token', secretFile: 'secret' } }, 'our-secret');
   await using service = await createTestApp({ sources: new Map([['one', source]]) });
   const post = (token: string, body = '{}') => service.post(body, { 'x-token': token }, '/v1/sources/one');
@@ -74,6 +74,13 @@ test('each webhook is counted once, by its outcome', async () => {
     'invalid 1',
     'saved 1',
   ]);
+  const outcomes = ['saved', 'duplicate', 'invalid', 'failed'];
+  expect((await service.metrics.itemSaves.get()).values.filter(({ value }) => value > 0)).toEqual(
+    outcomes.map((outcome) => ({ labels: { outcome, mode: 'source' }, value: 1 })),
+  );
+  const lines = service.lines().filter(({ msg }) => msg === 'request');
+  expect(lines).toMatchObject(outcomes.map((outcome) => ({ outcome, source: 'one' })));
+  expect(lines.map((line) => 'digest' in line)).toEqual([true, true, false, true]);
 });
 
 /** What is kept of a request to a source with this entry. */
@@ -109,6 +116,15 @@ test('the reason says if the clock of the sender is ahead', async () => {
   const kept = await keptOf(STRIPE, '{}', { 'stripe-signature': `t=${time},v1=${signature}` });
 
   expect(kept?.detail).toMatch(/but \d+ s in the future, and 300 s are allowed/);
+});
+
+test('the reason says if the time of a right signature cannot be read', async () => {
+  const signature = createHmac('sha256', 'our-secret').update('soon.{}').digest('hex');
+
+  expect(await keptOf(STRIPE, '{}', { 'stripe-signature': `t=soon,v1=${signature}` })).toMatchObject({
+    reason: 'signature-stale',
+    detail: expect.stringContaining('cannot be read') as string,
+  });
 });
 
 test('the watch of a source hears of rejected webhooks, but not of those that this instance has no room for', async () => {

@@ -4,10 +4,11 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BatchAdmission } from '../../../../src/http/save/batch-admission.ts';
 import { MAX_BATCH_VALUES } from '../../../../src/http/save/item-body.ts';
+import { checkedElements } from '../../../../src/http/webhooks/webhook-body.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, sources } from '../../../support/source-app.ts';
-import { sourcesIn } from '../../../support/sources.ts';
+import { sourcesIn, webhook } from '../../../support/sources.ts';
 import { createTestApp, keysFor, MAX_CONTENT_BYTES, PROXY_ADDRESS } from '../../../support/test-app.ts';
 
 const { service, deliver, saved } = await createSourceApp();
@@ -111,6 +112,11 @@ test.each([{ 'ce-source': '/shop', 'ce-id': '1' }, { 'webhook-id': 'msg_1' }])(
   },
 );
 
+test('a delivery can have 10,000 items', () => {
+  const sent = webhook({ body: JSON.stringify(Array(10_000).fill(1)) });
+  expect(checkedElements(sources.get('batches')!, sent, MAX_CONTENT_BYTES)).toHaveLength(10_000);
+});
+
 test('too many items, or one that is too large, are a 413', async () => {
   problemOf(await deliver('batches', JSON.stringify(Array(10_001).fill(1))), 413, 'payload-too-large');
   problemOf(await deliver('batches', JSON.stringify([1, 'x'.repeat(1_048_577)])), 413, 'payload-too-large');
@@ -155,15 +161,18 @@ describe('events that were fetched from the sender', () => {
   });
 });
 
-test('of two equal events in a webhook that came through the proxy, the second is a duplicate', async () => {
-  const answer = await service.app.inject({
+test('of two equal events that came through the proxy, the second is a duplicate; a retry of the proxy gets the same', async () => {
+  const request = {
     method: 'POST',
     url: '/v1/sources/batches',
     remoteAddress: PROXY_ADDRESS,
     headers: { 'content-type': 'application/json', 'x-attempt-id': 'a'.repeat(32) },
-    payload: JSON.stringify([event(1), event(1)]),
-  });
-  expect(answer.json<Answer>().items.map(({ isDuplicate }) => isDuplicate)).toEqual([false, true]);
+    payload: JSON.stringify([event(1), event(1), event(2)]),
+  } as const;
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const { items } = (await service.app.inject(request)).json<Answer>();
+    expect(items.map(({ isDuplicate }) => isDuplicate)).toEqual([false, true, false]);
+  }
 });
 
 test('the events of a source with a space are saved in that space', async () => {

@@ -148,6 +148,11 @@ describe('an event in the query, without a body', () => {
   });
 });
 
+test('with a body, the query is not the event', async () => {
+  await deliver('open?shop=7', '{"paid":1}');
+  expect(saved()).toMatchObject([json('{"paid":1}')]);
+});
+
 test('if each delivery is an event, only retries of the proxy are the same; the sender gets its response', async () => {
   const request = { method: 'GET', url: '/v1/sources/doors?state=open', remoteAddress: PROXY_ADDRESS } as const;
   for (const id of ['a1', 'a1', 'a2']) {

@@ -111,6 +111,7 @@ describe('who may deliver', () => {
 
   test('an unknown source is a 404, whatever is sent', async () => {
     problemOf(await deliver('other', '{}'), 404, 'not-found');
+    problemOf(await deliver('other', 'no gzip', { 'content-encoding': 'gzip' }), 404, 'not-found');
     problemOf(await service.get('/v1/sources/constructor'), 404, 'not-found');
   });
 });
@@ -202,7 +203,7 @@ describe('a sender that checks the address', () => {
   });
 
   test('gets a 200 by reading any other source', async () => {
-    for (const path of ['open', 'code', 'sensors?token=user:pass']) {
+    for (const path of ['open', 'open?&', 'code', 'sensors?token=user:pass']) {
       expect((await service.get(`/v1/sources/${path}`)).statusCode).toBe(200);
     }
     expect(saved()).toEqual([]);
@@ -238,6 +239,7 @@ describe('a failed save', () => {
       expect(await Promise.race([answer, new Promise((done) => setImmediate(done, late))])).toBe(late);
       vi.advanceTimersByTime(1);
       expect(problemOf(await answer).status).toBe(503);
+      expect(service.lines().at(-1)).toMatchObject({ outcome: 'failed', source });
     } finally {
       vi.useRealTimers();
     }
@@ -300,4 +302,10 @@ test.each([
   useFakeTime();
   await own.post('{}', {}, '/v1/sources/one');
   expect(own.items.saves[0]?.deadlineMs).toBeCloseTo(performance.now() + leftMs);
+});
+
+test('a webhook that is saved leaves no timer', async () => {
+  await using own = await createTestApp({ sources, subscriptions: null });
+  useFakeTime();
+  expect([outcomeOf(await own.post('{}', {}, '/v1/sources/open')), vi.getTimerCount()]).toEqual(['saved', 0]);
 });
