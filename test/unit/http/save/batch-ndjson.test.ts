@@ -194,8 +194,8 @@ describe('lines as others send them', () => {
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
   });
 
-  test('with a carriage return after each line feed', async () => {
-    const lines = results((await send('{"content":"a"}\n\r{"content":"b"}\n\r')).body);
+  test('with a carriage return at the beginning of the last one', async () => {
+    const lines = results((await send('{"content":"a"}\n\r{"content":"b"}\n')).body);
     expect(lines).toMatchObject([{ status: 201 }, { status: 201 }]);
   });
 

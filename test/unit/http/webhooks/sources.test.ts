@@ -305,7 +305,9 @@ test.each([
 });
 
 test('a webhook that is saved leaves no timer', async () => {
-  await using own = await createTestApp({ sources, subscriptions: null });
-  useFakeTime();
-  expect([outcomeOf(await own.post('{}', {}, '/v1/sources/open')), vi.getTimerCount()]).toEqual(['saved', 0]);
+  using started = vi.spyOn(globalThis, 'setTimeout');
+  using cleared = vi.spyOn(globalThis, 'clearTimeout');
+  await deliver('open', '{}');
+  const at = started.mock.calls.findIndex(([, ms]) => ms === 4_000);
+  expect(cleared.mock.calls.some(([timer]) => timer === started.mock.results[at]?.value)).toBe(true);
 });
