@@ -1,22 +1,17 @@
 // What the commands of `items` ask and print. Their fetch is replaced, so nothing is sent.
 import { describe, expect, test, vi } from 'vitest';
-import { runItems } from '../../../client/cli/run-items.ts';
+import { itemsInProcess } from '../../support/items-in-process.ts';
 
 /** Gives these answers in turn, and rejects further requests. `asked` has method, path and body of each. */
 async function run(line: string, ...answers: object[]) {
-  const ended = { stdout: '', stderr: '', asked: [] as string[] };
-  using spies = new DisposableStack();
-  for (const name of ['stdout', 'stderr'] as const)
-    spies.use(vi.spyOn(process[name], 'write').mockImplementation((text) => (ended[name] += String(text)) !== ''));
+  const asked: string[] = [];
   using _ = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, { method = 'GET', body } = {}) => {
     const path = decodeURIComponent(url as string).replace('http://items.test/v1', '');
-    ended.asked.push(`${method} ${path} ${(body as string | undefined) ?? ''}`.trim());
+    asked.push(`${method} ${path} ${(body as string | undefined) ?? ''}`.trim());
     const answer = answers.shift() ?? problem(403);
     return answer instanceof Response ? answer : Response.json(answer);
   });
-  const around = { env: { ITEMS_URL: 'http://items.test' }, signal: new AbortController().signal };
-  const code = await runItems(line.split(' '), around);
-  return { code, ...ended };
+  return { ...(await itemsInProcess('http://items.test', ...line.split(' '))), asked };
 }
 
 const problem = (status: number, body: object = {}, headers = {}) => Response.json(body, { status, headers });

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterEach, expect, test, vi } from 'vitest';
-import { runItems } from '../../../client/cli/run-items.ts';
+import { expect, test } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
 import { Identity } from '../../../src/items/content.ts';
+import { itemsInProcess } from '../../support/items-in-process.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp, type TestApp } from '../../support/test-app.ts';
@@ -13,15 +13,11 @@ import { sharedTestApp, type TestApp } from '../../support/test-app.ts';
 const file = join(temporaryFolder('export'), 'items.ndjson');
 const [from, to] = [await sharedTestApp(), await sharedTestApp()];
 for (const { app } of [from, to]) await app.listen({ host: '127.0.0.1', port: 0 });
-afterEach(() => void vi.restoreAllMocks());
 
 async function run({ app }: TestApp, ...args: string[]): Promise<string> {
-  const written: string[] = [];
-  const write = (text: unknown): boolean => written.push(String(text)) > 0;
-  for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockImplementation(write);
-  const code = await runItems([...args, '--url', urlOf(app)], { env: {}, signal: new AbortController().signal });
-  expect(code, written.join('')).toBe(0);
-  return written.join('');
+  const { code, stdout, stderr } = await itemsInProcess(urlOf(app), ...args);
+  expect(code, stderr).toBe(0);
+  return stdout;
 }
 
 /** Without the line breaks between values, because a file of lines cannot have them. */

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { runItems } from '../../../client/cli/run-items.ts';
 import { contents } from '../../support/import-reading.ts';
+import { itemsInProcess } from '../../support/items-in-process.ts';
 import { ScriptedService } from '../../support/scripted-service.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { workbook } from '../../support/workbook.ts';
@@ -17,15 +17,7 @@ beforeEach(async () => {
   service = await ScriptedService.start();
 });
 
-async function run(...args: string[]) {
-  const ended = { stdout: '', stderr: '' };
-  using spies = new DisposableStack();
-  for (const name of ['stdout', 'stderr'] as const)
-    spies.use(vi.spyOn(process[name], 'write').mockImplementation((text) => (ended[name] += String(text)) !== ''));
-  const code = await runItems(args, { env: { ITEMS_URL: service.url }, signal: new AbortController().signal });
-  return { code, ...ended };
-}
-
+const run = (...args: string[]) => itemsInProcess(service.url, ...args);
 const totalsOf = async (...args: string[]): Promise<unknown> =>
   JSON.parse((await run('import', ...args, '--json')).stdout);
 const saying = (text: string): unknown => expect.stringContaining(text);

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { Webhook } from 'standardwebhooks';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { runItems } from '../../../client/cli/run-items.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { Connection } from '../../../src/push/connection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { atEnd } from '../../support/ending.ts';
+import { startInProcess } from '../../support/items-in-process.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { SECRET, startReceiver } from '../../support/push.ts';
 import { sourceWith } from '../../support/sources.ts';
@@ -34,12 +34,9 @@ const state = () => deliveries.state(name);
 
 function listen(to: string, ...options: string[]) {
   const [keys, stop] = [new PassThrough(), new AbortController()];
-  const written = { stdout: '', stderr: '' };
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(keys as unknown as typeof process.stdin);
-  for (const stream of ['stdout', 'stderr'] as const)
-    vi.spyOn(process[stream], 'write').mockImplementation((text) => (written[stream] += String(text)) !== '');
-  const around = { env: { ITEMS_URL: urlOf(service.app) }, signal: stop.signal };
-  const ended = runItems(['listen', name, '--forward-to', to, ...options], around);
+  const args = ['listen', name, '--forward-to', to, ...options];
+  const { written, ended } = startInProcess(urlOf(service.app), args, stop.signal);
   atEnd(async () => {
     keys.write('q');
     await ended;

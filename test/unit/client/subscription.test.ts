@@ -3,13 +3,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { beforeEach, expect, test, vi } from 'vitest';
-import { runItems } from '../../../client/cli/run-items.ts';
+import { beforeEach, expect, test } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
 import { recordOnce, RECORDS_TABLE } from '../../../client/record-once.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { itemsInProcess } from '../../support/items-in-process.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -109,13 +109,9 @@ test('a failure of the service is retried without losing the acknowledgement', a
 
 /** What the items command writes, to this stream, before it exits with this code. */
 async function runTo(exitCode: number, args: string[], stream: 'stdout' | 'stderr' = 'stdout'): Promise<string> {
-  const written = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const) {
-    vi.spyOn(process[name], 'write').mockImplementation((text) => (written[name] += String(text)) !== '');
-  }
-  expect(await runItems(args, { env: { ITEMS_URL: baseUrl }, signal: new AbortController().signal })).toBe(exitCode);
-  vi.restoreAllMocks();
-  return written[stream];
+  const ended = await itemsInProcess(baseUrl, ...args);
+  expect(ended.code, ended.stderr).toBe(exitCode);
+  return ended[stream];
 }
 const run = (...args: string[]): Promise<string> => runTo(0, args);
 
