@@ -1,5 +1,6 @@
 // What a worker tells the service about the items that it holds. The test answers for the service, and moves the clock.
 import { beforeEach, expect, test, vi } from 'vitest';
+import type { Report } from '../../../client/delivery.ts';
 import { ProblemError } from '../../../client/errors.ts';
 import { type Channel, type LeaseOptions, Leases } from '../../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';
@@ -109,4 +110,105 @@ test('a pull waits at the service, so that an idle worker does not ask all the t
   const { sent, take } = leasesWith([]);
   await take();
   expect(sent).toMatchObject([{ waitSeconds: expect.toSatisfy((seconds: number) => seconds >= 10) }]);
+});
+
+test('a result other than done is reported before the next pull, which does not confirm it', async () => {
+  const { leases, sent, take } = leasesWith([pulled('a'), problem(503)]);
+  leases.finish(await take(), { kind: 'retry' });
+  await Promise.all([take(), vi.advanceTimersByTimeAsync(1_000)]);
+  const report = { done: [], retry: [{ receipt: 'a' }] };
+  expect(sent.slice(1)).toMatchObject([report, report, { action: 'pull', done: [] }]);
+});
+
+test.each([
+  [1_000, [['pull', 1_000]]],
+  [
+    1_001,
+    [
+      ['settle', 1_000],
+      ['settle', 1],
+      ['pull', 0],
+    ],
+  ],
+])('%i finished items are confirmed in the requests %j', async (count, requests) => {
+  const deliveries = Array.from({ length: count }, (_, n) => ({ receipt: `${n}`, attempt: 1, item: {} }));
+  const { leases, sent, take } = leasesWith([{ deliveries, leaseSeconds: 600 }]);
+  for (const delivery of await leases.take({ max: count })) leases.finish(delivery);
+  await take();
+  expect(sent.slice(1)).toMatchObject(requests.map(([action, length]) => ({ action, done: { length } })));
+});
+
+test.each<[string, object, Report, object]>([
+  [
+    'a finished item has the time of its handler',
+    pulled('a'),
+    { kind: 'done' },
+    { done: [{ receipt: 'a', durationMs: 250 }] },
+  ],
+  ['an item that is given back has no time', pulled('a'), { kind: 'release' }, { release: ['a'] }],
+  [
+    'a postponed attempt has its time and its error',
+    pulled('a'),
+    { kind: 'release', postponedBy: 'status 429' },
+    { release: [{ receipt: 'a', durationMs: 250, error: 'status 429' }] },
+  ],
+  [
+    'an instance that names no lease gets no time',
+    { deliveries: [{ receipt: 'a', attempt: 1, leasedUntil: '2999-01-01T00:00:00Z', item: {} }] },
+    { kind: 'done' },
+    { done: ['a'] },
+  ],
+])('in a report, %s', async (_name, answer, report, expected) => {
+  const { leases, sent, take } = leasesWith([answer]);
+  const delivery = await take();
+  await vi.advanceTimersByTimeAsync(100);
+  leases.limitTime(delivery, () => {});
+  await vi.advanceTimersByTimeAsync(250);
+  leases.finish(delivery, report);
+  await leases.report();
+  expect(sent[1]).toEqual({ action: 'settle', done: [], release: [], retry: [], park: [], ...expected });
+});
+
+test('a time limit beyond the range of timers is not over at once', async () => {
+  const { leases, take } = leasesWith([pulled('a')], { timeLimitSeconds: 30 * 86_400 });
+  const delivery = await take();
+  leases.limitTime(delivery, () => {});
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(delivery.signal.aborted).toBe(false);
+});
+
+test('a lease that is nearly due is extended at once when a shorter one arrives', async () => {
+  const { sent, take } = leasesWith([pulled('a', 9), pulled('b', 6)]);
+  await take();
+  await vi.advanceTimersByTimeAsync(2_900);
+  await take();
+  expect(sent.at(-1)).toEqual({ action: 'settle', extend: [{ receipt: 'a' }] });
+});
+
+test('a clock that is ahead of an earlier release does not cause a flood of extensions', async () => {
+  const leasedUntil = new Date(Date.now() - 60_000).toISOString();
+  const { sent, take } = leasesWith([{ deliveries: [{ receipt: 'a', attempt: 1, leasedUntil, item: {} }] }]);
+  expect((await take()).redelivered).toBe(false);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(sent.slice(1)).toHaveLength(3);
+});
+
+test('an earlier release knows no pause, so the worker waits a second before it gives the item back', async () => {
+  const { leases, sent, take } = leasesWith([pulled('a'), problem(422)]);
+  leases.finish(await take(), { kind: 'release', details: { afterSeconds: 60 } });
+  const reported = leases.report();
+  await vi.advanceTimersByTimeAsync(999);
+  expect(sent.slice(1)).toMatchObject([{ release: [{ receipt: 'a', afterSeconds: 60 }] }]);
+  await Promise.all([reported, vi.advanceTimersByTimeAsync(1)]);
+  expect(sent.slice(2)).toMatchObject([{ release: ['a'] }]);
+});
+
+test.each(['take', 'report'] as const)('after an outage, %s sends the same details again', async (action) => {
+  const { leases, sent, take } = leasesWith([pulled('a'), problem(503)]);
+  const delivery = await take();
+  delivery.measured = { durationMs: 12 };
+  leases.finish(delivery);
+  await Promise.all([leases[action]({ max: 1 }), vi.advanceTimersByTimeAsync(1_000)]);
+  const detailed = { done: [{ receipt: 'a', durationMs: 12 }] };
+  expect(sent.slice(1)).toMatchObject([detailed, detailed]);
 });

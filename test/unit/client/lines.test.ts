@@ -51,6 +51,19 @@ test('an endless event is rejected', () => {
   expect(() => new SseParser().push('data: '.padEnd(MAX_MESSAGE_BYTES + 1))).toThrow(RangeError);
 });
 
+test('the limit is for all lines of one event, and not for the whole stream', () => {
+  const half = `data: ${'x'.repeat(MAX_MESSAGE_BYTES / 2)}\n`;
+  const parser = new SseParser();
+  expect([`${half}\n`, half, half].map((text) => parser.push(text).length)).toEqual([1, 0, 0]);
+  expect(() => parser.push('data: x\n')).toThrow(RangeError);
+});
+
+test('an id with a zero byte and a number in an unknown field are ignored', () => {
+  const parser = new SseParser();
+  parser.push('id: c1\nid: c\u00002\nage: 7\n\n');
+  expect([parser.lastEventId, parser.retryMs]).toEqual(['c1', null]);
+});
+
 test.each<[string | null, number | null]>([
   [null, null],
   ['', null],
@@ -67,4 +80,14 @@ test.each<[string | null, number | null]>([
 
 test('anything but a result is an error', () => {
   for (const wire of [null, {}, { status: 201 }, 'x']) expect(() => readResult(wire)).toThrow('invalid response');
+});
+
+test('a failed result with only a status has all members of a failure', () => {
+  expect(readResult({ status: 502 })).toEqual({
+    kind: 'failed',
+    status: 502,
+    code: 'http-502',
+    detail: '',
+    errors: [],
+  });
 });

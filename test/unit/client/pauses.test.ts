@@ -1,8 +1,9 @@
 // When the client sends a request again, and what it sends. Its fetch is replaced, and the test moves the clock.
+import { getEventListeners } from 'node:events';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
 import { readRetryAfterMs } from '../../../client/retry-after.ts';
-import { problemFrom } from '../../../client/errors.ts';
+import { problemFrom, UnreachableError } from '../../../client/errors.ts';
 import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { collect } from '../../support/scripted-service.ts';
@@ -221,7 +222,8 @@ test('a problem keeps its details, also that of a proxy its status', () => {
   const body = { code: 'validation-failed', detail: 'wrong', errors: [{ pointer: '/content', detail: 'is missing' }] };
   const error = problemFrom(422, new Headers({ 'x-request-id': 'r1' }), JSON.stringify(body));
   expect(error).toMatchObject({ message: 'wrong', requestId: 'r1', errors: body.errors, body });
-  for (const other of ['null', '<html>']) expect(problemFrom(502, new Headers(), other).code).toBe('http-502');
+  const ofProxy = { code: 'http-502', message: 'the service responded with 502', errors: [] };
+  for (const other of ['null', '<html>']) expect(problemFrom(502, new Headers(), other)).toMatchObject(ofProxy);
 });
 
 test('Retry-After as a date counts from now', () => {
@@ -286,4 +288,79 @@ test('the feed does not come back before Retry-After', async () => {
   ]);
   await outcomeOf(client.feed().next());
   expect(times()[1]).toBeGreaterThanOrEqual(60_000);
+});
+
+test('by default, a request is given up after a minute, and its pauses end at 5 s', async () => {
+  const { client, times } = clientWith([problem(503)]);
+  await outcomeOf(client.stats());
+  expect(times().slice(-2)).toEqual([51_300, 56_300]);
+});
+
+test.each<[string, number, (client: ItemsClient) => Promise<unknown>, Partial<ItemsClientOptions>?]>([
+  ['a save', 30_100, (client) => client.save(1)],
+  ['a stream', 30_100, (client) => collect(client.saveStream([1]))],
+  [
+    'a stream with its own limit',
+    700,
+    (client) => collect(client.saveStream([1])),
+    { retry: { attemptTimeoutMs: 600 } },
+  ],
+  ['the feed', 45_200, (client) => client.feed().next()],
+])('%s asks a silent service again after %i ms', async (_name, againMs, call, options) => {
+  const { client, times } = clientWith([() => 'hangs', problem(401)], options);
+  await outcomeOf(call(client));
+  expect(times()).toEqual([0, againMs]);
+});
+
+test('a worker outlasts an outage, with pauses that grow up to 30 s', async () => {
+  const { client, times } = clientWith([...Array.from({ length: 4 }, () => problem(503)), problem(401)], {
+    retry: { baseMs: 10_000 },
+  });
+  expect(await outcomeOf(client.subscription('shop').work(() => {}))).toMatchObject({ status: 401 });
+  expect(times()).toEqual([0, 10_000, 30_000, 60_000, 90_000]);
+});
+
+test('the end of the work waits 5 s for a silent service', async () => {
+  const pulled = text('{"deliveries":[{"receipt":"r","attempt":1,"item":{}}],"leaseSeconds":600}');
+  const loop = clientWith([pulled, () => 'hangs'])
+    .client.subscription('shop')
+    .deliveries();
+  await loop.next();
+  const onEnd = vi.fn<() => void>();
+  void loop.return().then(onEnd);
+  await vi.advanceTimersByTimeAsync(4_999);
+  expect(onEnd).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(onEnd).toHaveBeenCalled();
+});
+
+test.each<(typeof CALLS)[number]>([
+  ...CALLS,
+  ['a worker', problem(503), (client, call) => client.subscription('shop').work(() => {}, call)],
+])('%s leaves no listener on its signal', async (_name, answer, call) => {
+  const { signal } = new AbortController();
+  await outcomeOf(call(clientWith([answer, problem(401)]).client, { signal }));
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+test('a batch that is rejected at first, or aborted during a repetition, has no outcome', async () => {
+  expect(await outcomeOf(clientWith([problem(401)]).client.saveBatch([1]))).toMatchObject({ status: 401 });
+  const { client } = clientWith([text('{"results":[{"status":503}]}'), () => 'hangs']);
+  const stop = new AbortController();
+  setTimeout(() => stop.abort('enough'), 1_000);
+  expect(await outcomeOf(client.saveBatch([1], { signal: stop.signal }))).toBe('enough');
+});
+
+test('a batch without an API key and without options has no headers for them', async () => {
+  const { client, requests } = clientWith([text('{"results":[]}')]);
+  await client.saveBatch([1]);
+  expect([...requests[0]!.headers.keys()]).toEqual(['content-type', 'idempotency-key']);
+});
+
+test('the feed throws the reason of its signal, also if that could pass for an outage', async () => {
+  const { client, times } = clientWith([problem(503)]);
+  const reason = new UnreachableError('another request has failed');
+  const onInterruption = vi.fn<() => void>();
+  expect(await outcomeOf(client.feed({ signal: AbortSignal.abort(reason), onInterruption }).next())).toBe(reason);
+  expect([times(), onInterruption.mock.calls]).toEqual([[], []]);
 });

@@ -100,6 +100,13 @@ test('an unreachable service is an UnreachableError with the reason', async () =
   await expect(failed).rejects.toThrow('ECONNREFUSED');
 });
 
+test('a name whose addresses all fail gives the reason of the first', async () => {
+  const cause = new AggregateError([new Error('ECONNREFUSED'), new Error('ETIMEDOUT')]);
+  const fetch = () => Promise.reject(new TypeError('fetch failed', { cause }));
+  const client = new ItemsClient({ baseUrl: 'http://items.example', retry: false, fetch });
+  await expect(client.stats()).rejects.toThrow('no response: ECONNREFUSED');
+});
+
 test('requests time out, and the signal ends the wait', async () => {
   const impatient = await scriptedClient([{ hangs: true }, { hangs: true }], { attemptTimeoutMs: 1_000 });
   expect(await impatient.client.get('1-1-1')).toBe(null);
@@ -172,6 +179,15 @@ test('an original has its bytes, and never those of a problem', async () => {
   expect(await client.original('1-0-0')).toBeNull();
 });
 
+test('an item that expires between its two requests has no original', async () => {
+  const expired = Response.json({ code: 'content-expired' }, { status: 410 });
+  const client = new ItemsClient({
+    baseUrl: 'http://items.example',
+    fetch: async (url) => ((url as string).endsWith('/request') ? expired : new Response('body')),
+  });
+  expect(await client.original('1-0-0')).toBeNull();
+});
+
 test('a stream names its webhook source and the number of its first line', async () => {
   const urls: unknown[] = [];
   const client = new ItemsClient({
@@ -222,6 +238,19 @@ describe('a call that takes several requests', () => {
     expect(asked.map(({ url }) => url)).toEqual([
       '/v1/items?limit=5&order=desc&cursor=c1',
       '/v1/items?limit=5&order=desc&cursor=c2',
+    ]);
+  });
+
+  test('begins without a cursor, and sends no empty request after exactly 100 ids', async () => {
+    const { client, asked } = answering({ nextCursor: null }, { next: null }, { results: [] });
+    const shop = client.subscription('shop');
+    await collect(client.list());
+    await collect(shop.parked());
+    await shop.resend(Array.from({ length: 100 }, (_, n) => `${n}-0-0`));
+    expect(asked.map(({ url }) => url)).toEqual([
+      '/v1/items?limit=1000&order=asc',
+      '/v1/subscriptions/shop/parked',
+      '/v1/subscriptions/shop/resend',
     ]);
   });
 
