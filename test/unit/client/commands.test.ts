@@ -1,5 +1,8 @@
 // What the commands of `items` ask and print. Their fetch is replaced, so nothing is sent.
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
+import { Output } from '../../../client/cli/output.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
 
 /** Gives these answers in turn, and rejects further requests. `asked` has method, path and body of each. */
@@ -27,12 +30,18 @@ test.each([
   'stats --jsno',
   'stats --deadline 0',
   'stats --deadline 86401',
+  'stats --deadline 1.5',
   'stats --url items.test:8080',
+  'stats --url http://',
+  'get',
   'parked shop --retry 1-0-0 --drop 1-0-0',
   'resend shop all 1-0-0',
   'seek shop 2027-01-31 12:00 --yes',
   'subscriptions shop billing --delete',
   'search \t',
+  'listen shop',
+  'listen shop --forward-to http://',
+  'listen shop --forward-to handler.test --timeout 86401',
   'listen shop --forward-to ftp://handler.test',
   'listen shop --forward-to handler.test --as json',
   'listen shop --forward-to handler.test --timeout 0',
@@ -50,6 +59,29 @@ test('--url comes before ITEMS_URL, and keeps its path', async () => {
 test('a pause is made within --deadline, and a limit beyond it counts as an outage', async () => {
   const [short, long] = ['0', '86400'].map((seconds) => problem(429, {}, { 'retry-after': seconds }));
   expect(await run('stats --deadline 3600', short!, long!)).toMatchObject({ code: 3, asked: { length: 2 } });
+});
+
+test.each(['stats --deadline 1', 'stats --deadline 86400'])('"items %s" is within the limits', async (line) => {
+  expect((await run(line, { saved: 1 })).code).toBe(0);
+});
+
+test.each([
+  ['a 500', () => problem(500)],
+  ['a page of a proxy', () => new Response('<html>')],
+])('%s until the deadline counts as an outage', async (_name, answer) => {
+  useFakeTime();
+  using _ = vi.spyOn(Math, 'random').mockReturnValue(1);
+  const ended = run('stats --deadline 1', ...Array.from({ length: 4 }, answer));
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect((await ended).code).toBe(3);
+});
+
+test('the next line waits until a slow reader has taken the last one', async () => {
+  using _ = vi.spyOn(process.stdout, 'write').mockReturnValue(false);
+  const written = new Output(true).json({});
+  expect(await Promise.race([written, setImmediate('waiting')])).toBe('waiting');
+  process.stdout.emit('drain');
+  await written;
 });
 
 test('a rejection names each mistake and the id of its request', async () => {
@@ -102,6 +134,10 @@ test('export says until when items have expired, also if only an early page has 
   });
 });
 
+test.each(['export', 'tail', 'search 4711'])('%s names no cursor if it fails before it has one', async (line) => {
+  expect((await run(line)).stderr).toMatch(/^items: /);
+});
+
 test('tail begins after its cursor, and prints items with all their digits', async () => {
   const item = '{"id":"8","content":12345678901234567891}';
   const { asked, stdout } = await run(
@@ -136,6 +172,10 @@ describe('search', () => {
       subscription: 'crm',
       cursor: 'c1',
     });
+  });
+
+  test('leaves it to the service how to match, without --anywhere', async () => {
+    expect((await run('search 4711', page())).asked).toEqual([expect.not.stringContaining('"match"')]);
   });
 
   test('counts the events of all pages, and prints only their ids with --ids', async () => {
@@ -199,10 +239,23 @@ describe('subscriptions', () => {
   test('deletes one with --delete', async () => {
     const deleted = await run('subscriptions shop --delete', noContent());
     expect(deleted).toMatchObject({ code: 0, asked: ['DELETE /subscriptions/shop'] });
+    expect((await run('subscriptions shop --delete', problem(409))).code).toBe(5);
+  });
+
+  test('has a table of the named ones, whose columns are aligned', async () => {
+    const all = { subscriptions: ['crm', 'billing', 'shop'].map((name) => stateOf(name)) };
+    const { stdout } = await run('subscriptions crm billing', all);
+    expect(stdout.split('\n').map((row) => row.slice(0, 18))).toEqual([
+      'name     state   b',
+      'crm      active  -',
+      'billing  active  -',
+      '',
+    ]);
   });
 
   test.each([
     [90, '90 s'],
+    [-5, '0 s'],
     [5_400, '90 min'],
     [10_800, '3 h'],
   ])('has each figure in its column, marks estimates, and shows %i s behind as %s', async (seconds, behind) => {

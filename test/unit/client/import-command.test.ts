@@ -88,6 +88,23 @@ test('--dry-run names every equal row, and counts the items', async () => {
   expect(stdout.split('\n').slice(3)).toEqual(['{"dryRun":true,"items":20,"failed":0}', '']);
 });
 
+test('--dry-run shows the first three items and the first five failures', async () => {
+  const text = Array.from({ length: 7 }, (_, n) => `{"id":${n}}\n{"id":\n`).join('');
+  const { code, stdout, stderr } = await run('import', fileOf(text), '--dry-run');
+  expect([code, stdout]).toEqual([1, `${contents({ id: 0 }, { id: 1 }, { id: 2 }).join('\n')}\n`]);
+  expect(stderr.match(/^Line \d+/gm)).toEqual(['Line 2', 'Line 4', 'Line 6', 'Line 8', 'Line 10']);
+});
+
+test('standard input may be empty, and has no state', async () => {
+  using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([]) as typeof process.stdin);
+  const fromPipe = ['import', '-', '--failed', join(dir, 'failed')];
+  expect((await run(...fromPipe)).code).toBe(0);
+  expect(await run(...fromPipe, '--state', join(dir, 'state'))).toMatchObject({
+    code: 2,
+    stderr: saying('no --state'),
+  });
+});
+
 test('--dry-run sends nothing of standard input either', async () => {
   const input = Readable.from([Buffer.from('a\n')]);
   using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
@@ -179,6 +196,38 @@ test('undo erases nothing while an import of the file runs', async () => {
   await run('import', path);
   writeFileSync(`${path}.items-import.json.lock`, `${process.pid}\n`);
   expect([(await run('undo', path, '--yes')).code, service.stored.size]).toEqual([2, 1]);
+});
+
+test('an empty lock, as a killed import can leave it, is taken over', async () => {
+  const path = fileOf('a\n');
+  writeFileSync(`${path}.items-import.json.lock`, '');
+  expect((await run('import', path)).code).toBe(0);
+});
+
+test("the lock of another user's process is respected", async () => {
+  const path = fileOf('a\n');
+  writeFileSync(`${path}.items-import.json.lock`, `${process.pid}\n`);
+  using _ = vi.spyOn(process, 'kill').mockImplementation(() => {
+    throw Object.assign(new Error('not permitted'), { code: 'EPERM' });
+  });
+  expect(await run('import', path)).toMatchObject({ code: 2, stderr: saying('imports this file') });
+});
+
+test('a state in a folder that does not exist is an error', async () => {
+  const ended = await run('import', fileOf('a\n'), '--state', join(dir, 'missing', 'state.json'));
+  expect(ended).toMatchObject({ code: 1, stderr: saying('ENOENT') });
+});
+
+test('an import says why it pauses', async () => {
+  service.faults.push({ status: 503 });
+  expect((await run('import', fileOf('a\n'))).stderr).toContain('as the script says; continuing after line 0 in');
+});
+
+test('undo of an import that found only duplicates erases nothing', async () => {
+  await run('post', 'a');
+  const path = fileOf('a\n');
+  await run('import', path);
+  expect([(await run('undo', path, '--yes')).stderr, service.stored.size]).toEqual(['0 items erased.\n', 1]);
 });
 
 test('an undo that has failed can be repeated', async () => {

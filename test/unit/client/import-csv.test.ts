@@ -1,5 +1,6 @@
 // Delimiters, headers and rows of CSV files in `items import`.
 import { expect, test } from 'vitest';
+import { MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
 import { contents, expectRead, read, utf16 } from '../../support/import-reading.ts';
 
 /** The contents of a table whose cells are separated by bars. */
@@ -76,6 +77,22 @@ test.each<[string, Uint8Array | string, string[]]>([
     [...table('a|b', '1|2'), ...bad(3, 4), ...table('a|b', '3|4', '6|')],
   ],
   ['tabs and folders of Windows', 'a\tb\n1\tC:\\new\\\n2\tC:\\temp\\\n', table('a|b', '1|C:\\new\\', '2|C:\\temp\\')],
+  ['a last row without its line end', 'a,b\n1,2\n3,4', AB],
+  ['a last row that lacks only a column without a name', 'a,b,\n1,2,\n3,4', AB],
+  ['spaces before a bar that are not for alignment', 'a|b\nx |2\n', table('a|b', 'x |2')],
+  ['an empty row between short rows', 'a,b,c\n1,2,3\n\n4,5,\n', table('a|b|c', '1|2|3', '4|5|')],
+  [
+    'two remarks below',
+    'a,b,c\n1,2,3\n4,5,6\n\nEnd,,\nPage 1,,\n',
+    [...table('a|b|c', '1|2|3', '4|5|6'), ...bad(5, 6)],
+  ],
+  [
+    'three cells after an empty row of a wide table',
+    'a,b,c,d,e,f,g,h,i\n,,,,,,,,\n1,2,3,,,,,,\n\n4,5,,,,,,,\n',
+    [...table('a|b|c|d|e|f|g|h|i', '1|2|3||||||'), ...bad(5)],
+  ],
+  ['a header without rows is text', 'a,b\n', contents('a,b')],
+  ['long sentences are text', `${'a'.repeat(65)},b\nc,d\n`, contents(`${'a'.repeat(65)},b`, 'c,d')],
   ['a log with commas is text', '2026-12-01 10:00:00,123 - INFO - A\n', contents('2026-12-01 10:00:00,123 - INFO - A')],
   ['a log with bars is text', '2026-12-01 10:00:00.12|INFO|A.B\n', contents('2026-12-01 10:00:00.12|INFO|A.B')],
 ])('%s', (_name, bytes, sent) => expectRead(bytes, /./, sent));
@@ -96,6 +113,10 @@ test.each<[string, string, string[]]>([
     `,id\n${NUMBERS.map((n) => `${n},${n}\n`).join('')}remark,7\n`,
     [...table('id', ...NUMBERS), ...table('column 1|id', 'remark|7')],
   ],
+  ['a colon in the only name', 'time:utc\nnoon\n', table('time:utc', 'noon')],
+  ['a colon in each cell of the first column', 'a:b,c\nx:y,z\n', table('a:b|c', 'x:y|z')],
+  ['a header and no rows', 'a,b\n', []],
+  ['a named row among groups', ',a,b\nShop,,\n,1,2\nBank,3,4\n', table('column 1|a|b', 'Shop|1|2', 'Bank|3|4')],
   ['names of rows by R', '"a","b"\n"1",5,6\n', bad(2)],
   ['names of rows and of all columns', '"","mpg"\n"Mazda RX4",21\n', table('column 1|mpg', 'Mazda RX4|21')],
   ['dates of rows', ',a,b\n2026-12-01,1,2\n2026-12-02,,\n', table('column 1|a|b', '2026-12-01|1|2', '2026-12-02||')],
@@ -148,6 +169,7 @@ test.each([
   ['a\tb\n1\t2\n', /tabs/],
   [' a | b \n 1 | 2\n', /vertical bars/],
   ['sep=,\nReport,\nid,name\n7,x\n', /without the 2 above/],
+  [',a,b\nAnn,1,2\n', /with column 1, a, b$/],
   [',id,name\n0,7,Ann\n1,8,Bob\n', /with id, name, without the first column$/],
 ])('the preview of %j says how it is read', async (text, form) => {
   expect((await read(text)).form).toMatch(form);
@@ -163,6 +185,7 @@ test.each<[string, string, RegExp]>([
     'Ann,ann@example.com\nBob,bob@example.com\n',
     'Ann\t\\N\nBob\t\\N\n',
   ].map((rows): [string, string, RegExp] => ['rows without a header', rows, /Row 1 .* has data.*--format csv/]),
+  ['a year in the first column', '2026,name\nAnn,Bob\n', /Row 1 .* has data/],
   ['rows in quotes', '"id,name"\n"1,Ann"\n"2,Bob"\n', /one column, "id,name", that seems/],
   ['cells between spaces', '"id" "name"\n"1" 21\n', /one column.* seems to be several/],
   ['cells between other marks', 'id^name\n1^Ann\n', /one column.* seems to be several/],
@@ -183,4 +206,15 @@ test('a row that is not UTF-8 fails alone, and keeps its place', async () => {
 test('a cell can have hundreds of lines', async () => {
   const text = 'line\n'.repeat(900);
   expect((await read(`a,b\n1,2\n3,"${text}"\n`, { named: 'csv' })).sent).toEqual(table('a|b', '1|2', `3|${text}`));
+});
+
+test('a quote that is open for a thousand lines does not swallow them', async () => {
+  const { sent } = await read(`a,b\n1,"x\n${'3,4\n'.repeat(1_000)}5,y"\n`, { named: 'csv' });
+  expect([sent.length, sent[0], sent.at(-1)]).toEqual([1_002, ...table('a|b', '1|"x', '5|y"')]);
+});
+
+test('a row that is too long fails, and is not saved in part', async () => {
+  const text = `a,b\n${'1,2\n'.repeat(100)}5,${'x'.repeat(MAX_MESSAGE_BYTES)}\n3,4\n`;
+  const { sent } = await read(text, { named: 'csv', chunkBytes: 65_536 });
+  expect(sent.slice(100)).toEqual([expect.stringMatching(/^line 102: /), AB[1]]);
 });

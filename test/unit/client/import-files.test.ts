@@ -2,6 +2,7 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { openText } from '../../../client/cli/import-source.ts';
 import { partAt } from '../../../client/cli/json-parts.ts';
 import { POSTED_MEMBERS } from '../../../client/contract.ts';
 import { newItem } from '../../../src/http/save/item-body.ts';
@@ -60,6 +61,29 @@ test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
   ['lines of an old Mac', 'a\rb\r', /^text/, contents('a', 'b')],
   ['nothing', '', /^text/, []],
   ['JSON as text', '{"a":1}', /^text/, contents('{"a":1}'), { format: 'text' }],
+  ['JSON under the name of CSV', LINES, /^JSON/, A_B, { named: 'csv', format: 'json' }],
+  ['an error that is wanted whole', '{"error":"x"}', /^JSON/, contents({ error: 'x' }), { named: 'json', items: '' }],
+  [
+    'an array of two errors',
+    '[{"error":1},{"error":2}]',
+    /^JSON/,
+    contents({ error: 1 }, { error: 2 }),
+    { named: 'json' },
+  ],
+  ['a response with data', '{"data":{"id":1}}', /^JSON/, contents({ data: { id: 1 } }), { named: 'json' }],
+  ['a high number that is no status', '{"code":404}', /^JSON/, contents({ code: 404 }), { named: 'json' }],
+  [
+    'objects with different lists',
+    '{"a":[{"x":1}]}\n{"b":[{"x":1}]}',
+    /^JSON/,
+    contents({ a: [{ x: 1 }] }, { b: [{ x: 1 }] }),
+  ],
+  ['lists of lists, one a line', '[[1]]\n[[2]]\n', /^JSON, each line/, contents([[1]], [[2]])],
+  ['blank lines with spaces and tabs', '{"a":1}\n \t\n{"a":2}', /^JSON/, A_B],
+  ['an array with a comma before a brace', '[\n{"a":0,},\n{"a":1}]', /^JSON/, ['line 1: malformed-json', A_B[0]!]],
+  ['the list in a response before other text', '{"b":[{"a":1},{"a":2}]}\nok', /^JSON/, A_B, { items: '/b' }],
+  ['UTF-16 in another script', utf16('注文\n'), /^UTF-16LE, text/, contents('注文')],
+  ['CSV of an old Mac without its name', 'a,b\r1,2\r', /^CSV/, contents({ a: '1', b: '2' })],
   ['gzip', gzipSync(LINES), /^gzip, JSON/, A_B],
   ['two gzip files as one', Buffer.concat([gzipSync('{"a":1}\n'), gzipSync('{"a":2}')]), /^gzip, JSON/, A_B],
   ['zstd', zstdCompressSync(LINES), /^zstd, JSON/, A_B],
@@ -129,6 +153,10 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ['a list beside related ones', '{"data":[{"id":"1"}],"included":[{"id":"9"}]}', /--items \/data /],
   ['a list of HAL', '{"_embedded":{"orders":[{"id":1}]},"_links":{"self":{}}}', /--items \/_embedded\/orders /],
   ['a list of places', '{"type":"FeatureCollection","name":"x","features":[{"id":1}]}', /--items \/features /],
+  ['a list after facts about it', '{"meta":{"a":{"b":1},"c":2},"links":[1],"orders":[{"id":1}]}', /--items \/orders /],
+  ['a list after an empty object', '{"a":{},"orders":[{"id":1}]}', /--items \/orders /],
+  ['a list of texts over several lines', '{\n"ids":["a","b"]\n}', /--items \/ids /],
+  ['a list of texts on one line', '{"ids":["a","b"]}', /--items \/ids /],
   ['orders in a page of their own', '{"items":[{"id":"7","content":"a"}]}', /--items \/items/],
   ['a missing list', '{"orders":{"id":1}}', /object at \/orders/, { items: '/orders' }],
   ['a misspelled list', '{"orders":[]}', /no list at \/order\./, { items: '/order' }],
@@ -144,6 +172,7 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ...[
     '{"errors":[{"message":"Throttled"}],"data":null}',
     '{"code":"forbidden","message":"Sorry","data":{"status":401}}',
+    '{"title":"Bad Request","status":400}',
     '{"title":"Forbidden","status":403}',
     '[{"message":"Session expired","errorCode":"INVALID_SESSION_ID"}]',
   ].map((text): [string, string, RegExp, Options] => [text, text, /an error instead of data/, { named: 'json' }]),
@@ -154,6 +183,9 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
   ],
   ['xz', Buffer.from('fd377a585a00', 'hex'), /xz -dc/],
   ['a picture', Buffer.from('89504e470d0a1a0a0000000d', 'hex'), /not text/],
+  ['zero bytes in a long text', 'order 1\u0000order 2\n', /not text/],
+  ['zero bytes at an even place', 'order 12\u0000order 2\n', /not text/],
+  ['only zero bytes', Buffer.alloc(100), /not text/],
   ['Windows-1252 without its name', Buffer.from('a\nZoë\n', 'latin1'), /Line 2 is not UTF-8.*--encoding windows-1252/],
   ['a file of DOS as Windows-1252', Buffer.from('a\nJ\x81rgen\n', 'latin1'), /line 2 .* U\+0081.*cp850/, WINDOWS],
   ['the same far down', Buffer.from(`${'a\n'.repeat(40_000)}J\x81rgen\n`, 'latin1'), /line 40001 .* U\+0081/, WINDOWS],
@@ -220,4 +252,22 @@ test('a key is not taken from the objects in a list', async () => {
   expect((await read('{"n":1,"order":[{"id":7}]}', { dedupKey: ['/order/id'] })).sent).toEqual([
     'line 1: no-dedup-key',
   ]);
+});
+
+test('an error of the disk is not blamed on the compressed data', async () => {
+  const broken = Object.assign(new Error('EIO'), { syscall: 'read' });
+  const chunks = async function* (): AsyncGenerator<Uint8Array> {
+    yield gzipSync(LINES).subarray(0, 12);
+    throw broken;
+  };
+  await expect(openText(chunks())).rejects.toBe(broken);
+});
+
+test('only the beginning of a file is read to find its format', async () => {
+  let readBytes = 0;
+  const chunks = async function* (): AsyncGenerator<Uint8Array> {
+    for (; readBytes < 1_000_000; readBytes += 1_000) yield Buffer.alloc(1_000, 'a\n');
+  };
+  expect((await openText(chunks())).isWhole).toBe(false);
+  expect(readBytes).toBeLessThan(100_000);
 });

@@ -176,6 +176,17 @@ test('a state is read as it was written, and other files are rejected', async ()
   }
 });
 
+test.each(['replayed', 'duplicates'] as const)(
+  'an import that continues with only %s is not given up for a hundred failed lines',
+  async (kind) => {
+    await using service = await ScriptedService.start();
+    const state = start();
+    state.counts[kind] = 1;
+    await runOnce(service, Buffer.from('{}\n'.repeat(101)), { state });
+    expect(state).toMatchObject({ isFinished: true, counts: { failed: 101 } });
+  },
+);
+
 test('an import continues only with the same file, service and form', () => {
   const file = { sizeBytes: 10, modifiedMs: 1, headSha256: 'a' };
   const state = { ...start(), file };
@@ -198,6 +209,7 @@ test('the progress shows position, speed and remaining time', () => {
   expect(progressLine({ counts }, position, samples, 90)).toBe(`[##---------] ${text}`);
   expect(progressLine({ counts }, position, samples, 79)).toBe(text);
   expect(progressLine({ counts }, { ...position, sizeBytes: null }, [])).toMatch(/^500\.0 MB {2}0\/s/);
+  expect(progressLine({ counts }, { bytes: 0, sizeBytes: 0 }, [samples[0]!])).not.toMatch(/NaN|Infinity|left/);
   expect(countsText({ ...counts, replayed: 3 })).toContain('replayed 3');
 });
 
@@ -243,6 +255,16 @@ test('a file that is continued loses what a killed run has written after its las
   const bytes = await file.flush();
   await file.close();
   expect([await readFile(path, 'utf8'), bytes]).toEqual(['counted\nä\n', 11]);
+});
+
+test('lines go to their file once they fill a megabyte, and only once', async () => {
+  const file = await AppendedFile.open(join(dir, 'large'), 0);
+  await file.add('x'.repeat(1_048_576));
+  const early = (await readFile(file.path)).length;
+  await file.add('y');
+  const bytes = await file.flush();
+  await file.close();
+  expect([early, bytes]).toEqual([1_048_577, 1_048_579]);
 });
 
 test('a line that the service rejects has the place of its mistake, in the file and as the reason', async () => {

@@ -1,4 +1,5 @@
 // `items listen`: its options, and what becomes of items that the handler does not take.
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -33,7 +34,8 @@ beforeEach(() => {
 const state = () => deliveries.state(name);
 
 function listen(to: string, ...options: string[]) {
-  const [keys, stop] = [new PassThrough(), new AbortController()];
+  const keys = Object.assign(new PassThrough(), { isTTY: true, setRawMode: vi.fn<(isRaw: boolean) => void>() });
+  const stop = new AbortController();
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(keys as unknown as typeof process.stdin);
   const args = ['listen', name, '--forward-to', to, ...options];
   const { written, ended } = startInProcess(urlOf(service.app), args, stop.signal);
@@ -60,6 +62,32 @@ test('the secret can be in a file, and the address needs no scheme', async () =>
       body,
     ),
   ).toBe(headers['webhook-signature']);
+});
+
+test('a secret and a secret file together are a mistake', async () => {
+  const path = join(temporaryFolder('listen'), 'secret');
+  writeFileSync(path, SECRET);
+  using to = await startReceiver();
+  expect(await listen(to.url, '--secret', SECRET, '--secret-file', path).ended).toBe(2);
+});
+
+test('a terminal gives single keys while it listens, and is restored at the end', async () => {
+  using to = await startReceiver();
+  const { keys, written, ended } = listen(to.url);
+  await expect.poll(() => written.stderr).toContain(`Forwarding ${name} to ${to.url}.`);
+  expect(keys.setRawMode.mock.calls).toEqual([[true]]);
+  keys.write('Q');
+  expect([await ended, keys.setRawMode.mock.calls, keys.isPaused()]).toEqual([0, [[true], [false]], true]);
+});
+
+test('an https address is called with TLS', async () => {
+  deliveries.save('1');
+  using to = await startReceiver();
+  const greeted = once(to.server, 'clientError');
+  listen(to.url.replace('http:', 'https:'));
+  const [{ rawPacket }] = (await greeted) as [{ rawPacket: Buffer }];
+  const TLS_HANDSHAKE = 22;
+  expect(rawPacket[0]).toBe(TLS_HANDSHAKE);
 });
 
 test('an unknown subscription ends it before it says that it listens', async () => {

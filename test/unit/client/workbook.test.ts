@@ -50,6 +50,12 @@ test.each<[string, NonNullable<TestBook['edit']>]>([
 });
 
 const cutSheet = (xml: string): string => xml.replace(/<row r="3".*/, '');
+const edited = (from: string, to: string): Buffer => workbook([ORDERS], { edit: (xml) => xml.replace(from, to) });
+const officeFile = (path: string): Buffer =>
+  archive({
+    '_rels/.rels': `<Relationships><Relationship Type="/officeDocument" Target="${path}"/></Relationships>`,
+    [path]: '<document/>',
+  });
 
 test.each<[string, Uint8Array, RegExp, Options?]>([
   ['a missing sheet', workbook([ORDERS]), /There is no sheet "Order", only "Orders"/, { sheet: 'Order' }],
@@ -83,6 +89,16 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
     /header.*B1.*#REF!/,
   ],
   ['a file of LibreOffice', archive({ 'content.xml': '' }), /OpenDocument.*Save it as \.xlsx/],
+  ['a file of Apple Numbers', archive({ 'Index/Document.iwa': '' }), /Apple Numbers/],
+  ['a binary workbook', officeFile('xl/workbook.bin'), /binary Excel workbook/],
+  ['a document of Word', officeFile('word/document.xml'), /no Excel workbook/],
+  ['a link to a missing sheet', edited('Target="sheets', 'Target="lost'), /xl\/lost\/0\.xml is missing/],
+  ['a cell beyond the last column', edited('r="B2"', 'r="XFE2"'), /no cell "XFE2"/],
+  ['a cell beyond the last row', edited('r="B2"', 'r="B16777217"'), /no cell "B16777217"/],
+  ['a cell above the first row', edited('r="B2"', 'r="B0"'), /no cell "B0"/],
+  ['merged cells without an end', workbook([{ ...ORDERS, merged: ['A2:x'] }]), /no cells "A2:x"/],
+  ['merged cells without a beginning', workbook([{ ...ORDERS, merged: ['x:A2'] }]), /no cells "x:A2"/],
+  ['an empty sheet', workbook([{ name: 'Empty', rows: [] }, ORDERS]), /"Empty" has no cells/, { sheet: 'Empty' }],
   ['another archive', archive({ 'a.csv': 'a' }), /no Excel workbook.*CSV/],
 ])('rejects %s, and says what to do', async (_name, file, message, options) => {
   await expect(read(file, options)).rejects.toThrow(message);
@@ -94,6 +110,34 @@ test('years and months can be the names of columns', async () => {
     ['a', 7, 8],
   ];
   expect(await rowsOf({ rows })).toEqual([{ shop: 'a', 2026: '7', '2026-12-01': '8' }]);
+});
+
+test('numbers that count up are names of columns, and others only with --format csv', async () => {
+  const sheet = (last: number) => ({
+    rows: [
+      ['shop', 1, 2, last],
+      ['a', 7, 8, 9],
+    ],
+  });
+  expect(await rowsOf(sheet(3))).toEqual([{ shop: 'a', 1: '7', 2: '8', 3: '9' }]);
+  await expect(rowsOf(sheet(5))).rejects.toThrow('Row 1 of the sheet has data');
+  expect(await rowsOf(sheet(5), { format: 'csv' })).toEqual([{ shop: 'a', 1: '7', 2: '8', 5: '9' }]);
+});
+
+test('a short list is read if no other sheet has a table', async () => {
+  const list = { rows: [['mail'], ['a@example.com']] };
+  const file = workbook([list, NOTES, { name: 'Header', rows: [['a', 'b']] }]);
+  expect((await readRows(file)).rows).toEqual([{ mail: 'a@example.com' }]);
+});
+
+test('a workbook needs no shared texts and no styles', async () => {
+  const file = archive({
+    'xl/workbook.xml': '<workbook><sheet name="A" r:id="r"/></workbook>',
+    'xl/_rels/workbook.xml.rels':
+      '<Relationships><Relationship Id="r" Type="/worksheet" Target="a.xml"/></Relationships>',
+    'xl/a.xml': '<worksheet><row><c t="str"><v>id</v></c></row><row><c><v>7</v></c></row></worksheet>',
+  });
+  expect((await readRows(file)).rows).toEqual([{ id: '7' }]);
 });
 
 test('a table can begin far down, and a failed row has its number in the sheet', async () => {
