@@ -113,15 +113,12 @@ test('years and months can be the names of columns', async () => {
 });
 
 test('numbers that count up are names of columns, and others only with --format csv', async () => {
-  const sheet = (last: number) => ({
-    rows: [
-      ['shop', 1, 2, last],
-      ['a', 7, 8, 9],
-    ],
-  });
-  expect(await rowsOf(sheet(3))).toEqual([{ shop: 'a', 1: '7', 2: '8', 3: '9' }]);
-  await expect(rowsOf(sheet(5))).rejects.toThrow('Row 1 of the sheet has data');
-  expect(await rowsOf(sheet(5), { format: 'csv' })).toEqual([{ shop: 'a', 1: '7', 2: '8', 5: '9' }]);
+  const row = ['a', 7, 8, 9];
+  const counting = { rows: [['shop', 1, 2, 3], row] };
+  const other = { rows: [['shop', 1, 2, 5], row] };
+  expect(await rowsOf(counting)).toEqual([{ shop: 'a', 1: '7', 2: '8', 3: '9' }]);
+  await expect(rowsOf(other)).rejects.toThrow('Row 1 of the sheet has data');
+  expect(await rowsOf(other, { format: 'csv' })).toEqual([{ shop: 'a', 1: '7', 2: '8', 5: '9' }]);
 });
 
 test('a short list is read if no other sheet has a table', async () => {
