@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { addAbortSignal } from 'node:stream';
 import { ProblemError } from '../errors.ts';
 import { AppendedFile } from './appended-file.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
@@ -125,22 +126,22 @@ async function importStdin(context: Context): Promise<number> {
   const { values, url } = context;
   if (textOf(values, 'state') !== undefined) throw new UsageError('An import from "-" cannot be resumed: no --state.');
   const position = { bytes: 0, sizeBytes: null };
-  const opened = await openImport(context, stdin(position), null);
+  const opened = await openImport(context, stdin(position, context.signal), null);
   if (values['dry-run'] === true) return await preview(context, opened);
   const state = newState({ url, form: opened.name, file: null, idempotencyKey: randomUUID() });
   const failedPath = textOf(values, 'failed') ?? 'stdin.failed.ndjson';
   return await run(context, state, opened, position, failedPath, null, async () => {});
 }
 
-async function* stdin(position: FilePosition): AsyncGenerator<Uint8Array> {
-  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+async function* stdin(position: FilePosition, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  for await (const chunk of addAbortSignal(signal, process.stdin) as AsyncIterable<Buffer>) {
     position.bytes += chunk.length;
     yield chunk;
   }
 }
 
-async function preview({ output }: Context, { chunks, form, dedupKey, equalRows }: Opened): Promise<number> {
-  const failed = await previewImport(importLines(chunks, form, { dedupKey, equalRows }), equalRows, output);
+async function preview({ output, signal }: Context, { chunks, form, dedupKey, equalRows }: Opened): Promise<number> {
+  const failed = await previewImport(importLines(chunks, form, { dedupKey, equalRows }), equalRows, output, signal);
   return failed === 0 ? EXIT.ok : EXIT.failed;
 }
 

@@ -12,9 +12,11 @@ export async function previewImport(
   lines: ReturnType<typeof importLines>,
   equalRows: EqualRows | null,
   output: Output,
+  signal: AbortSignal,
 ): Promise<number> {
   const counts = { items: 0, failed: 0 };
   for await (const { bytes, tag } of lines) {
+    signal.throwIfAborted();
     if (tag.failure !== null) {
       if (++counts.failed <= SHOWN_FAILURES) output.say(reasonFor(tag.line, tag.failure));
     } else if (bytes !== null && ++counts.items <= SHOWN_ITEMS) await output.line(Buffer.from(bytes).toString());

@@ -106,7 +106,10 @@ function deadlineOf(text: string | undefined, byDefault: number): number {
 
 /** Prints the error in one line, and returns the exit code. */
 function explain(error: unknown): number {
-  if (error instanceof Interrupted) return EXIT.interrupted;
+  // A stream that is aborted throws an error of its own.
+  if (error instanceof Interrupted || (error instanceof Error && error.cause instanceof Interrupted)) {
+    return EXIT.interrupted;
+  }
   const message = error instanceof Error ? error.message : String(error);
   process.stderr.write(`items: ${message}\n`);
   if (error instanceof UsageError) return EXIT.usage;
