@@ -134,7 +134,7 @@ test.each(['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'fin
       return 0;
     });
     await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
-    expect(ledger.catchUp).toHaveBeenCalledTimes(Number(count));
+    expect(ledger.catchUp).toHaveBeenCalledTimes(count);
   },
 );
 

@@ -234,7 +234,7 @@ describe('a warning', () => {
 
   test.each([
     ['few items', 1_000, null],
-    ['many items', 30_000, { ms: 1, seq: 0, partition: 0 }],
+    ['many items', 30_000, { order: 'desc' as const, positions: [{ ms: 1, seq: 0 }] }],
   ])('costs one read of a space with %s in %i ms, for all its subscriptions', async (_name, keptMs, next) => {
     useFakeTime();
     const list = vi.fn<ItemStore['list']>().mockResolvedValue({ items: [ORDER], next });
