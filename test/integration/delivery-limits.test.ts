@@ -14,7 +14,7 @@ test('the outcome of an item is known under the last 1,000 filters, and unknown 
     await settle(await take(), DONE);
   };
   for (let n = 0; n < 2; n++) await finishOneUnderNewFilter();
-  // Copies of the second mark stand for 997 further changes, which would take long.
+  // Changing the filter 997 more times would be slow, so the test copies the second mark.
   const { marks } = keysOfSubscription(keyspace, 0, name);
   const [, second] = await redis.zrange(marks, '0', '-1');
   await redis.zadd(marks, ...numbered(997).flatMap(({ n }) => [0, second + ' '.repeat(n + 1)]));

@@ -1,4 +1,4 @@
-// When a worker pulls, how much, and what its end waits for. The test answers each pull, and moves the clock.
+// The timing and size of a worker's pulls, and its shutdown. The test answers each pull, and moves the clock.
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { Channel } from '../../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';

@@ -474,7 +474,7 @@ test('only a right signature is called stale, from the first millisecond after f
   expect([after(300_000), after(300_001), after(300_001, '{}')]).toMatchObject([{ secret: 0 }, 'stale', 'wrong']);
 });
 
-// A stored item is signed anew only in the way with this name.
+// Items store these names. If one changed, those items could not be signed again.
 test.each<[string, object, Sent]>([
   ['hmac header:x-signature sha256', OWN, { headers: { 'x-signature': hmacOf('{}') }, body: '{}' }],
   [
