@@ -107,7 +107,7 @@ const reading = (found: ZodOpenApiResponseObject) => ({
   },
   responses: {
     200: { headers: headersOf(['ETag', 'Cache-Control']), ...found },
-    304: NOT_MODIFIED,
+    304: { ...NOT_MODIFIED, headers: found.headers ?? NOT_MODIFIED.headers },
     ...problemResponses('item-not-found', 'content-expired', 'store-unavailable'),
   },
 });

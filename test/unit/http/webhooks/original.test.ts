@@ -56,6 +56,14 @@ test('every body comes back byte for byte, with its type, also if it was compres
   );
 });
 
+test.each(['original', 'request'])('/%s is not sent again to a client that has its ETag', async (part) => {
+  const { id } = await send('open', `known ${part}`, typed('text/plain'));
+  const url = `/v1/items/${id}/${part}`;
+  const { etag } = (await service.get(url)).headers;
+  const again = await service.app.inject({ url, headers: { 'if-none-match': String(etag) } });
+  expect([again.statusCode, again.body, again.headers.etag]).toEqual([304, '', etag]);
+});
+
 test('no browser shows or runs it', async () => {
   const { id } = await send('open', '<script>alert(1)</script>', typed('text/html'));
   expect((await service.get(`/v1/items/${id}/original`)).headers).toMatchObject({
