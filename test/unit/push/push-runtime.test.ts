@@ -1,13 +1,13 @@
 // The push workers as a whole, while their files change.
+import { channel } from 'node:diagnostics_channel';
 import { renameSync, writeFileSync } from 'node:fs';
-import type { ServerResponse } from 'node:http';
-import { type ListenOptions, Server } from 'node:net';
+import type { ClientRequest, ServerResponse } from 'node:http';
+import { type ListenOptions, Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { parseItemId } from '../../../src/items/item.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -16,6 +16,7 @@ import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { scrape, sumOf } from '../../support/metrics-text.ts';
 import { type Received, secretOf, startReceiver } from '../../support/push.ts';
+import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
@@ -34,6 +35,7 @@ const names = [
   'signed',
   'counted',
   'stopped',
+  'disconnected',
   'proxied',
   'public',
   'unsigned',
@@ -80,8 +82,9 @@ async function start(subscriptions: object, settings = {}) {
     ...settings,
   };
   const config = loadPushConfig(env, () => '');
-  const running = await startPush(config, '1', createLogger('silent'));
-  return { url: running.url, close: atEnd(() => running.close()) };
+  const { logger, lines } = recordedReporting();
+  const running = await startPush(config, '1', logger);
+  return { url: running.url, lines, close: atEnd(() => running.close()) };
 }
 
 const save = (): string => deliveries.save(event(deliveries.items.length, 'small').body).id;
@@ -202,6 +205,42 @@ test('a shutdown waits for a request that runs, so that its item does not come a
   await closed;
 
   await expect.poll(async () => (await deliveries.state('stopped'))?.done).toBe(1);
+});
+
+test('a shutdown leaves no connection open over which items were taken or confirmed', async () => {
+  // Our ends of them: the instance cannot tell a shutdown from the time limit of an idle connection.
+  const sockets: (Socket | null)[] = [];
+  const note = (message: unknown): void => {
+    const { request } = message as { request: ClientRequest };
+    if (request.path.includes('/disconnected/')) sockets.push(request.socket);
+  };
+  const responses = channel('http.client.response.finish');
+  responses.subscribe(note);
+  atEnd(() => responses.unsubscribe(note));
+  const running = Promise.withResolvers<ServerResponse>();
+  using receiver = await startReceiver((response) => running.resolve(response));
+  save();
+  const { close } = await start({ disconnected: to(receiver.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const response = await running.promise;
+
+  const closed = close();
+  response.end();
+  await closed;
+
+  expect(new Set(sockets.map((socket) => socket?.destroyed))).toEqual(new Set([true]));
+});
+
+test('after a shutdown, a changed file is no longer loaded', async () => {
+  const stopped = await start({});
+  await stopped.close();
+  // Other workers with the same file show that several polls have passed.
+  const other = await start({});
+  const loadsOf = ({ lines }: typeof other) => lines.filter(({ msg }) => msg === 'a changed file was loaded').length;
+  for (const count of [1, 2]) {
+    subscribe({ [`pulled-${count}`]: {} });
+    await expect.poll(() => loadsOf(other)).toBeGreaterThanOrEqual(count);
+  }
+  expect(loadsOf(stopped)).toBe(0);
 });
 
 const reasonOf = (name: string) => async () => (await deliveries.state(name))?.lastFailure?.reason ?? '';
