@@ -79,6 +79,20 @@ test.each([
   expect(reported('release')).toMatchObject(waits.map((afterSeconds) => ({ afterSeconds })));
 });
 
+test.each([
+  ['remembered while 9,999', 9_999, 20],
+  ['forgotten when 10,000', 10_000, 0],
+])('how often an item got 429 is %s others get it', async (_name, count, afterSeconds) => {
+  const ids = ['a', ...Array.from({ length: count }, (_, n) => `other ${n}`), 'a'];
+  // Each pull takes all places, so that none runs when a pause begins. The first comes twice.
+  const batches = Array.from({ length: 101 }, (_, n) => ids.slice(100 * n, 100 * (n + 1)));
+  const pulls = [batches[0]!, ...batches];
+  const answers = pulls.flat().map(() => answer(429, '10'));
+  const { reported } = start(pulls, answers, { concurrency: 100 });
+  await vi.advanceTimersByTimeAsync(2_000_000);
+  expect([answers.length, reported('release').at(-1)]).toMatchObject([0, { receipt: 'a', afterSeconds }]);
+});
+
 test('the secrets that sign a request are withheld from its answer', async () => {
   const sources = { shop: { verify: { scheme: 'github', secretFile: 'shop' } } };
   const files = { 'sources.json': JSON.stringify({ sources }), shop: 'the-secret-of-the-shop' };
