@@ -1,6 +1,7 @@
 // The archiver as a program, with jobs that do nothing: how it opens Redis, when it is ready, and how it ends.
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
+import { createServer, Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../../src/archive/folder-store.ts';
@@ -20,6 +21,7 @@ import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, SENTINELS } from '../../support/load-config.ts';
 import { readSeries } from '../../support/metrics-text.ts';
+import { listenOn } from '../../support/push.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -33,7 +35,7 @@ beforeEach(() => {
 });
 
 /** Redis is not checked until `setup.obstacles` is set. */
-async function start(env: Env = {}) {
+function mockRedisAndJobs() {
   const setup = { obstacles: null as { text: string }[] | null };
   const closeRedis = vi.fn<() => Promise<void>>(async () => {});
   const topology = { setup, close: closeRedis } as unknown as masters.Topology;
@@ -46,6 +48,10 @@ async function start(env: Env = {}) {
   };
   vi.spyOn(Pairing.prototype, 'states').mockResolvedValue([]);
   vi.spyOn(Sweeper.prototype, 'sweep').mockResolvedValue();
+  return { ...spies, setup, closeRedis };
+}
+
+async function start(env: Env = {}, mocks = mockRedisAndJobs()) {
   const { logger, lines } = recordedReporting();
   const settings = { ...SENTINELS, PORT: '0', ARCHIVE_URL: temporaryFolder('archive'), ...env };
   const config = loadArchiverConfig(settings, () => '');
@@ -60,7 +66,7 @@ async function start(env: Env = {}) {
   }
   const readiness = () => textAt('/readyz');
   const metrics = async () => Object.fromEntries(readSeries(await textAt('/metrics')));
-  return { ...spies, setup, closeRedis, lines, close, readiness, metrics };
+  return { ...mocks, lines, close, readiness, metrics };
 }
 
 async function working() {
@@ -178,6 +184,25 @@ test('when its shutdown has ended, its files are closed', async () => {
   const closeFiles = vi.spyOn(FolderStore.prototype, 'close');
   const { close } = await working();
   await Promise.all([close().then(() => expect(closeFiles).toHaveBeenCalledOnce()), pass(5_000)]);
+});
+
+test('when its shutdown has ended, its port is closed', async () => {
+  const listen = vi.spyOn(Server.prototype, 'listen');
+  const { close } = await working();
+  const server = listen.mock.contexts[0] as Server;
+  expect(server.listening).toBe(true);
+  await Promise.all([close(), pass(5_000)]);
+  expect(server.listening).toBe(false);
+});
+
+test('if its port is taken, it closes Redis and no longer waits for it', async () => {
+  const other = createServer();
+  atEnd(() => other.close());
+  const mocks = mockRedisAndJobs();
+  await expect(start({ PORT: String(await listenOn(other)) }, mocks)).rejects.toThrow('EADDRINUSE');
+  mocks.setup.obstacles = [];
+  await pass(5_000);
+  expect([mocks.closeRedis, mocks.openLedger].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
 });
 
 test('at a shutdown, it is not ready, and keeps Redis open for its last journal and for a running job', async () => {
