@@ -118,9 +118,10 @@ function shortOfMemory() {
   const damage = { lost: new Map<string, object>(), check: async () => true };
   const noticed = vi.fn<() => void>();
   const context = { ledger: { memory: async () => memory, step }, observer: { trimmed, noticed }, limits: LIMITS };
-  const deps = { pairing: { states: async () => states }, damage };
+  const seal = vi.fn<() => Promise<null>>();
+  const deps = { pairing: { states: async () => states }, sealer: { unsealedBytes: () => 20 * MB, seal }, damage };
   const trimmer = new Trimmer(context as unknown as Context, deps as never);
-  return { memory, states, step, trimmed, noticed, damage, trimmer };
+  return { memory, states, step, trimmed, noticed, damage, seal, trimmer };
 }
 
 test('a lost file is an obstacle only while memory is short', async () => {
@@ -153,6 +154,13 @@ test('a master whose trim fails is reported, and the other one is trimmed', asyn
   step.mockRejectedValueOnce(new Error('the master has changed'));
   await expect(trimmer.relieve()).rejects.toThrow('the master has changed');
   expect(trimmed).toHaveBeenCalledOnce();
+});
+
+test('a partition that cannot be sealed to make room is reported', async () => {
+  const { states, seal, trimmer } = shortOfMemory();
+  states[0] = partitionWith(0);
+  seal.mockRejectedValue(new Error('no disk'));
+  await expect(trimmer.relieve()).rejects.toThrow('no disk');
 });
 
 test('the memory of a master is without the buffers of its replicas, and one that is down hides no other', async () => {
