@@ -112,6 +112,18 @@ test('after a failed copy, the set saves again, and the next attempt begins with
   expect(steps).toEqual(['clear', 'copy', 'clear', 'copy', OPEN]);
 });
 
+test('after a failed copy, the next attempt waits until a slow set has undone the last one', async () => {
+  const undone = Promise.withResolvers<number>();
+  const { steps, copyRest, start } = importing((command) => (command.startsWith('HDEL') ? undone.promise : undefined));
+  copyRest.mockRejectedValueOnce(new Error('the copy differs'));
+  const running = start();
+  await pass(10_000);
+  expect(steps).toEqual(['clear', 'copy']);
+  undone.resolve(1);
+  await outcomeOf(running);
+  expect(steps).toEqual(['clear', 'copy', 'clear', 'copy', OPEN]);
+});
+
 test('a partition that the set has given up does not count as imported until the cluster has opened it', async () => {
   const { stored, said, start } = importing((command, node) =>
     node === TARGET && command.startsWith('EVAL') ? slowly(replyError('OOM')) : undefined,

@@ -1,6 +1,6 @@
 // The steps that every move of a partition has: who may move it, and what must be confirmed before it is handed over.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { newRecordsKey } from '../../../src/redis/data/keys.ts';
+import { countsKey, newRecordsKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
 import { ask, connectToOne } from '../../../src/reshard/node-connection.ts';
 import { MOVING, PartitionCopy } from '../../../src/reshard/partition-copy.ts';
 import {
@@ -10,6 +10,7 @@ import {
   copyAndHandOver,
   moveWithRetries,
   openMove,
+  unlock,
 } from '../../../src/reshard/transfer.ts';
 import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
 
@@ -91,6 +92,16 @@ test.each(['CLIENT KILL', 'HSET', 'RPUSH'])('a move does not begin if %s fails',
     return command.startsWith(failing) ? CLOSED : undefined;
   });
   await expect(openMove(resharding, 0, from, to).then(begin)).rejects.toBe(CLOSED);
+});
+
+test.each([
+  ['lock', `DEL ${partitionLockKey(KEYSPACE, 0)}`],
+  ['list of idempotency keys', `DEL ${newRecordsKey(KEYSPACE, 0)}`],
+  ['mark of the mover', `HDEL ${countsKey(KEYSPACE, 0)}`],
+])('a move does not count as undone if the %s cannot be removed', async (_name, failing) => {
+  const { move, stored } = await opened((command) => (command.startsWith(failing) ? CLOSED : undefined));
+  stored.set(`${SOURCE} ${move.lock}`, move.mover).set(`${SOURCE} ${move.counts} ${MOVING}`, move.mover);
+  await expect(unlock(move)).rejects.toBe(CLOSED);
 });
 
 describe('a write', () => {
