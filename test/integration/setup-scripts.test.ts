@@ -1,6 +1,6 @@
 // The scripts that find out whether Redis would allow saves and subscriptions, without doing any.
 import { Redis } from 'ioredis';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { SUBSCRIPTION_COMMANDS, subscriptionRightsProblem } from '../../src/redis/setup/subscription-rights.ts';
 import { trySave } from '../../src/redis/setup/try-save.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -76,6 +76,26 @@ test('each command of subscriptions that is refused is named, and no other', asy
     await allow(`-${command}`);
     expect((await subscriptionRightsProblem(shards))?.text).toContain(`may not send ${command.toUpperCase()} for`);
   }
+});
+
+test('refused commands of subscriptions are also named by a Redis that first checks the number of arguments', async () => {
+  const infos = (await redis.call('COMMAND', 'INFO', ...SUBSCRIPTION_COMMANDS)) as [name: string, arity: number][];
+  // Makes every version behave like the newer ones. A negative arity is a minimum.
+  const strictRedis = `
+    local arities = { ${infos.map(([name, arity]) => `${name} = ${arity}`).join(', ')} }
+    local redis = { acl_check_cmd = function(...)
+      local arity, count = arities[(...)], select('#', ...)
+      if count < math.abs(arity) or (arity > 0 and count > arity) then error('Wrong number of args') end
+      return redis.acl_check_cmd(...)
+    end }`;
+  const client = connectTo(url);
+  vi.spyOn(client, 'eval').mockImplementation((...[script, ...args]: unknown[]) =>
+    client.call('EVAL', `${strictRedis}\n${String(script)}`, ...args.map(String)),
+  );
+  const shards = onlyShard(client, keyspace);
+  expect(await subscriptionRightsProblem(shards)).toBeNull();
+  await allow(...SUBSCRIPTION_COMMANDS.map((command) => `-${command}`));
+  expect((await subscriptionRightsProblem(shards))?.text).toContain('may not send any command for');
 });
 
 test('a Redis that cannot tell whether it allows a command of subscriptions is no problem', async () => {
