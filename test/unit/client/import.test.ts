@@ -1,5 +1,6 @@
 // An import that is killed at any moment, with a faulty service, ends with the right totals.
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFileSync, writeSync } from 'node:fs';
+import { type FileHandle, open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
@@ -265,6 +266,43 @@ test('lines go to their file once they fill a megabyte, and only once', async ()
   const bytes = await file.flush();
   await file.close();
   expect([early, bytes]).toEqual([1_048_577, 1_048_579]);
+});
+
+/** The methods that all open files share. */
+async function fileHandles(): Promise<FileHandle> {
+  await using handle = await open(dir);
+  return Object.getPrototypeOf(handle) as FileHandle;
+}
+
+test('lines are on the disk before their length is reported, so that a state survives a power cut', async () => {
+  const file = await AppendedFile.open(join(dir, 'synced'), 0);
+  let onDisk = '';
+  using sync = vi.spyOn(await fileHandles(), 'sync');
+  sync.mockImplementation(async () => {
+    const written = readFileSync(file.path, 'utf8');
+    await setImmediate();
+    onDisk = written;
+  });
+  await file.add('one');
+  const reported = [await file.flush(), onDisk];
+  await file.close();
+  expect(reported).toEqual([4, 'one\n']);
+});
+
+test('lines are written completely if the disk takes only a part at a time', async () => {
+  const file = await AppendedFile.open(join(dir, 'in-parts'), 0);
+  type Writer = { write(this: FileHandle, bytes: Buffer, at: number, length: number, to: number): Promise<unknown> };
+  const handles: Writer = await fileHandles();
+  using write = vi.spyOn(handles, 'write');
+  write.mockImplementation(async function (this: FileHandle, bytes, at, length, to) {
+    return { bytesWritten: writeSync(this.fd, bytes, at, Math.min(length, 3), to) };
+  });
+  await file.add('first');
+  await file.flush();
+  await file.add('and the second');
+  const bytes = await file.flush();
+  await file.close();
+  expect([await readFile(file.path, 'utf8'), bytes]).toEqual(['first\nand the second\n', 21]);
 });
 
 test('a line that the service rejects has the place of its mistake, in the file and as the reason', async () => {
