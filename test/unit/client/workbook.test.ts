@@ -1,5 +1,7 @@
 // The sheets and tables of a workbook in `items import`.
+import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { openText } from '../../../client/cli/import-source.ts';
 import { newState, obstacle } from '../../../client/cli/import-state.ts';
 import { contents, type Options, read, readRows } from '../../support/import-reading.ts';
 import { archive, type TestBook, type TestSheet, workbook } from '../../support/workbook.ts';
@@ -102,6 +104,34 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
   ['another archive', archive({ 'a.csv': 'a' }), /no Excel workbook.*CSV/],
 ])('rejects %s, and says what to do', async (_name, file, message, options) => {
   await expect(read(file, options)).rejects.toThrow(message);
+});
+
+describe('a workbook is too large, and CSV is recommended,', () => {
+  test('with more than 1 GB, and the rest of it is not read', async () => {
+    const megabyte = Buffer.alloc(1_000_000);
+    workbook([ORDERS]).copy(megabyte);
+    async function* file(): AsyncGenerator<Uint8Array> {
+      for (let n = 0; n < 1_000; n++) yield megabyte;
+      yield Buffer.alloc(1);
+      throw new Error('the rest was read');
+    }
+    await expect(openText(file())).rejects.toThrow(/more than 1 GB\..*CSV/);
+  });
+
+  test('with a sheet that would unpack to more than 2 GB', async () => {
+    // Nothing packs to much less than a thousandth, so a smaller file would count as damaged.
+    const file = edited('<sheetData>', `<!--${randomBytes(2_000_000).toString('base64')}-->$&`);
+    // The directory at the end of a ZIP archive has the size of a file 22 bytes before its name.
+    file.writeUInt32LE(2_000_000_001, file.lastIndexOf('xl/sheets/0.xml') - 22);
+    await expect(read(file)).rejects.toThrow(/^The workbook has more than 2 GB in one sheet\..*CSV/);
+  });
+
+  test('with more than 20 million cells, also if a few formulas fill them', async () => {
+    const formula = { xml: '<f t="array" ref="A1:A4500"/><v>0</v>' };
+    const rows = Array.from({ length: 4_500 }, () => [formula]);
+    const file = workbook([{ rows }], { settings: '<calcPr fullCalcOnLoad="1"/>' });
+    await expect(read(file)).rejects.toThrow(/more than 20 million cells in one sheet\..*CSV/);
+  });
 });
 
 test('years and months can be the names of columns', async () => {
