@@ -1,5 +1,6 @@
 // /status over a socket: the page, its events, the limit of viewers, and shutdown.
 import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../stack/wait.ts';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
@@ -111,10 +112,12 @@ test('a viewer that reads nothing misses updates, and is disconnected after a wh
   expect(stream.response.complete).toBe(false);
 });
 
-test.each([
+const PORTS: [string, typeof buildApp][] = [
   ['clients', buildApp],
-  ['operators', (deps: Parameters<typeof buildApp>[0]) => buildOpsApp(deps, deps)],
-])('the port of %s has it only if configured', async (_name, build) => {
+  ['operators', (deps) => buildOpsApp(deps, deps)],
+];
+
+test.each(PORTS)('the port of %s has it only if configured', async (_name, build) => {
   const paths = ['/status', '/status/events'];
   await using without = await createTestApp({ status: null }, build);
   await using withIt = await createTestApp({ status: board }, build);
@@ -123,6 +126,31 @@ test.each([
     expect((await without.get(path)).statusCode).toBe(404);
     problemOf(await withIt.get(path, { host: 'evil.example' }), 400, 'bad-request');
   }
+});
+
+test.each(PORTS)('the port of %s has the fonts of the page, which a browser keeps for a day', async (_name, build) => {
+  await using port = await createTestApp({ status: board }, build);
+  const { body } = await port.get('/status');
+  const names = body.match(/(?<=url\('\/assets\/)\w+\.woff2/g) ?? [];
+  expect(names).toEqual(['text.woff2', 'code.woff2']);
+  for (const name of names) {
+    const { statusCode, headers, rawPayload } = await port.get(`/assets/${name}`);
+    expect(statusCode).toBe(200);
+    expect(headers).toMatchObject({
+      'content-type': 'font/woff2',
+      'cache-control': 'public, max-age=86400',
+      'x-content-type-options': 'nosniff',
+    });
+    const built = await readFile(new URL(`../../../../console/dist/${name}`, import.meta.url));
+    expect(rawPayload.equals(built)).toBe(true);
+    expect((await port.get(`/assets/${name}`, { 'if-none-match': String(headers['etag']) })).statusCode).toBe(304);
+  }
+});
+
+test('a font is neither logged nor measured', async () => {
+  expect((await service.get('/assets/text.woff2')).statusCode).toBe(200);
+  expect(service.lines().filter(({ level, msg }) => msg === 'request' && level !== 'debug')).toEqual([]);
+  expect(await service.metrics.registry.metrics()).not.toMatch(/route="\/assets[^"]*",status_code="200"/);
 });
 
 test('HEAD returns the headers of the events, and is no viewer', async () => {
