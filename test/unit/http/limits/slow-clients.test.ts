@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import {
   HEADERS_TIMEOUT_MS,
   KEEP_ALIVE_TIMEOUT_MS,
+  LINGER_MS,
   MAX_BODY_BYTES,
   MAX_CONNECTIONS,
 } from '../../../../src/http/limits/limits.ts';
@@ -62,6 +63,21 @@ describe('408 for a body that is late', () => {
     socket.write(':"a"}');
     await soon(() => expect(received()).toContain('HTTP/1.1 '));
     expect(received()).toContain(' 201 ');
+  });
+
+  test('but not for a client that has left, which leaves no timer behind', async () => {
+    holdTimers();
+    const requested = once(service.app.server, 'request');
+    const { socket } = await open(`${head}{"con`);
+    const [request] = (await requested) as [IncomingMessage];
+    await settle();
+    expect(vi.getTimerCount()).toBe(1);
+    socket.destroy();
+    // Without `soon`, which moves the clock.
+    while (!request.closed) await settle();
+    await settle();
+    vi.advanceTimersByTime(LINGER_MS);
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   test('but not for a stream of items', async () => {
