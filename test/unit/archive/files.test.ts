@@ -291,6 +291,25 @@ test('the cache keeps the latest 32 MiB of lines', async () => {
   await expect(linesOf(0)).rejects.toMatchObject({ code: 'missing' });
 });
 
+test.each([
+  ['the latest 256 files', 257, 1],
+  ['the latest 100,000 items', 10, 11_000],
+])('the cache keeps the keys of %s', async (_, fileCount, itemCount) => {
+  const files = new MemoryFiles();
+  const writer = new FileWriter({ hasFilter: false });
+  for (let n = 0; n < itemCount; n++) writer.addKey({ partition: 3, id: `7-${n}`, digest: DIGEST, source: 'shop' });
+  const segment = await storeSegment(files, writer, { partition: 3, after: NO_ID, last: '8-0', expired: NO_ID }, 0);
+  const cache = new SegmentCache(files);
+  const keysOf = (n: number) => cache.keys({ ...segment, name: `${n}` });
+  for (let n = 0; n < fileCount; n++) {
+    await files.write(`${n}`, files.bytes.get(segment.name) as Buffer);
+    await keysOf(n);
+  }
+  files.bytes.clear();
+  expect(await keysOf(1)).toHaveLength(itemCount);
+  await expect(keysOf(0)).rejects.toMatchObject({ code: 'missing' });
+});
+
 test.each<[string, (files: MemoryFiles) => Promise<unknown>]>([
   ['a segment', (files) => storeSegment(files, new FileWriter(), { ...segmentOf(0, 9), expired: NO_ID }, 0)],
   ['a journal file', (files) => storeJournal(files, new FileWriter(), { parts: [] })],

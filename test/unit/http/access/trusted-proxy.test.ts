@@ -1,5 +1,6 @@
 // The trusted proxies: addresses, ranges and words in TRUST_PROXY.
-import { expect, test } from 'vitest';
+import { BlockList } from 'node:net';
+import { expect, test, vi } from 'vitest';
 import { trustedProxies, withoutPorts } from '../../../../src/http/access/trusted-proxy.ts';
 
 test.each<[entries: string[], trusted: string, others: string]>([
@@ -24,6 +25,17 @@ test('an invalid address is not trusted', () => {
   // A closed connection has no remote address.
   const invalid = [undefined, '', 'loopback', 'localhost', '10.0.0', '10.0.0.0/8', 'unix:', ' 10.0.0.1'];
   expect(invalid.filter(isTrusted)).toEqual([]);
+});
+
+test('the answers for a thousand addresses are remembered, and no more', () => {
+  const isTrusted = trustedProxies(['loopback']);
+  using check = vi.spyOn(BlockList.prototype, 'check');
+  expect(isTrusted('::1')).toBe(true);
+  for (let n = 1; n < 1_000; n++) isTrusted(`2001:db8::${n}`);
+  expect(isTrusted('::1')).toBe(true);
+  expect(check).toHaveBeenCalledTimes(1_000);
+  expect([isTrusted('2001:db8::1000'), isTrusted('::1')]).toEqual([false, true]);
+  expect(check).toHaveBeenCalledTimes(1_002);
 });
 
 test.each([

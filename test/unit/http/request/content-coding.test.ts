@@ -65,6 +65,24 @@ test('a body reserves memory for its unpacked size', async () => {
   expect(hold.mock.calls.map(([bytes]) => bytes)).toEqual([Buffer.byteLength(BODY)]);
 });
 
+test('at most four bodies are decompressed at a time, and the others wait', async () => {
+  const { createGunzip } = zlib;
+  const decoders: zlib.Gunzip[] = [];
+  let mostAtOnce = 0;
+  using create = vi.spyOn(zlib, 'createGunzip');
+  create.mockImplementation((options) => {
+    const decoder = createGunzip(options);
+    decoders.push(decoder);
+    mostAtOnce = Math.max(mostAtOnce, decoders.filter(({ readableEnded }) => !readableEnded).length);
+    return decoder;
+  });
+  const bodies = Array.from({ length: 12 }, (_, content) => zlib.gzipSync(JSON.stringify({ content })));
+  const answers = await Promise.all(bodies.map((body) => service.post(body, { 'content-encoding': 'gzip' })));
+  expect(answers.map(({ statusCode }) => statusCode)).toEqual(bodies.map(() => 201));
+  expect(decoders).toHaveLength(bodies.length);
+  expect(mostAtOnce).toBeLessThanOrEqual(4);
+});
+
 test('deflate without its header is decompressed, also if its first bytes have the checksum of one', async () => {
   const body = zlib.deflateRawSync('{"content":"123456789"}', { level: 0 });
   expect(body.readUInt16BE() % 31).toBe(0);
