@@ -45,6 +45,12 @@ test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
   ['objects over several lines', '{\n"a":1}\n{\n"a":2\n}', /^JSON, each value/, A_B],
   ['objects with a list', '{"id":17,"lines":[{"a":1}]}', /^JSON, each line/, contents({ id: 17, lines: [{ a: 1 }] })],
   ['one error of a program', '{"error":"full"}', /^JSON, each line/, contents({ error: 'full' })],
+  [
+    'lines of an order with a code',
+    '{"line":7,"code":"a","count":2}',
+    /^JSON/,
+    contents({ line: 7, code: 'a', count: 2 }),
+  ],
   ['a broken line among others', '{"a":1}\n{"a":\n{"a":2}', /^JSON/, BROKEN],
   ['two members for one', '{"a":1}\n{"a":2},"dedupKey":"x"\n{"a":2}', /^JSON/, BROKEN],
   ['an array with a number that is none', '[\n{"a": NaN},\n{"a":1}]', /^JSON/, ['line 1: malformed-json', A_B[0]!]],
@@ -100,6 +106,7 @@ const exported = (content: string, more = '') =>
   `{"id":"1-0-13","content":${content},"source":"a"${more},"createdAt":""}`;
 
 const overLines = (json: string) => json.replaceAll(',"', ',\n "');
+const indented = (json: string) => JSON.stringify(JSON.parse(json), null, 2);
 
 describe('items', () => {
   /** More than the sample that the format is detected from. */
@@ -126,6 +133,15 @@ describe('items', () => {
     ['a page', PAGE, /^items, each element of "items"/, PAGE_SENT],
     ['pages', [PAGE, '{"items":[],"nextCursor":"c"}', PAGE].join('\n'), /^items/, [...PAGE_SENT, ...PAGE_SENT]],
     ['a page over several lines', overLines(PAGE), /^items, each element of "items"/, PAGE_SENT],
+    ['an indented page', indented(`{"items":[${SHORT}]}`), /^items, each element of "items"/, contents(1)],
+    ['an empty page first', `{"items":[],"nextCursor":"c"}\n${PAGE}`, /^items, each element of "items"/, PAGE_SENT],
+    ['an indented entry of the feed', indented(`{"cursor":"1","item":${SHORT}}`), /each "item"/, contents(1)],
+    [
+      'an entry of another feed is none',
+      '{"cursor":"1","item":{"id":"7","content":1}}',
+      /^JSON/,
+      contents({ cursor: '1', item: { id: '7', content: 1 } }),
+    ],
     ['a page as a content', PAGE, /^JSON/, [`{"content":${PAGE}}`], { format: 'json' }],
     ['a page with a long one', `{"items":[${FIRST},${SHORT}],"nextCursor":null}`, /^items/, WRAPPED],
     ['items tail --json', `{"cursor":"1","item":${FIRST}}\n{"cursor":"2","item":${SHORT}}\n`, /each "item"/, WRAPPED],
@@ -181,6 +197,7 @@ test.each<[string, Uint8Array | string, RegExp, Options?]>([
     '{"line":7,"code":"a","detail":"b","input":"x"}\n',
     /failed lines of an earlier import.*--format json/,
   ],
+  ['indented failed lines', indented('{"line":7,"code":"a-b","detail":"c"}'), /failed lines of an earlier import/],
   ['xz', Buffer.from('fd377a585a00', 'hex'), /xz -dc/],
   ['a picture', Buffer.from('89504e470d0a1a0a0000000d', 'hex'), /not text/],
   ['zero bytes in a long text', 'order 1\u0000order 2\n', /not text/],
