@@ -17,7 +17,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
 // One for each test: an ended pull of the last one could still take items.
-const names = Array.from({ length: 20 }, (_, n) => `dev-${n}`);
+const names = Array.from({ length: 30 }, (_, n) => `dev-${n}`);
 const file = { subscriptions: Object.fromEntries(names.map((one) => [one, { from: 'beginning' }])) };
 const consumers = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
@@ -64,11 +64,21 @@ test('the secret can be in a file, and the address needs no scheme', async () =>
   ).toBe(headers['webhook-signature']);
 });
 
-test('a secret and a secret file together are a mistake', async () => {
+test.each([
+  ['--secret a --secret-file FILE', SECRET, 'not both'],
+  ['--secret= --secret-file FILE', SECRET, 'not both'],
+  ['--secret a --secret-file=', SECRET, 'not both'],
+  ['--secret-file FILE', ' \n', 'exactly one secret'],
+  ['--secret-file FILE', 'old\nnew\n', 'exactly one secret'],
+  ['--secret-file FILE.missing', SECRET, 'cannot be read: ENOENT'],
+])('"%s" is a mistake with %j in the file', async (line, text, message) => {
   const path = join(temporaryFolder('listen'), 'secret');
-  writeFileSync(path, SECRET);
+  writeFileSync(path, text);
   using to = await startReceiver();
-  expect(await listen(to.url, '--secret', SECRET, '--secret-file', path).ended).toBe(2);
+  const { written, ended } = listen(to.url, ...line.split(' ').map((word) => word.replace('FILE', path)));
+  await expect.poll(() => written.stderr).not.toBe('');
+  expect(written.stderr).toContain(message);
+  expect(await ended).toBe(2);
 });
 
 test('a terminal gives single keys while it listens, and is restored at the end', async () => {
