@@ -1,11 +1,11 @@
 // The options of `items import` and `items undo`, and the files that they leave for the next call.
-import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { contents } from '../../support/import-reading.ts';
-import { itemsInProcess } from '../../support/items-in-process.ts';
+import { itemsInProcess, startInProcess } from '../../support/items-in-process.ts';
 import { ScriptedService } from '../../support/scripted-service.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { workbook } from '../../support/workbook.ts';
@@ -105,6 +105,28 @@ test('standard input may be empty, and has no state', async () => {
   });
 });
 
+function importPipe(text: string, ...options: string[]) {
+  const input = Readable.from([Buffer.from(text)]);
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
+  return run('import', '-', '--failed', join(dir, 'failed'), ...options).finally(() => stdin.mockRestore());
+}
+
+test('a second import of standard input is not taken for a repetition of the first', async () => {
+  await importPipe('a\n');
+  expect(JSON.parse((await importPipe('a\n', '--json')).stdout)).toMatchObject({
+    bytes: 2,
+    replayed: 0,
+    duplicates: 1,
+  });
+});
+
+test('an import of standard input that is stopped does not promise to continue', async () => {
+  service.faults.push({ endAt: 1 }, { status: 403 });
+  const { stderr } = await importPipe('a\nb\n');
+  expect(stderr).toContain('Stopped after line 1: saved 1');
+  expect(stderr).not.toContain('The same command continues');
+});
+
 test('--dry-run sends nothing of standard input either', async () => {
   const input = Readable.from([Buffer.from('a\n')]);
   using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
@@ -125,6 +147,57 @@ test('the lines of a pipe are saved while it is still open', async () => {
   expect(readFileSync(join(dir, 'failed'), 'utf8')).toContain('"line":2');
 });
 
+test('--json has the totals of an import, and the seconds that it took', async () => {
+  let nowMs = 7_000;
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  const save = service.save.bind(service);
+  service.save = (line, token) => {
+    nowMs += 617.2;
+    return save(line, token);
+  };
+  const counts = { saved: 1, replayed: 0, duplicates: 1, failed: 0, blank: 1 };
+  expect(await totalsOf(fileOf('a\n\na\n'))).toEqual({
+    finished: true,
+    format: 'text',
+    lines: 3,
+    bytes: 5,
+    ...counts,
+    seconds: 1.234,
+    failedFile: null,
+  });
+});
+
+test('an import that is killed before its first result knows its own items the next time', async () => {
+  const path = fileOf('a\n');
+  const statePath = `${path}.items-import.json`;
+  service.faults.push({ cutAt: 0 }, { hangs: true });
+  const stop = new AbortController();
+  const { ended } = startInProcess(service.url, ['import', path], stop.signal);
+  let leftByKill: Buffer;
+  try {
+    await expect.poll(() => service.requests.length).toBeGreaterThan(1);
+    leftByKill = readFileSync(statePath);
+  } finally {
+    stop.abort();
+    await ended;
+  }
+  writeFileSync(statePath, leftByKill);
+  expect(await totalsOf(path)).toMatchObject({ saved: 0, replayed: 1, duplicates: 0 });
+});
+
+test('an import of a file that grows meanwhile does not promise to continue', async () => {
+  // More than is read before the first request.
+  const path = fileOf(`${'a'.repeat(99)}\n`.repeat(3_000));
+  const save = service.save.bind(service);
+  service.save = (line, token) => {
+    if (service.stored.size === 0) appendFileSync(path, 'b\n');
+    return save(line, token);
+  };
+  const { code, stderr } = await run('import', path);
+  expect([code, stderr]).toEqual([2, saying('The file was changed while it was imported')]);
+  expect(stderr).not.toMatch(/Done|The same command continues/);
+});
+
 test('what is no file is not imported as an empty one', async () => {
   mkdirSync(join(dir, 'folder'));
   expect(await run('import', join(dir, 'folder'))).toMatchObject({ code: 2, stderr: saying('is not a file') });
@@ -135,6 +208,12 @@ test('--source saves into that source, where an event with other details is a du
   const { code, stderr } = await run('import', path, '--source', 'shop', '--dedup-key', '/id');
   expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 1  failed 0\nThe source had missed 1.')]);
   expect(service.requests[0]?.line).toBe('POST /v1/items/batch?first=1&source=shop');
+});
+
+test('only an import that has added events to a source says that it had missed some', async () => {
+  const path = fileOf('{"id":1}\n');
+  for (const options of [[], ['--source', 'shop']])
+    expect((await run('import', path, ...options)).stderr).toMatch(/Done after line 1: .*\n$/);
 });
 
 test('--state and --failed name the files of an import, and undo finds them', async () => {
@@ -255,6 +334,11 @@ describe('an import that was stopped', () => {
     expect(await totalsOf(path)).toMatchObject({ saved: 3, duplicates: 0, failed: 2 });
     expect(readFileSync(`${path}.failed.ndjson`, 'utf8').match(/"line":\d/g)).toEqual(['"line":1', '"line":5']);
     expect((await run('undo', path, '--yes')).stderr).toBe('3 items erased.\n');
+  });
+
+  test('says where it continues, unless it is quiet', async () => {
+    expect((await run('import', await stopped())).stderr).toContain('Continuing after line 2.');
+    expect(await run('import', await stopped(), '--quiet')).toMatchObject({ code: 0, stderr: '' });
   });
 
   test('begins at the first line with --restart', async () => {
