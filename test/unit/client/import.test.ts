@@ -331,6 +331,33 @@ test.each([
   expect(written).toMatch(expected);
 });
 
+test('the speed is that of this run, from the first line of progress on', () => {
+  useFakeTime();
+  const [state, position] = [
+    { ...start(), lines: 9_000 },
+    { bytes: 500, sizeBytes: 900 },
+  ];
+  const written: string[] = [];
+  using _ = new ImportProgress(state, position, { write: (text: string) => written.push(text) }, false);
+  state.lines += 50;
+  position.bytes += 100;
+  vi.advanceTimersByTime(5_000);
+  expect(written).toEqual([expect.stringContaining(' 66% of 900 B  0:15 left  10/s ')]);
+});
+
+test('a terminal shows an import as stalled after five seconds without progress', () => {
+  useFakeTime();
+  const [state, position] = [start(), { bytes: 0, sizeBytes: 900 }];
+  let shown = '';
+  using _ = new ImportProgress(state, position, { isTTY: true, write: (text: string) => (shown = text) }, false);
+  state.lines += 48;
+  position.bytes += 100;
+  vi.advanceTimersByTime(4_800);
+  expect(shown).toContain(' left  10/s ');
+  vi.advanceTimersByTime(200);
+  expect(shown).toContain(' stalled  0/s ');
+});
+
 test('the remaining time has hours if it needs them', () => {
   const samples = [0, 1].map((n) => ({ atMs: 1_000 * n, lines: n, bytes: n }));
   expect(progressLine(start(), { bytes: 1, sizeBytes: 3_726 }, samples)).toContain(' 1:02:05 left');
