@@ -1,6 +1,6 @@
 // The client's single requests and its feed with a faulty service.
 import type { ServerResponse } from 'node:http';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ProblemError, UnreachableError } from '../../../client/errors.ts';
 import type { FeedOptions } from '../../../client/feed.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
@@ -334,10 +334,26 @@ test('each item of a batch is sent with its deduplication key', async () => {
   expect(bodies).toEqual([{ items: [{ content: { id: 'o-1' }, dedupKey: 'o-1' }] }]);
 });
 
-test('a number is the same deduplication key as its text, with all its digits', async () => {
-  const { client, asked } = answering({}, {});
-  for (const dedupKey of [0, 12_345_678_901_234_567_891n]) await client.save('a', { dedupKey });
-  expect(asked.map(({ body }) => body)).toMatchObject([{ dedupKey: '0' }, { dedupKey: '12345678901234567891' }]);
+test.each<[string, (client: ItemsClient, key: string | number | bigint) => Promise<unknown>]>([
+  ['a save', (client, dedupKey) => client.save('a', { dedupKey })],
+  ['a lookup', (client, dedupKey) => client.lookup('a', { dedupKey })],
+  ['a batch', (client, key) => client.saveBatch(['a'], { dedupKey: () => key })],
+  ['a stream', (client, key) => collect(client.saveStream(['a'], { dedupKey: () => key }))],
+])('%s sends a deduplication key as its text, with all digits, also 0 and an empty one', async (_name, call) => {
+  const result = { status: 201, id: '1-0-0' };
+  const bodies: unknown[] = [];
+  const client = new ItemsClient({
+    baseUrl: 'http://items.test',
+    retry: false,
+    fetch: async (_url, init) => {
+      bodies.push(await new Response(init?.body).text());
+      return new Response(`${JSON.stringify({ ...result, results: [result] })}\n`);
+    },
+  });
+  for (const key of [0, 12_345_678_901_234_567_891n, '']) await call(client, key);
+  expect(bodies).toEqual(
+    ['0', '12345678901234567891', ''].map((text): unknown => expect.stringContaining(`"dedupKey":"${text}"`)),
+  );
 });
 
 test('a list of events and the traffic ask for what is given, and for nothing else', async () => {
@@ -350,6 +366,31 @@ test('a list of events and the traffic ask for what is given, and for nothing el
     '/v1/sources/shop/traffic?range=week',
     '/v1/subscriptions/crm/traffic?range=day',
   ]);
+});
+
+test.each(['resend', 'park', 'drop'] as const)('%s takes one id without a list', async (action) => {
+  const { client, asked } = answering({ results: [] });
+  await client.subscription('shop')[action]('1-0-0');
+  expect(asked.map(({ body }) => body)).toEqual([{ ids: ['1-0-0'] }]);
+});
+
+test('the rejections of a source keep the order of the service', async () => {
+  const rejections = [{ reason: 'newer' }, { reason: 'older' }];
+  const { client, asked } = answering({ rejections });
+  expect(await client.source('a/b').rejections()).toEqual(rejections);
+  expect(asked[0]?.url).toBe('/v1/sources/a%2Fb/rejections');
+});
+
+test('a loop asks for its batch and its lease, and says why it pauses', async () => {
+  const { client, asked } = answering(
+    {},
+    { deliveries: [{ receipt: 'r', attempt: 1, item: {} }], leaseSeconds: 90 },
+    {},
+  );
+  const onInterruption = vi.fn<() => void>();
+  for await (const _ of client.subscription('shop').deliveries({ batch: 7, leaseSeconds: 90, onInterruption })) break;
+  expect(asked[0]?.body).toMatchObject({ max: 7, leaseSeconds: 90 });
+  expect(onInterruption).toHaveBeenCalledExactlyOnceWith(expect.any(UnreachableError), expect.any(Number));
 });
 
 test('no call sends a request if its signal is aborted', async () => {
