@@ -90,6 +90,7 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
     ]),
     /header.*B1.*#REF!/,
   ],
+  ['scattered cells', workbook([{ rows: [['a'], [null, null, 'b']] }]), /The sheet has no header/],
   ['a file of LibreOffice', archive({ 'content.xml': '' }), /OpenDocument.*Save it as \.xlsx/],
   ['a file of Apple Numbers', archive({ 'Index/Document.iwa': '' }), /Apple Numbers/],
   ['a binary workbook', officeFile('xl/workbook.bin'), /binary Excel workbook/],
@@ -149,6 +150,17 @@ test('numbers that count up are names of columns, and others only with --format 
   expect(await rowsOf(counting)).toEqual([{ shop: 'a', 1: '7', 2: '8', 3: '9' }]);
   await expect(rowsOf(other)).rejects.toThrow('Row 1 of the sheet has data');
   expect(await rowsOf(other, { format: 'csv' })).toEqual([{ shop: 'a', 1: '7', 2: '8', 5: '9' }]);
+});
+
+test('a single column can have the numbers of its rows beside it, as pandas writes them', async () => {
+  const rows = [
+    [null, 'name'],
+    [0, 'Ann'],
+    [1, 'Bob'],
+  ];
+  expect(await rowsOf({ rows })).toEqual([{ name: 'Ann' }, { name: 'Bob' }]);
+  const indented = rows.map((cells) => [null, null, ...cells]);
+  expect(await rowsOf({ rows: indented })).toMatchObject([{ name: 'Ann' }, { name: 'Bob' }]);
 });
 
 test('a short list is read if no other sheet has a table', async () => {
