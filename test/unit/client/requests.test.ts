@@ -387,7 +387,7 @@ test('a loop asks for its batch and its lease, and says why it pauses', async ()
     { deliveries: [{ receipt: 'r', attempt: 1, item: {} }], leaseSeconds: 90 },
     {},
   );
-  const onInterruption = vi.fn<() => void>();
+  const onInterruption = vi.fn<(error: Error, pauseMs: number) => void>();
   for await (const _ of client.subscription('shop').deliveries({ batch: 7, leaseSeconds: 90, onInterruption })) break;
   expect(asked[0]?.body).toMatchObject({ max: 7, leaseSeconds: 90 });
   expect(onInterruption).toHaveBeenCalledExactlyOnceWith(expect.any(UnreachableError), expect.any(Number));
