@@ -41,6 +41,7 @@ function listen(to: string, ...options: string[]) {
   const { written, ended } = startInProcess(urlOf(service.app), args, stop.signal);
   atEnd(async () => {
     keys.write('q');
+    stop.abort();
     await ended;
     vi.restoreAllMocks();
   });
