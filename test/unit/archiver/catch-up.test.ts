@@ -68,7 +68,7 @@ test('all partitions are read before one is finished, and the clock gets the new
 });
 
 test('the items of a large segment reach the index in steps of 1,000, each once', async () => {
-  const { files, addJournal, run, argsOf } = await behind();
+  const { files, addJournal, run, argsOf, reports } = await behind();
   const ids = Array.from({ length: 2_001 }, (_, n) => `${n + 1}-0`);
   const writer = new FileWriter();
   for (const id of ids) writer.addKey({ ...itemOf(0), id });
@@ -77,6 +77,16 @@ test('the items of a large segment reach the index in steps of 1,000, each once'
   await run();
   const steps = (argsOf('index') as { items: string[][] }[]).map(({ items }) => items.map(([, , id]) => id));
   expect(steps).toEqual([ids.slice(0, 1_000), ids.slice(1_000, 2_000), ['2001-0']]);
+  expect(reports.at(-1)).toBe('caught up 2001');
+});
+
+test('the reported number of items is that of all segments together', async () => {
+  const { addSegment, addJournal, run, reports } = await behind();
+  await addSegment(1);
+  await addSegment(2);
+  await addJournal(2, 5);
+  await run();
+  expect(reports.at(-1)).toBe('caught up 5');
 });
 
 test('nothing changes if no journal file describes a partition', async () => {

@@ -7,8 +7,8 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 const REDIS = { REDIS_URL: 'redis://redis.test:6379' };
 const readFile = (): string => '';
 
-test('an archiver in a container needs no API keys, but the place of its archive', () => {
-  const env = { ...REDIS, HOST: '0.0.0.0' };
+test.each([{}, { AUTH: '' }])('an archiver in a container with %j needs no API keys, but its archive', (more) => {
+  const env = { ...REDIS, HOST: '0.0.0.0', ...more };
   expect(loadArchiverConfig({ ...env, ARCHIVE_URL: '/archive' }, readFile)).toMatchObject({
     AUTH: 'off',
     ARCHIVE_URL: { kind: 'folder', path: '/archive' },

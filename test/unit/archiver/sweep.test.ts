@@ -87,6 +87,15 @@ test('an unreadable journal file is removed, and all items are sealed in its pla
   expect([files.bytes.has(torn), state.sealed]).toEqual([false, '2-0']);
 });
 
+test('items that wait for the next journal file are no gap, and a sweep does not seal them', async () => {
+  const { archiver, state, items, save } = await memoryPartition();
+  save(33);
+  const content = 'x'.repeat(1024 * 1024);
+  for (const [id, item] of items) items.set(id, { ...item, content });
+  await archiver.sweeper.sweep();
+  expect([state.journaled, state.sealed]).toEqual(['32-0', NO_ID]);
+});
+
 test('a sweep that loses a race for a segment keeps the former one, and the erasure stays due', async () => {
   const { archiver, files, steps, seal, erase, toSweep } = await memoryPartition();
   await seal(2);
