@@ -6,7 +6,7 @@ import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
 import { writeVerified } from '../../../src/archive/file-store.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { gapsIn, idBefore, isAfter, isIn, NO_ID } from '../../../src/archive/ids.ts';
+import { earliest, gapsIn, idBefore, isAfter, isEmpty, isIn, latest, NO_ID } from '../../../src/archive/ids.ts';
 import { chainOf } from '../../../src/archive/inventory.ts';
 import { storeJournal } from '../../../src/archive/journal-file.ts';
 import { type ArchivedItem, itemIn, lineOf } from '../../../src/archive/line.ts';
@@ -364,6 +364,15 @@ const segmentOf = (after: number, last: number, version = 0): Segment =>
 test('ids of one millisecond are ordered by their numbers', () => {
   expect([isAfter('7-10', '7-9'), isAfter('7-9', '7-10'), isAfter('7-9', '7-9')]).toEqual([true, false, false]);
   expect(['7-10', '7-0', NO_ID].map(idBefore)).toEqual(['7-9', '6-999999999999999', NO_ID]);
+});
+
+test.each([
+  ['7-9', '7-10'],
+  ['9-5', '10-0'],
+])('%s is earlier than %s, although its text sorts later', (first, second) => {
+  expect([earliest(first, second), earliest(second, first)]).toEqual([first, first]);
+  expect([latest(first, second), latest(second, first)]).toEqual([second, second]);
+  expect([isEmpty({ after: first, last: second }), isEmpty({ after: second, last: first })]).toEqual([false, true]);
 });
 
 test('a listing of segments begins after an id, and leaves out the files of other programs', async () => {
