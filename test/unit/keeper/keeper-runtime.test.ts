@@ -1,6 +1,6 @@
 // The whole keeper with the shards of a cluster: readiness, metrics, and the spreading of masters.
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { get, type IncomingMessage, Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { loadKeeperConfig, startKeeper } from '../../../src/keeper/keeper-runtime.ts';
@@ -122,9 +122,13 @@ test('lets a replica be promoted only if it lags by less than instances wait for
   expect(log).toContainEqual(lineOf('info', `${B}:2`, 'a node can be promoted'));
 });
 
-test('leaves no connection open at its end', async () => {
+test('has closed its port and its connections when its shutdown ends, and opens none again', async () => {
+  using listen = vi.spyOn(Server.prototype, 'listen');
   const { keeper, openNodes } = await start();
+  const server = listen.mock.contexts[0] as Server;
+  expect(server.listening).toBe(true);
   await keeper.close();
+  expect([server.listening, openNodes()]).toEqual([false, []]);
   await pass(1_000);
   expect(openNodes()).toEqual([]);
 });

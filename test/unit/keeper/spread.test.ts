@@ -59,6 +59,13 @@ test('after a change, it waits again, and it repeats a promotion that did not ha
   expect(spread.update(shards('bbc'), 100_300)).toBe('a:1');
 });
 
+test('when another replica is next, it waits the whole time for that one', () => {
+  const spread = new Spread();
+  spread.update(shards('bbc'), 0);
+  const results = [20_000, 49_999, 50_000].map((nowMs) => spread.update(shards('bcc'), nowMs));
+  expect(results).toEqual([null, null, 'a:2']);
+});
+
 test('while a shard has no master, no later shard moves', () => {
   expect(promoted('-bb')).toBeNull();
 });
