@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
 import { SentinelVoters } from '../../../src/redis/masters/sentinel-voters.ts';
 import { ONLY_SHARD } from '../../../src/redis/masters/watched-shard.ts';
-import { removeShard } from '../../../src/reshard/cluster-members.ts';
+import { removeShard, until } from '../../../src/reshard/cluster-members.ts';
 import * as imports from '../../../src/reshard/import-set.ts';
 import * as moves from '../../../src/reshard/move-partition.ts';
 import { loadShardsConfig, runShardsCommand, SHARDS_HELP } from '../../../src/reshard/shards-command.ts';
@@ -165,6 +165,17 @@ test.each([
   expect(await run([command, nodes])).toBe(`ReplyError: NOPERM ${step}`);
 });
 
+test.each([
+  [59_000, undefined],
+  [61_000, 'Error: after 60 s, nobody knows it'],
+])('a wait for the cluster has its own minute, also late in a command and after errors: %i ms', async (ms, outcome) => {
+  useFakeTime();
+  vi.advanceTimersByTime(3_600_000);
+  const knownAtMs = performance.now() + ms;
+  const isKnown = async () => performance.now() >= knownAtMs || Promise.reject(new Error('Command timed out'));
+  expect(await outcomeOf(until('nobody knows it', isKnown))).toBe(outcome);
+});
+
 describe('a shard that is added', () => {
   const ADD = ['add', shardOf(C).join()];
 
@@ -241,6 +252,12 @@ describe('a shard that is removed', () => {
       expect(changes.slice(-2)).toEqual([`${other} RESET`, `${node} RESET`]);
     },
   );
+
+  test('gives the first partition away like any other', async () => {
+    const { sizesOf } = clusterOf(THREE);
+    expect(await run(['remove', B])).toContain(`${shardOf(B).join(', ')} left the cluster and can be stopped.`);
+    expect(sizesOf(A, B, C)).toEqual([3, 0, 3]);
+  });
 
   test('stays to vote if only two masters would be left, also if all its slots had data', async () => {
     const { changes, owners, sizesOf, slotsOf } = clusterOf({ [A]: [1, 4], [B]: [0, 3], [C]: [2, 5] });
