@@ -4,8 +4,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Writes NAME.crt and NAME.key into the folder, and returns them. Without `ca`, it is a CA itself. */
-export function certifyIn(dir: string, name: string, ca?: string): { readonly cert: string; readonly key: string } {
-  const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
+export function certifyIn(
+  dir: string,
+  name: string,
+  ca?: string,
+  keyKind = 'ec -pkeyopt ec_paramgen_curve:P-256',
+): { readonly cert: string; readonly key: string } {
+  const key = `-newkey ${keyKind} -nodes -keyout ${name}.key`;
   const names = 'subjectAltName=IP:127.0.0.1,DNS:receiver.test,DNS:unknown.test';
   const signed = ca === undefined ? '' : ` -CA ${ca}.crt -CAkey ${ca}.key -addext ${names}`;
   spawnSync('openssl', `req -x509 -days 2 -subj /CN=${name} ${key} -out ${name}.crt${signed}`.split(' '), { cwd: dir });

@@ -21,8 +21,8 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const dir = temporaryFolder('push');
 const files: Record<string, string> = {};
-function certify(name: string, ca?: string) {
-  const { cert, key } = certifyIn(dir, name, ca);
+function certify(name: string, ca?: string, keyKind?: string) {
+  const { cert, key } = certifyIn(dir, name, ca, keyKind);
   Object.assign(files, { [`${name}.crt`]: cert, [`${name}.key`]: key });
   return { cert, key };
 }
@@ -250,6 +250,19 @@ describe('a connection', () => {
     expect(to.received).toHaveLength(1);
   });
 
+  test('that is idle is closed by us, to a receiver and to the service, although they would keep it', async () => {
+    using to = await startReceiver((response) => response.end('{"results":[]}'));
+    to.server.keepAliveTimeout = 0;
+    let closed = 0;
+    to.server.on('connection', (socket) => socket.on('close', () => closed++));
+    const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
+    onTestFinished(() => channels.close());
+    await senderTo({ url: to.url })();
+    await channels.of('shop', {}).send('settle', {}, { timeoutMs: 300_000 });
+    expect(to.received.map(({ headers }) => headers.connection)).toEqual(['keep-alive', 'keep-alive']);
+    await expect.poll(() => closed).toBe(2);
+  });
+
   test('carries the body of a GET with its length', async () => {
     using to = await startReceiver();
     const receiver = receiverOf({ url: to.url }, files);
@@ -404,6 +417,18 @@ describe('certificates', () => {
     expect(() => receiverOf({ url, ...own, keyFile: 'stranger.key' }, files)).toThrow(/^stranger.key: .* not the key/);
     expect(() => receiverOf({ url, ...own, keyFile: 'ca.crt' }, files)).toThrow(/^ca.crt: .* a private key/);
   });
+
+  test('of the client are a mistake if their key is too small for TLS', () => {
+    certify('weak', 'ca', 'rsa:512');
+    const push = { url: 'https://receiver.test', certFile: 'weak.crt', keyFile: 'weak.key' };
+    expect(() => receiverOf(push, files)).toThrow(/^weak.crt: it cannot be used \(\w*KEY_TOO_SMALL\)/);
+  });
+
+  test.each(['caFile', 'certFile'])('in %s are a mistake if one of them is damaged', (member) => {
+    const torn = `${files['client.crt']}-----BEGIN CERTIFICATE-----\ndG9ybg==\n-----END CERTIFICATE-----\n`;
+    const push = { url: 'https://receiver.test', ...own, [member]: 'torn' };
+    expect(() => receiverOf(push, { ...files, torn })).toThrow(/^torn: it must contain certificates/);
+  });
 });
 
 /** Connects only to this port of loopback, whatever it is asked for. */
@@ -442,6 +467,15 @@ describe('a proxy', () => {
     for (const login of ['', 'token@'])
       expect(await senderTo({ url: to.url, caFile: 'ca.crt' }, proxyIn(login + proxy.address))()).toBe(200);
     expect(proxy.asked.map((line) => /Basic .*/.exec(line)?.[0])).toEqual([undefined, `Basic ${btoa('token:')}`]);
+  });
+
+  test('is left out for a receiver that NO_PROXY names with its port, and not with another one', async () => {
+    using to = await startReceiver(undefined, server);
+    using proxy = await startProxy(to.port);
+    const push = { url: `https://receiver.test:${to.port}`, caFile: 'ca.crt' };
+    const sendExcept = (port: number) => senderTo(push, proxyIn(proxy.address, `receiver.test:${port}`))();
+    expect([await sendExcept(to.port), proxy.asked.length]).toEqual([200, 0]);
+    expect([await sendExcept(443), proxy.asked.length]).toEqual([200, 1]);
   });
 
   test('does not replace the checks of address and certificate, except for a name that only it knows', async () => {

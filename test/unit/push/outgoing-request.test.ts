@@ -36,6 +36,22 @@ test('a request that is not signed anew has our id and time, because a receiver 
   expect(request.headers).toMatchObject({ 'webhook-id': '7-0-0', 'webhook-timestamp': '9000' });
 });
 
+test.each([
+  ['?code=1', '', '?code=1'],
+  ['?code=1', 'a=%2F', '?code=1&a=%2F'],
+  ['', 'a=%2F', '?a=%2F'],
+])(
+  'a receiver with the query %j gets an original with the query %j as %j, and an item with its own',
+  (own, query, both) => {
+    const address = 'https://hooks.example:8443/in';
+    const destination = { url: new URL(address + own), keys: [], headers: {}, signerOf: () => null };
+    const item = { id: '7-0-0', source: 'shop', json: Buffer.from('{}') };
+    const original = { method: 'POST', query, headers: {}, ways: [], bodyBase64: '' };
+    expect(requestFor({ ...item, original }, destination, 0).url.href).toBe(address + both);
+    expect(requestFor(item, destination, 0).url.href).toBe(address + own);
+  },
+);
+
 test('the headers of a receiver replace those of the sender', () => {
   const headers = { 'x-tenant': 'of the sender', 'x-topic': 'paid' };
   const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };

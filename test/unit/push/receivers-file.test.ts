@@ -187,6 +187,12 @@ test('a receiver of originals is signed for with the secrets of its own space on
   expect(receiverOf({ url }, files).signers).toEqual([]);
 });
 
+test('sources that verify nothing have no signer, and do not keep the others from theirs', () => {
+  const sources = { form: {}, open: { verify: 'none' }, shop: { verify: { scheme: 'github', secretFile: 'ours' } } };
+  const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret' };
+  expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
+});
+
 test('a mistake in the sources file leaves the secrets as they were; without earlier ones, nothing can be signed', () => {
   const sources = { shop: { verify: { scheme: 'github', secretFile: 'ours' } } };
   const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret' };
