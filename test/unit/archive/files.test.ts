@@ -221,6 +221,12 @@ test('a block ends with the line that fills 256 KiB', async () => {
   expect(table.blocks.map(({ last }) => last)).toEqual(['1800000000002-0-3', '1800000000004-0-3']);
 });
 
+test.each(['whole', 'parts'] as const)('a file with a long table of blocks can be read: %s', async (mode) => {
+  const items = Array.from({ length: 1_000 }, (_, n) => ({ ...eventItem(0), id: `7-${n}`, content: `${n}` }));
+  const { files, segment } = await stored(items, 1);
+  expect(await allItems(files, segment, mode)).toEqual(items);
+});
+
 test('a list of erased items has their ids, with their partitions', async () => {
   const files = new MemoryFiles();
   await storeErased(files, ['7-0-0', '7-12-255']);
