@@ -58,5 +58,15 @@ test('data that cannot be checked is no reason to go back', async () => {
   const redis = new Redis(server.url);
   onTestFinished(() => redis.disconnect());
   await redis.hset('meta:{0}', 'version', '99');
-  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*could not be checked/);
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*could not be checked: .*format 99/);
+});
+
+test('the check removes no content, although CONTENT_RETENTION is over', async () => {
+  const server = await startReleasedRedis('09824f2');
+  const redis = new Redis(server.url, { maxRetriesPerRequest: null }).on('error', () => {});
+  onTestFinished(() => redis.disconnect());
+  const before = await redis.xlen('items:{0}');
+  expect(before).toBeGreaterThan(0);
+  expect(await check(server, '0.2.0', { CONTENT_RETENTION: '1d' })).toMatch(/^0 /);
+  expect(await redis.xlen('items:{0}')).toBe(before);
 });
