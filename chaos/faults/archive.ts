@@ -53,6 +53,9 @@ export function segmentsOf(chaos: Chaos, partition = '*'): string[] {
   return paths.toSorted((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
 }
 
+const VERSION = /_v(\d+)_[^/]*$/;
+const versionOf = (path: string): number => Number(VERSION.exec(path)?.[1]);
+
 export const DAMAGES = ['a wrong bit', 'cut short', 'missing'] as const;
 
 /** Damages a segment. Returns a function that copies it back, as an operator would unless it has been replaced. */
@@ -63,7 +66,8 @@ export function damage(chaos: Chaos, path: string, how: (typeof DAMAGES)[number]
   else if (how === 'cut short') writeFileSync(path, whole.subarray(0, at));
   else writeFileSync(path, whole.with(at, whole.readUInt8(at) ^ 1));
   return () => {
-    const hasOtherVersion = globSync(path.replace(/_v\d+_[^/]*$/, '_v*')).length > 0;
-    if (existsSync(path) || !hasOtherVersion) writeFileSync(path, whole);
+    // Two archivers that seal at once leave two files of one version, and neither replaces the other.
+    const isReplaced = globSync(path.replace(VERSION, '_v*')).some((other) => versionOf(other) > versionOf(path));
+    if (existsSync(path) || !isReplaced) writeFileSync(path, whole);
   };
 }

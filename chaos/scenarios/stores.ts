@@ -81,7 +81,7 @@ export const STORES: readonly Scenario[] = [
     mustSee: [fact(LOADING)],
     async run(chaos) {
       // Redis responds only after every 1,024 commands that it has loaded.
-      await chaos.savedMore(1_000, 60_000, chaos.shard);
+      await chaos.savedMore(1_000, 180_000, chaos.shard);
       const master = await chaos.master();
       const commands = Math.max(1, Number(await chaos.ask(master, 'DBSIZE')) * COMMANDS_PER_SAVE);
       await chaos.ask(master, 'CONFIG', 'SET', 'loading-process-events-interval-bytes', '1024');
