@@ -43,7 +43,7 @@ groups:
         expr: changes(process_start_time_seconds{job=~"items|keeper"}[15m]) > 4
         labels: { severity: ticket }
         annotations:
-          summary: A process started five times in 15 minutes.
+          summary: An instance or a keeper started five times in 15 minutes.
           description: Its last log line before a start names the cause. Without one, it ran out of memory.
           runbook_url: docs/runbook.md#instancerestarts
       - alert: InstanceCutOff
