@@ -66,8 +66,10 @@ export function findForm(source: TextSource, { format, named, items, isFile = fa
   const lines = sampleLines(source);
   if (source.table !== undefined && (format ?? 'csv') === 'csv' && !items) return tableForm(source.table, format);
   if (items !== undefined && items !== '') return { format: 'json', layout: 'list', pointer: items };
-  if (lines.length === 0 && named === 'csv') throw new UsageError('The CSV file is empty.');
-  if (lines.length === 0 && source.isWhole && isFile && format === undefined) {
+  if (lines.length === 0 && source.isWhole && format !== undefined) return { format: 'text' };
+  if (lines.length === 0 && named === 'csv')
+    throw new UsageError('The CSV file is empty. To accept an empty file, name its --format.');
+  if (lines.length === 0 && source.isWhole && isFile) {
     throw new UsageError(
       'The file is empty; its download may have failed. To accept an empty file, name its --format.',
     );

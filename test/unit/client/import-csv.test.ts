@@ -198,6 +198,11 @@ test.each<[string, string, RegExp]>([
   await expect(read(text, { named: 'csv' })).rejects.toThrow(message);
 });
 
+test('an empty CSV file is accepted if its format is named', async () => {
+  await expect(read('', { named: 'csv', isFile: true })).rejects.toThrow('--format');
+  await expectRead('', /text/, [], { named: 'csv', isFile: true, format: 'csv' });
+});
+
 test('a row that is not UTF-8 fails alone, and keeps its place', async () => {
   const bytes = Buffer.from('a,b\n1,2\n5,"open\nZo\xeb,7\n3,4\n', 'latin1');
   await expectRead(bytes, /^CSV/, [AB[0]!, ...bad(3, 4), AB[1]!], { encoding: 'utf-8', named: 'csv' });
