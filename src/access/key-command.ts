@@ -31,7 +31,7 @@ Without --file, the file is API_KEYS_FILE, or else api-keys.json in keys/ (KEYS_
 service applies changes within seconds. A key is shown once, when it is created: only its hash is stored.
 Scopes: ${SCOPES.join(', ')}.
 Clients with different --space know nothing of each other's items.
---subscriptions limits the last two to these subscriptions. Without --expires-days a key does not expire.`;
+With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.`;
 
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;

@@ -16,7 +16,7 @@ export function sumOfHistories(pasts: readonly (readonly (readonly number[])[])[
   });
 }
 
-/** The deliveries of each source at all instances, ordered by name. */
+/** The webhooks of each source at all instances, ordered by name. */
 export function sumBySource(counts: readonly SourceCounts[]): SourceCounts[] {
   const all = [...Map.groupBy(counts, ({ name }) => name).values()].map((same) =>
     same.reduce((a, b) => ({

@@ -29,7 +29,7 @@ const sourceCounts = z.strictObject({
   /** With a wrong signature or body. */
   invalid: count,
   failed: count,
-  /** The last accepted delivery, in milliseconds since 1970, and the longest pause before the next one. */
+  /** The last accepted webhook, in milliseconds since 1970, and the longest pause before the next one. */
   lastAt: count.optional(),
   expectEveryMs: count.optional(),
 });
@@ -47,7 +47,7 @@ const instanceReport = z.strictObject({
   rates: perOutcome,
   /** Saves without an outcome yet. */
   waiting: count,
-  /** The deliveries of each source since the start. */
+  /** The webhooks of each source since the start. */
   sources: z.array(sourceCounts).max(200),
   /** Problems of the Redis setup, one sentence each. */
   problems: z.array(z.string().max(MAX_PROBLEM_LENGTH)).max(MAX_PROBLEMS),
