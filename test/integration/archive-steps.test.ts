@@ -11,6 +11,7 @@ import { countsKey, indexKey, itemsKey, metaKey, partitionLockKey } from '../../
 import { waitFor } from '../../stack/wait.ts';
 import { newArchivePlace, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
 import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
+import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
 
 const redis = await redisAtMaster();
 
@@ -50,6 +51,22 @@ test('only a segment of the catalog is trimmed, and expired entries do not count
   expect(await inLog()).toBe(5);
   expect(await ledger.step(state, 'trim', segment)).toBe(true);
   expect(await look()).toMatchObject({ archived: 3, trimmed: ids[4] });
+});
+
+test.each([0, 1])('a trim leaves no empty node before an erased item, with %i later entries', async (later) => {
+  const { keyspace, ledger, state, segment, counts } = await sealed();
+  const key = itemsKey(keyspace, 0);
+  await redis.del(key);
+  await addBeforeErased(redis, key, later);
+  await redis.hset(counts, 'raised', 1);
+  await patiently(() => ledger.step(state, 'trim', { ...segment, last: '1-0' }));
+  expect(await entriesAndNodes(redis, key)).toEqual([later, later]);
+});
+
+test.each(['expired', 'trimmed'])('a reader learns that entries were %s after its state was read', async (mark) => {
+  const { ledger, state, counts, ids } = await sealed();
+  await redis.hset(counts, mark, ids[2]!);
+  expect(await new PartitionReader(ledger.keyspace, state).left()).toBe(ids[2]);
 });
 
 test('of two archivers, only the first seals or replaces a segment', async () => {

@@ -12,6 +12,7 @@ import { read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { command, expire, onlyShard, openTestStore, redisAtMaster, saveAged } from '../support/open-store.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { ServiceProcess } from '../support/service-process.ts';
+import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -49,6 +50,14 @@ test('removes older contents from any log, and marks the newest removed one', as
     }),
     { numRuns: 12 },
   );
+});
+
+test.each([0, 1])('leaves no empty node before an erased item, with %i later entries', async (later) => {
+  const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
+  const key = itemsKey(keyspace, 0);
+  await addBeforeErased(redis, key, later);
+  await expire(redis, keyspace, DAY_MS);
+  expect(await entriesAndNodes(redis, key)).toEqual([later, later]);
 });
 
 test('each round removes contents of every partition, even if one has more than a round can remove', async () => {

@@ -58,10 +58,12 @@ local function tailOf(keys)
   end
 end
 
--- Removes the entries up to this id from the log, and returns how many.
+-- Removes the entries up to this id from the log, and returns how many. A trim that ends at an erased entry can leave an empty
+-- node, and Redis 8.8.0 then cannot load its own snapshot (redis/redis#15808). So it ends at an entry that stays.
 local function removeUpTo(keys, id)
-  local ms, seq = numbersOf(id)
-  return redis.call('XTRIM', keys.items, 'MINID', string.format('%.0f-%.0f', ms, seq + 1))
+  local kept = redis.call('XRANGE', keys.items, '(' .. id, '+', 'COUNT', 1)[1]
+  if not kept then return redis.call('XTRIM', keys.items, 'MAXLEN', 0) end
+  return redis.call('XTRIM', keys.items, 'MINID', kept[1])
 end
 
 local function nowMs()
