@@ -7,16 +7,27 @@ import { fact, failover, type Scenario, unconfirmed } from './scenario.ts';
 
 const FULL_COPY = 'a full copy to a replica';
 const LATE = 'a replica that lags';
+const WAITED = 'saves that waited for the dead replica';
+
+/** The wait is the evidence, because the keeper can bar the replica before any commit counts as unconfirmed. */
+async function killAwaited(chaos: Chaos, replica: RedisNode): Promise<void> {
+  await chaos.kill(replica);
+  // Responses are still on their way.
+  await chaos.rest(500);
+  const before = chaos.saved(chaos.shard);
+  await chaos.rest(1_000);
+  if (chaos.saved(chaos.shard) === before) chaos.fact(WAITED);
+}
 
 export const REPLICAS: readonly Scenario[] = [
   {
     name: 'replica-kill',
     what: 'a replica kill -9 and back, twice',
-    mustSee: [unconfirmed],
+    mustSee: [fact(WAITED)],
     async run(chaos) {
       for (let i = 0; i < 2; i++) {
         const [replica] = (await chaos.roles()).replicas;
-        await chaos.kill(replica);
+        await killAwaited(chaos, replica);
         await chaos.savedMore(200);
         await chaos.start(replica);
         await chaos.settled();
@@ -37,13 +48,13 @@ export const REPLICAS: readonly Scenario[] = [
   {
     name: 'replica-resync',
     what: 'a replica loses its disk and copies everything under load',
-    mustSee: [unconfirmed, fact(FULL_COPY)],
+    mustSee: [fact(WAITED), fact(FULL_COPY)],
     async run(chaos) {
       const { master, replicas } = await chaos.roles();
       const fullCopies = async (): Promise<number> =>
         Number(/^sync_full:(\d+)/m.exec(String(await chaos.ask(master, 'INFO', 'stats')))?.[1]);
       const before = await fullCopies();
-      await chaos.kill(replicas[0]);
+      await killAwaited(chaos, replicas[0]);
       chaos.loseDisk(replicas[0]);
       await chaos.savedMore(200);
       await chaos.start(replicas[0]);

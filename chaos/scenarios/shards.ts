@@ -18,7 +18,9 @@ export const SHARDS: readonly Scenario[] = [
       for (const master of masters) {
         const { failovers } = chaos;
         await chaos.kill(master);
-        await chaos.savedMore(50, 10_000, other);
+        // Saves that were under way prove nothing. At a low rate, only a few others fit before the failover.
+        await chaos.rest(1_000);
+        await chaos.savedMore(10, 10_000, other);
         if (chaos.failovers === failovers) chaos.fact(OTHERS_SAVED);
         await chaos.failedOver(master);
         await chaos.savedMore(100);
