@@ -67,3 +67,17 @@ test.each(['journal', 'segment'])('the size of items is learnt from a %s', async
   // An item has about 200 bytes here, and a typical webhook 8,192.
   expect(archiver.sealer.unsealedBytes(one)).toBeLessThan(300);
 });
+
+test('a file describes a partition that is away, and does not claim to have its items', async () => {
+  const { archiver, files, save } = await memoryPartition();
+  save(2);
+  await archiver.journal.write();
+  const [written] = await readNewestParts(files);
+  archiver.pairing.remember([{ ...written!, partition: 1 }]);
+  save(1);
+  await archiver.journal.write();
+  expect(await readNewestParts(files)).toMatchObject([
+    { partition: 0, after: '2-0', last: '3-0' },
+    { partition: 1, after: '2-0', last: '2-0' },
+  ]);
+});

@@ -8,6 +8,7 @@ import type { Context } from '../../../src/archiver/context.ts';
 import { Pairing } from '../../../src/archiver/pairing.ts';
 import { Interrupted, type StateQuery } from '../../../src/redis/archive/ledger.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
+import { memoryPartition } from '../../support/memory-partition.ts';
 
 /** Redis has two partitions, and responds for those that are given. Their round is the one that it was asked about. */
 function pairingWith(...partitions: readonly object[]) {
@@ -111,4 +112,14 @@ test('the journal is listed once for each connection, because a bucket charges f
   using list = vi.spyOn(files, 'list');
   for (let n = 0; n < 3; n++) await pairing.states();
   expect(list).toHaveBeenCalledOnce();
+});
+
+test('a running archiver does not let an older Redis catch up with a loss', async () => {
+  const { archiver, files, state, seal, ledger } = await memoryPartition();
+  const [segment] = await seal(2);
+  await archiver.journal.write();
+  await files.remove(segment!.name);
+  Object.assign(state, { status: 'behind', tail: NO_ID, sealed: NO_ID, journaled: NO_ID });
+  await expect(archiver.pairing.states()).rejects.toThrow('--accept-loss');
+  expect(ledger.catchUp).not.toHaveBeenCalled();
 });

@@ -222,6 +222,11 @@ describe('a space', () => {
     ]);
   });
 
+  test('finds its events by the name of their source, and not those of others with that name', async () => {
+    const [{ id }] = [save('acme/shop'), save('shop'), save('acme/code')];
+    expect((await get('events?source=shop', 'acme')).json<EventPage>().events).toMatchObject([{ id }]);
+  });
+
   test('gets no history of the items of others, and no traffic of their subscriptions', async () => {
     const { id } = save('shop');
     for (const path of [`items/${id}/timeline`, `items/${id}/deliveries`, 'subscriptions/billing/traffic']) {

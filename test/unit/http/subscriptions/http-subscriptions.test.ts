@@ -7,7 +7,7 @@ import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.t
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { SubscriptionState } from '../../../../src/subscriptions/deliveries.ts';
 import { Dispatcher } from '../../../../src/subscriptions/dispatcher.ts';
-import { sharedSubscriptionApp } from '../../../support/subscription-app.ts';
+import { PUSH_KEY, sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
 const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =
   await sharedSubscriptionApp();
@@ -451,12 +451,14 @@ test('an item that is given back for later does not come earlier', async () => {
 });
 
 // The last one, because the application stays so.
-test('a shutdown ends a waiting pull', async () => {
+test('a shutdown ends a waiting pull, also after another pull has come and gone', async () => {
   const takeNow = deliveries.take.bind(deliveries);
   // Otherwise, it would also end by itself.
   vi.spyOn(deliveries, 'take').mockImplementation((name, options) => takeNow(name, { ...options, waitMs: 1e9 }));
   const waiting = post('shop/pull', { waitSeconds: 20 });
   await expect.poll(() => deliveries.takes).toBe(1);
+  deliveries.save('1', 'acme/shop');
+  expect(await pull('tenant', { waitSeconds: 20 }, { authorization: `Bearer ${PUSH_KEY}` })).toHaveLength(1);
   service.readiness.drain();
   expect((await waiting).json()).toEqual({ deliveries: [], leaseSeconds: 30 });
 });
