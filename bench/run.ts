@@ -6,6 +6,7 @@ import { wholeNumber } from '../stack/up-flags.ts';
 import { tableOf } from './report.ts';
 import type { Scenario } from './scenario.ts';
 import { archive } from './scenarios/archive.ts';
+import { disk } from './scenarios/disk.ts';
 import { failover } from './scenarios/failover.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
@@ -15,7 +16,7 @@ import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, saves, small, shards, sizes, stored, archive, rebuild, failover];
+const SCENARIOS: readonly Scenario[] = [ratios, saves, small, disk, shards, sizes, stored, archive, rebuild, failover];
 
 const HELP = `npm run bench -- [options]
 
