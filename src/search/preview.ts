@@ -49,7 +49,8 @@ function scalarsIn(outermost: JsonValue): Member[] {
 
 function membersOf({ value: container, isInList }: Member): Member[] {
   const [object] = container.isList ? container.firstElements(1) : [container];
-  return (object?.members ?? []).map(([name, value]) => ({ name, value, isInList: isInList || container.isList }));
+  const members = object?.firstMembers(MAX_LOOKED_AT) ?? [];
+  return members.map(([name, value]) => ({ name, value, isInList: isInList || container.isList }));
 }
 
 function shortened(text: string, length: number): string {

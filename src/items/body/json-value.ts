@@ -4,6 +4,7 @@ import { checkJson, type Outline, skipSpace, type Span } from './json-check.ts';
 
 /** Those of a larger object or array are found again if they are needed. Most bodies are only checked. */
 const MAX_REMEMBERED_PARTS = 1_000;
+const ELEMENT_NUMBER = /^(?:0|[1-9]\d*)$/;
 
 export class JsonValue {
   /** The value as it was written, in UTF-8. */
@@ -13,6 +14,7 @@ export class JsonValue {
   readonly #first: string;
   #outline: Outline | undefined;
   #spans: readonly Span[] | undefined;
+  #names: readonly string[] | undefined;
   readonly #parts: JsonValue[] = [];
 
   private constructor(bytes: Buffer, offset: number, outline?: Outline) {
@@ -83,18 +85,19 @@ export class JsonValue {
 
   /** The members of an object in their order, also those whose name is repeated; none for other values. */
   get members(): (readonly [name: string, value: JsonValue])[] {
-    if (this.#first !== '{') return [];
-    return this.#allSpans().map((span, index) => [this.#nameOf(span), this.#partAt(index)]);
+    return this.firstMembers(Infinity);
+  }
+
+  firstMembers(count: number): (readonly [name: string, value: JsonValue])[] {
+    const spans = this.#first === '{' ? this.#allSpans().slice(0, count) : [];
+    return spans.map((span, index) => [this.#nameOf(span), this.#partAt(index)]);
   }
 
   /** What one step of a path finds: a member, the element with this number, or for `*` every element. */
   step(name: string): JsonValue[] {
     if (!this.isContainer) return [];
     if (this.isList && name === '*') return this.elements;
-    // The last of two members with the same name counts, as in JSON.parse.
-    const index = this.#allSpans().findLastIndex(
-      (span, at) => (this.isList ? String(at) : this.#nameOf(span)) === name,
-    );
+    const index = this.isList ? this.#indexOfElement(name) : this.#indexOfMember(name);
     return index === -1 ? [] : [this.#partAt(index)];
   }
 
@@ -107,6 +110,16 @@ export class JsonValue {
   scalarAt(path: readonly string[]): string | undefined {
     const found = this.at(path);
     return found.length === 1 ? found[0]?.scalar : undefined;
+  }
+
+  #indexOfElement(name: string): number {
+    return ELEMENT_NUMBER.test(name) && Number(name) < this.#allSpans().length ? Number(name) : -1;
+  }
+
+  /** The last of two members with the same name counts, as in JSON.parse. */
+  #indexOfMember(name: string): number {
+    this.#names ??= this.#allSpans().map((span) => this.#nameOf(span));
+    return this.#names.lastIndexOf(name);
   }
 
   #allSpans(): readonly Span[] {

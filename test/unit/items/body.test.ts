@@ -1,6 +1,6 @@
 // The reader of bodies: it agrees with the parsers of Node, decodes by the named charset, and never throws.
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
 import { JsonValue } from '../../../src/items/body/json-value.ts';
 import { pathOf } from '../../../src/items/json/json-pointer.ts';
@@ -110,6 +110,26 @@ describe('JSON', () => {
   test('keeps the places of at most 1,000 elements, so that a check of a huge list needs little memory', () => {
     const lists = [1_000, 1_001].map((length) => JsonValue.in(Buffer.from(`[${'0,'.repeat(length - 1)}0]`)));
     expect(lists.map((list) => list?.outline.parts?.length)).toEqual([1_000, undefined]);
+  });
+
+  test('has an element only at its number, written in the usual way', () => {
+    const list = JsonValue.of(['a', 'b']);
+    const names = ['0', '1', '2', '', '01', '-1', '-0', '1.0', '1e0', ' 1', '1\n', 'length', '9'.repeat(400)];
+    expect(names.flatMap((name) => list.step(name).map(({ scalar }) => scalar))).toEqual(['a', 'b']);
+  });
+
+  test('does not go through a list to look for a member', () => {
+    const list = JsonValue.of([1, 2, 3]);
+    const outline = vi.spyOn(list, 'outline', 'get');
+    expect(list.step('type')).toEqual([]);
+    expect(outline).not.toHaveBeenCalled();
+  });
+
+  test('decodes the names of an object once, however many members are looked for', () => {
+    const object = JsonValue.of({ a: 1, b: 2, c: 3 });
+    const decode = vi.spyOn(object.bytes, 'toString');
+    expect(['type', 'topic', 'a'].map((name) => object.step(name).length)).toEqual([0, 0, 1]);
+    expect(decode).toHaveBeenCalledTimes(3);
   });
 
   test('can be very long and very deep', () => {

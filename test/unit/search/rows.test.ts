@@ -1,6 +1,7 @@
 // What a row of the list shows of an event.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
+import { JsonValue } from '../../../src/items/body/json-value.ts';
 import type { NewItem } from '../../../src/items/content.ts';
 import { eventTypeOf } from '../../../src/search/event-type.ts';
 import { previewOf } from '../../../src/search/preview.ts';
@@ -94,4 +95,11 @@ test.each([
 ])('with a part of %i bytes, the preview is "%s", because reading larger ones would delay saves', (bytes, preview) => {
   const part = `${'{"total":5'.padEnd(bytes - 1)}}`;
   expect(rowOf(`{"a":1,"order":${part}}`).preview).toBe(preview);
+});
+
+test('the preview of a huge object opens only its first members', () => {
+  const object = JsonValue.of(Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`m${i}`, i])));
+  const open = vi.spyOn(object.bytes, 'subarray');
+  expect(previewOf(object.text, object, null)).toBe('m0: 0 · m1: 1 · m2: 2');
+  expect(open).toHaveBeenCalledTimes(400);
 });
