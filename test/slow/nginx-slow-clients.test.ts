@@ -92,14 +92,21 @@ async function savesBesideSlowOnes(): Promise<number> {
   return passed;
 }
 
+const held = (): Socket[] => sockets.filter(({ destroyed }) => !destroyed);
+
+/**
+ * Replaces clients that nginx has disconnected, because a busy machine can be silent for 10 s. And those that it has
+ * answered, because a save can overtake one, which then gets the 429 in its place.
+ */
+async function holdInAll(count: number, text: string): Promise<void> {
+  for (const socket of held()) if (socket.readableLength > 0) socket.destroy();
+  await open(count - held().length, text);
+}
+
 test('the 4,001st concurrent request of one address gets 429, and another address is served', async () => {
-  const held = () => sockets.filter(({ destroyed }) => !destroyed);
   trickle(sockets);
-  // Replaces clients that nginx has disconnected, because a busy machine can be silent for 10 s. And those that it has
-  // answered, because the save can overtake one, which then gets the 429 in its place.
   const oneMore = async () => {
-    for (const socket of held()) if (socket.readableLength > 0) socket.destroy();
-    await open(4_000 - held().length, `${head('/v1/items', 100)}{`);
+    await holdInAll(4_000, `${head('/v1/items', 100)}{`);
     return save(randomUUID());
   };
   await oneMore();
@@ -114,9 +121,13 @@ test('the 4,001st concurrent request of one address gets 429, and another addres
 });
 
 test('the 101st concurrent large body of one address gets 429, and its small ones are saved', async () => {
-  trickle(await open(50, `${head('/v1/items/batch', 8_000_000)}{`));
-  trickle(await open(50, `${head('/v1/items', 400_000)}{`));
-  await expect.poll(async () => (await save('x'.repeat(400_000))).status, eventually).toBe(429);
+  trickle(sockets);
+  await open(50, `${head('/v1/items', 400_000)}{`);
+  const oneMore = async () => {
+    await holdInAll(100, `${head('/v1/items/batch', 8_000_000)}{`);
+    return (await save('x'.repeat(400_000))).status;
+  };
+  await expect.poll(oneMore, eventually).toBe(429);
   expect((await save('in a batch', undefined, '/v1/items/batch')).status).toBe(200);
   expect((await save('beside them')).status).toBe(201);
 });

@@ -123,6 +123,18 @@ describe('of a Sentinel set, when', () => {
   });
 });
 
+/** Waits until the former owner knows, or its next epoch would take the slot back. */
+async function moveSlot(slot: number, from: RedisNode, to: RedisNode): Promise<void> {
+  const id = String(await askRedis(to, ['CLUSTER', 'MYID']));
+  await askRedis(to, ['CLUSTER', 'BUMPEPOCH']);
+  await askRedis(to, ['CLUSTER', 'SETSLOT', `${slot}`, 'NODE', id]);
+  const owner = async () => {
+    const ranges = (await askRedis(from, ['CLUSTER', 'SLOTS'])) as [number, number, string[]][];
+    return ranges.find(([first, last]) => first <= slot && slot <= last)?.[2][2];
+  };
+  await expect.poll(owner).toBe(id);
+}
+
 describe('of a Redis Cluster, when a master returns', () => {
   let cluster: RedisCluster;
   let master: RedisNode;
@@ -155,11 +167,8 @@ describe('of a Redis Cluster, when a master returns', () => {
     await waitFor(async () => (await cluster.masterNode(0)) !== master, { what: 'no failover' });
     const successor = await cluster.masterNode(0);
     // The second slot is that of the first master without data, see join-cluster.sh.
-    for (const [node, slot] of [[cluster.voters[0]!, '1'] as const, [successor, '16382'] as const]) {
-      // First, or the former owner could take it back.
-      await askRedis(node, ['CLUSTER', 'BUMPEPOCH']);
-      await askRedis(node, ['CLUSTER', 'SETSLOT', slot, 'NODE', String(await askRedis(node, ['CLUSTER', 'MYID']))]);
-    }
+    await moveSlot(1, successor, cluster.voters[0]!);
+    await moveSlot(16_382, cluster.voters[0]!, successor);
     await write(successor, 'later');
     // As if it had received a slot, too, and had died before it could inform the others.
     const epoch = /myself.* (\d+) connected/.exec(String(await askRedis(successor, ['CLUSTER', 'NODES'])))![1];
