@@ -13,6 +13,7 @@ import {
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
+import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
 import {
   AT_ONCE,
   DONE,
@@ -221,6 +222,21 @@ test('a pull that fails in the middle passes no item', async () => {
   await expect(there.take()).rejects.toThrow('WRONGTYPE');
   await redis.del(keys);
   expect(idsOf(await there.take())).toEqual(ids);
+});
+
+test('later calls of the same script do not see how far a failed pull has come', async () => {
+  const { there, ids, redis, keyspace } = await twoInstances(numbered(1, { order: 1 }), ORDERED);
+  const { partition } = positionAt(ids[0]);
+  await redis.set(keysOfSubscription(keyspace, partition, there.name).keys, 'of the wrong type');
+  const run = vi.spyOn(DeliveryScript.prototype, 'run');
+  atEnd(() => run.mockRestore());
+  await expect(there.take()).rejects.toThrow('WRONGTYPE');
+
+  const script = run.mock.contexts.at(-1) as DeliveryScript;
+  const [shard, failing] = run.mock.lastCall!;
+  const state = JSON.stringify({ kind: 'state', name: there.name, partition });
+  const { replies } = (await script.run(shard, [state, ...failing, state])) as { replies: readonly unknown[] };
+  expect(replies).toEqual([expect.any(String), ['!error', expect.stringContaining('WRONGTYPE')], replies[0]]);
 });
 
 test('an item is not given up because a node that is behind lacks it', async () => {

@@ -10,6 +10,8 @@ const KEYS = {
   operator: { scopes: ['items:read', 'items:deliver', 'subscriptions:manage'] },
   support: { scopes: ['items:read'] },
   narrow: { scopes: ['items:read', 'subscriptions:manage'], subscriptions: ['reports'] },
+  sender: { scopes: ['items:write'] },
+  eraser: { scopes: ['items:delete'] },
   worker: { scopes: ['items:deliver'] },
   stranger: { scopes: ['items:read', 'subscriptions:manage'], space: 'acme' },
 };
@@ -27,7 +29,11 @@ const keys = Object.entries(KEYS).map(([client, rights]) => ({
 const signed = { verify: { scheme: 'stripe', secretFile: 'secret' } };
 const { url, redis, send, timelineWhen } = await evidenceService({
   sources: { payments: signed, flooded: signed, open: { verify: 'none' }, theirs: { verify: 'none', space: 'acme' } },
-  subscriptions: { billing: { from: 'beginning', sources: ['open'] }, reports: { from: 'beginning' } },
+  subscriptions: {
+    billing: { from: 'beginning', sources: ['open'] },
+    reports: { from: 'beginning' },
+    ours: { from: 'beginning', space: 'acme' },
+  },
   files: { secret: SECRET, keys: JSON.stringify({ version: 1, keys }) },
   settings: (folder) => ({ API_KEYS_FILE: join(folder, 'keys') }),
 });
@@ -99,6 +105,16 @@ test('a key learns what it is and may do', async () => {
     await expect(as(name).status()).rejects.toMatchObject({ code: 'forbidden' });
 });
 
+test.each([
+  ['sender', 'save'],
+  ['support', 'read'],
+  ['eraser', 'erase'],
+  ['worker', 'deliver'],
+] as const)('the key %s may only %s', async (name, right) => {
+  const { may } = await as(name).access();
+  expect(Object.entries(may).filter(([, isAllowed]) => isAllowed)).toEqual([[right, true]]);
+});
+
 const ask = async (name: string, path: string, body?: object): Promise<string> => {
   const headers = { authorization: `Bearer ${keyOf(name)}`, 'content-type': 'application/json' };
   const init = body === undefined ? { headers } : { headers, method: 'POST', body: JSON.stringify(body) };
@@ -141,4 +157,9 @@ test('only who may read an item and use its subscription sees the answer', async
     ({ entries }) => entries.some((one) => one.kind === 'action' && one.by === 'operator'),
     as('support'),
   );
+});
+
+test.each(['park', 'drop'] as const)('%s does not reveal that an item of another space exists', async (action) => {
+  const id = await send({ source: 'open', headers: {}, body: JSON.stringify({ action }) });
+  expect(await as('stranger').subscription('ours')[action](id)).toEqual([{ id, outcome: 'not-found' }]);
 });

@@ -58,6 +58,10 @@ test.each([
   expect(parse).not.toThrow('hunter2');
 });
 
+test.each(['\n', '\r\n', '\r'])('lines that end with %j are counted as an editor counts them', (end) => {
+  expect(() => jsonIn(['{', '"a": 1,', '', '"b": True', '}'].join(end))).toThrow(/^line 4:/);
+});
+
 test('a file with a mistake is rejected, although what can be read of it is valid', () => {
   const schema = z.object({ a: z.number(), b: z.number() });
   expect(() => parseFile(schema, '{\n  "a": 1\n  "b": 2\n}')).toThrow('a comma is missing after line 2');

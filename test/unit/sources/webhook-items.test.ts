@@ -262,3 +262,11 @@ describe('an imported event', () => {
     expect(imported({}, 'string', 'paid').headers['content-type']).toMatch(/^text\/plain/);
   });
 });
+
+test.each([
+  [String.raw`"\ud83d\ude00"`, 'string', '😀'],
+  [String.raw`"\ud83d"`, 'json', String.raw`"\ud83d"`],
+])('the body %s is stored as %s, so that half of a character is not lost', (sent, kind, text) => {
+  const [item] = itemsIn({}, { body: sent, headers: { 'content-type': 'application/json' } });
+  expect([item?.content.kind, item?.content.text]).toEqual([kind, text]);
+});

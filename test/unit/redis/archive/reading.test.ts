@@ -262,6 +262,25 @@ describe('a list of events', () => {
     expect(await scan()).toMatchObject({ found: from(14, 1), unreadable: [] });
   });
 
+  test('goes on in the new file if a sweep replaces the segment between two blocks', async () => {
+    const { replaceWhenRead, slicesOf } = await partition();
+    const keeps: ScanOptions['keeps'] = async ({ id }) => {
+      if (msOf(id) === 7) replaceWhenRead(1);
+      return true;
+    };
+    expect(numbersIn((await slicesOf({ keeps })).flatMap(({ items }) => items))).toEqual(from(14, 1));
+  });
+
+  test('has only the items of its range from a block that reaches beyond it', async () => {
+    const { files, segments, events } = await partition();
+    const writer = new FileWriter();
+    for (const n of from(1, 4)) writer.add(itemNumber(n));
+    segments[0] = await storeSegment(files, writer, { ...segments[0]!, expired: NO_ID }, 1);
+    const range = { partition: 0, after: { ms: 1, seq: 0 }, before: { ms: 4, seq: 0 } };
+    const slices = events.scan(range, { terms: [[]], keeps: async () => true, pace: async () => {} });
+    expect(numbersIn((await Array.fromAsync(slices)).flatMap(({ items }) => items))).toEqual([3, 2]);
+  });
+
   test('lacks only the items of a damaged block or a lost file, and the operator learns why', async () => {
     const { files, segments, observer, scan } = await partition();
     const segment = segments[0]!;
@@ -412,6 +431,12 @@ test('of more items than one read asks about, exactly the erased ones do not exi
   for (const n of [7, 1_500]) erased.add(n);
   const found = await existing(redis, KEYSPACE, from(1, 2_100).map(itemNumber));
   expect(numbersIn(found)).toEqual(from(1, 2_100).filter((n) => !erased.has(n)));
+});
+
+test('an erased item does not come back when its content is saved again', async () => {
+  const { redis } = await partition();
+  const again = itemNumber(14);
+  expect(await existing(redis, KEYSPACE, [{ ...again, id: '3-0' }, again])).toEqual([again]);
 });
 
 /** Each bucket has one entry, whose id is the key of the bucket. */
