@@ -95,8 +95,8 @@ async function savesBesideSlowOnes(): Promise<number> {
 const held = (): Socket[] => sockets.filter(({ destroyed }) => !destroyed);
 
 /**
- * Replaces clients that nginx has disconnected, because a busy machine can be silent for 10 s. And those that it has
- * answered, because a save can overtake one, which then gets the 429 in its place.
+ * Opens requests until `count` are waiting at nginx. Earlier ones can be gone: on a busy machine they time out, and one
+ * that arrives after the test's save gets the 429 that was meant for the save.
  */
 async function holdInAll(count: number, text: string): Promise<void> {
   for (const socket of held()) if (socket.readableLength > 0) socket.destroy();
