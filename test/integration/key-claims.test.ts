@@ -38,6 +38,8 @@ test('keys of all partitions at once get their own answers', async () => {
   const keys = Array.from({ length: 50 }, () => randomUUID());
   expect(await Promise.all(keys.map((key) => claim(key, key)))).not.toContain(false);
   expect(await Promise.all(keys.map((key) => claim(key, 'another')))).not.toContain(true);
+  const mixed = keys.map((key, index) => claim(key, index < 25 ? key : 'another'));
+  expect(await Promise.all(mixed)).toEqual(keys.map((_key, index) => index < 25));
   // One by one, so that a mix-up within a batch does not happen again in the same way.
   for (const key of keys) expect(await claim(key, key)).toBe(true);
 });

@@ -38,6 +38,27 @@ test('a segment says up to which of its own items the contents have expired', as
   expect(readers.map(({ table }) => table.about.expired)).toEqual(['2-0', '3-0']);
 });
 
+test('a segment still says so when it is written again after Redis has forgotten the expiry', async () => {
+  const { archiver, files, state, seal, erase, catalog } = await memoryPartition();
+  await seal(4);
+  state.expired = '2-0';
+  await archiver.sweeper.sweep();
+  Object.assign(state, { expired: NO_ID, cleared: NO_ID });
+  erase(3);
+  await archiver.sweeper.sweep();
+  const { table } = await openSegment(files, catalog()[0]!, 'parts');
+  expect([await segmentsIn(files), table.about.expired]).toEqual([['0-4 v2'], '2-0']);
+});
+
+test('an erased item also leaves the newest journal file', async () => {
+  const { archiver, save, erase, contentsIn } = await memoryPartition();
+  save(2);
+  await archiver.journal.write();
+  erase(1);
+  await archiver.sweeper.sweep();
+  expect([await contentsIn(JOURNAL), await contentsIn(SEGMENTS)]).toEqual([[[]], [[2]]]);
+});
+
 test('expired contents count as removed only as far as their items are sealed', async () => {
   const { archiver, state, seal, save } = await memoryPartition();
   await seal(2);
@@ -152,6 +173,22 @@ test('the files of archivers that lost a race are removed, unless they may stand
   await archiver.sweeper.sweep();
   // The last one can still get into the catalog.
   expect(await segmentsIn(files)).toEqual(['0-2 v0', '2-3 v0', '2-4 v0', '4-6 v0', '6-7 v0']);
+});
+
+test('a newer version of a segment stays, because another archiver may be about to put it into the catalog', async () => {
+  const { archiver, files, seal } = await memoryPartition();
+  await seal(2);
+  await storeSegment(files, new FileWriter(), { partition: 0, after: NO_ID, last: '2-0', expired: NO_ID }, 1);
+  await archiver.sweeper.sweep();
+  expect(await segmentsIn(files)).toEqual(['0-2 v0', '0-2 v1']);
+});
+
+test('a file beside a missing segment is not removed by the sweep that misses the segment', async () => {
+  const { archiver, files, seal } = await memoryPartition();
+  await files.remove((await seal(2, 2, 2))[2]!.name);
+  await storeSegment(files, new FileWriter(), { partition: 0, after: '4-0', last: '5-0', expired: NO_ID }, 0);
+  await archiver.sweeper.sweep();
+  expect(await segmentsIn(files)).toEqual(['0-2 v0', '2-4 v0', '4-5 v0', '4-6 v1']);
 });
 
 test('a lost segment keeps only its own erasures due', async () => {

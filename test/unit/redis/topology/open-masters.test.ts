@@ -109,6 +109,13 @@ test('the watch of a URL ends with the rest', async () => {
   expect(connect).not.toHaveBeenCalled();
 });
 
+test('with a URL, every connection follows the master', () => {
+  const add = vi.spyOn(UrlConnections.prototype, 'add');
+  const { commits, feeds, deliveries, commands, pages, waits } = open(BY_URL).shard;
+  const all = new Set([commits.redis, feeds.redis, deliveries.redis, commands, pages, waits]);
+  expect(all.difference(new Set(add.mock.calls.flat())).size).toBe(0);
+});
+
 test('with a URL, the listener of the status page follows the master like the other connections', () => {
   const { topology } = open(BY_URL);
   const add = vi.spyOn(UrlConnections.prototype, 'add');
