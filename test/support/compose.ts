@@ -19,6 +19,13 @@ export type Container = {
 
 export type ComposeStack = Awaited<ReturnType<typeof defineStack>>;
 
+/** Docker 20.10 sometimes cannot remove an empty network (moby issue 42119). An operator goes on, as the runbook says. */
+export const despiteStuckNetworks = (commands: string): string =>
+  commands.replaceAll(
+    /^(?:\w+=\S+ )*docker compose(?: --env-file \S+)? down(?: --volumes)?(?=$| &&)/gm,
+    (down) => `{ said=$(${down} 2>&1) || { echo "$said"; echo "$said" | grep -q 'has active endpoints'; }; }`,
+  );
+
 export function dockerAnswers(): boolean {
   try {
     execFileSync('docker', ['version', '--format', '{{.Server.Version}}'], { stdio: 'ignore', timeout: 60_000 });
@@ -134,7 +141,7 @@ export async function defineStack({ tlsDir, keysDir, env: settings }: StackOptio
       })),
     /** Runs a command of docs/runbook.md in the directory of the compose file. Returns standard output and error. */
     async shell(line: string): Promise<string> {
-      const { stdout, stderr } = await run('sh', ['-c', line], options);
+      const { stdout, stderr } = await run('sh', ['-c', despiteStuckNetworks(line)], options);
       return stdout + stderr;
     },
     exec: (container: Container, ...command: string[]) => docker('exec', container.id, ...command),

@@ -4,6 +4,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ports } from '../../stack/ports.ts';
+import { despiteStuckNetworks } from './compose.ts';
 import { atEnd, opened, whenWeHaveEnded } from './ending.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
@@ -31,13 +32,6 @@ export function commandsOf(page: string, heading: string, block = 0): string {
   if (commands === undefined) throw new Error(`${page} has no commands below "${heading}"`);
   return commands;
 }
-
-/** Docker 20.10 sometimes cannot remove an empty network (moby issue 42119). An operator goes on, as the runbook says. */
-const despiteStuckNetworks = (commands: string): string =>
-  commands.replaceAll(
-    /^docker compose down(?=$| &&)/gm,
-    (down) => `{ said=$(${down} 2>&1) || { echo "$said"; echo "$said" | grep -q 'has active endpoints'; }; }`,
-  );
 
 /**
  * Clones this checkout with its uncommitted changes. `commit` is where the clone stands; `git pull` brings the rest. Its
