@@ -172,8 +172,11 @@ test('while a partition of a cluster moves, a commit saves the items of the othe
 test('a lock that Redis does not give is not taken for one that somebody holds', async () => {
   const cut = redis.duplicate({ lazyConnect: true });
   cut.disconnect();
-  const locks = await new ContentLocks({ lockAttempted() {} }).acquire(cut, [['a']], 1_000);
+  const lockAttempted = vi.fn<() => void>();
+  const locks = await new ContentLocks({ lockAttempted }).acquire(cut, [['a', 'b']], 1_000);
   expect(locks.get('a')).toMatchObject({ outcome: 'unavailable' });
+  // Only held locks are asked for again one by one.
+  expect(lockAttempted).toHaveBeenCalledOnce();
 });
 
 test('a held lock is asked for once, because a retry would hold up the whole commit', async () => {

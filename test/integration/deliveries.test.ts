@@ -9,6 +9,7 @@ import {
   givenKey,
   itemsKey,
   keysOfSubscription,
+  type Keyspace,
   partitionLockKey,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
@@ -249,18 +250,34 @@ test('an item is not given up because a node that is behind lacks it', async () 
   expect(await take({ waitMs: 120_000 })).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 2 }]);
 });
 
+const givenKeysIn = async (redis: Redis, keyspace: Keyspace) =>
+  (await redis.scanStream({ match: givenKey(keyspace, 0, '*'), count: 10_000 }).toArray()).flat() as string[];
+
 test('a repeated report writes, because WAIT confirms nothing without a write, and what it writes expires', async () => {
   const { redis, keyspace, save, instance } = await openRedisStore();
   await save(numbered(1));
   const { take, settle } = await subscribe({ deliveries: await instance() });
   const taken = await take();
   await settle(taken, DONE);
-  const written = async () =>
-    (await redis.scanStream({ match: givenKey(keyspace, 0, '*'), count: 10_000 }).toArray()).flat() as string[];
-  await redis.del(await written());
+  await redis.del(await givenKeysIn(redis, keyspace));
   await settle(taken, DONE);
-  const [key = ''] = await written();
+  const [key = ''] = await givenKeysIn(redis, keyspace);
   expect(await redis.pttl(key)).toBeGreaterThan(0);
+});
+
+test('a script writes if any of its calls can change something, and not if all only read', async () => {
+  const run = vi.spyOn(DeliveryScript.prototype, 'run');
+  atEnd(() => run.mockRestore());
+  const { there, redis, keyspace } = await twoInstances([]);
+  const script = run.mock.contexts.at(-1) as DeliveryScript;
+  const [shard] = run.mock.lastCall!;
+  await redis.del(await givenKeysIn(redis, keyspace));
+
+  const state = JSON.stringify({ kind: 'state', name: there.name, partition: 0 });
+  await script.run(shard, [state, state]);
+  expect(await givenKeysIn(redis, keyspace)).toEqual([]);
+  await script.run(shard, [state, JSON.stringify({ kind: 'pause', name: there.name, ms: 1 }), state]);
+  expect(await givenKeysIn(redis, keyspace)).not.toEqual([]);
 });
 
 test('the last failure is the latest of all partitions', async () => {

@@ -175,6 +175,15 @@ describe('an erased item', () => {
     expect(await answersOf(position)).toEqual([]);
   });
 
+  test('takes no notes of other items with it', async () => {
+    const { notes, save, erase, answersOf, mayLackSome } = partition();
+    const [kept, erased] = [await save(120_000), await save(60_000)];
+    await notes.add([noteFor(kept, 'stays'), noteFor(erased, 'goes')]);
+    await erase(erased);
+    await notes.tidy();
+    expect([await answersOf(kept), await mayLackSome(kept)]).toEqual([['stays'], [false]]);
+  });
+
   test('gets no late note after an older one was erased, too', async () => {
     const { notes, save, erase, storedIds } = partition();
     const [older, newer] = [await save(120_000), await save(60_000)];
