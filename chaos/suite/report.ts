@@ -45,7 +45,7 @@ export function renderTotals(results: readonly TrialResult[]): string {
 
 export function renderControl({ control, seen }: ControlResult): string {
   return seen === null
-    ? `BLIND: with ${control}, the checker found nothing.`
+    ? `BLIND: with ${control}, the checker did not find the expected damage.`
     : `RED, as it must be: with ${control}, ${seen}.`;
 }
 
