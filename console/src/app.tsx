@@ -1,5 +1,5 @@
 // Signs in, and chooses the view for the address.
-import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
+import { useErrorBoundary, useState } from 'preact/hooks';
 import { Bar } from './bar.tsx';
 import { EventView } from './event/event-view.tsx';
 import { EventsView } from './events/events-view.tsx';
@@ -26,6 +26,7 @@ import { Messages } from './ui/actions.tsx';
 import { Loaded } from './ui/loaded.tsx';
 import { Empty, HasLinks, Heading, Notice } from './ui/parts.tsx';
 import { useData } from './use-data.ts';
+import { useWindowEvent } from './use-window-event.ts';
 
 type Visit = { readonly session: Session | null; readonly wasRejected: boolean };
 
@@ -50,11 +51,7 @@ export function App() {
     forgetKey();
     setChanged({ session: null, wasRejected });
   }
-  useEffect(() => {
-    const onRejected = (): void => signOut(true);
-    addEventListener(KEY_REJECTED, onRejected);
-    return () => removeEventListener(KEY_REJECTED, onRejected);
-  }, []);
+  useWindowEvent(KEY_REJECTED, () => signOut(true));
 
   const signedIn = ({ wasRejected }: Visit) =>
     session === null ? (

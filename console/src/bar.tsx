@@ -1,8 +1,9 @@
 // The bar at the top: sections, the search box, and who is signed in.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { eventsPath, MAX_IN_ADDRESS, pathTo, type Place, search } from './router.ts';
 import type { Session } from './session.ts';
 import { Icon } from './ui/icon.tsx';
+import { useWindowEvent } from './use-window-event.ts';
 
 const SECTIONS = { events: 'Events', subscriptions: 'Subscriptions', sources: 'Sources', overview: 'Overview' };
 
@@ -58,19 +59,16 @@ function searchPastedLines(event: ClipboardEvent): void {
 function SearchBox({ searched }: { readonly searched: string }) {
   const field = useRef<HTMLInputElement>(null);
   const [typed, setTyped] = useState<string | null>(null);
-  useEffect(() => setTyped(null), [searched]);
-  useEffect(() => {
-    function focusOnKey(event: KeyboardEvent): void {
-      const isTyping = (event.target as Element).closest('input, select, textarea') !== null;
-      const isShortcut = event.key === 'k' ? event.metaKey || event.ctrlKey : event.key === '/' && !isTyping;
-      if (!isShortcut) return;
-      event.preventDefault();
-      field.current?.select();
-      field.current?.focus();
-    }
-    addEventListener('keydown', focusOnKey);
-    return () => removeEventListener('keydown', focusOnKey);
-  }, []);
+  // Not after the paint, which would wipe out what was typed until then.
+  useLayoutEffect(() => setTyped(null), [searched]);
+  useWindowEvent('keydown', (event: KeyboardEvent) => {
+    const isTyping = (event.target as Element).closest('input, select, textarea') !== null;
+    const isShortcut = event.key === 'k' ? event.metaKey || event.ctrlKey : event.key === '/' && !isTyping;
+    if (!isShortcut) return;
+    event.preventDefault();
+    field.current?.select();
+    field.current?.focus();
+  });
   return (
     <form
       class="search"

@@ -1,5 +1,6 @@
 // The address of the view. Filters are in the query. Searched text is in the fragment, which browsers send to no server.
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
+import { useWindowEvent } from './use-window-event.ts';
 
 export type Place = {
   readonly section: string;
@@ -74,12 +75,8 @@ function followLink(event: MouseEvent): void {
 /** Use it once, at the top. */
 export function usePlace(): Place {
   const [place, setPlace] = useState(currentPlace);
-  useEffect(() => {
-    const stop = new AbortController();
-    const { signal } = stop;
-    for (const name of [MOVED, 'popstate']) addEventListener(name, () => setPlace(currentPlace()), { signal });
-    addEventListener('click', followLink, { signal });
-    return () => stop.abort();
-  }, []);
+  useWindowEvent(MOVED, () => setPlace(currentPlace()));
+  useWindowEvent('popstate', () => setPlace(currentPlace()));
+  useWindowEvent('click', followLink);
   return place;
 }

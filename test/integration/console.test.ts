@@ -76,6 +76,18 @@ test('from opening it to the reason and a resent event', async () => {
   expect(seen.urls.filter((one) => /[=/]4711\b/.test(one))).toEqual([]);
 });
 
+test('the key for the search works from the moment that the field is there', async () => {
+  const { page } = await openPage();
+  await page.addInitScript(`new MutationObserver((changes, observer) => {
+    if (document.querySelector('[type=search]') === null) return;
+    observer.disconnect();
+    document.body.dispatchEvent(new KeyboardEvent('keydown', { key: '/', bubbles: true }));
+  }).observe(document, { childList: true, subtree: true })`);
+  await page.goto(url);
+  await page.getByRole('searchbox').waitFor();
+  expect(await page.evaluate('document.activeElement.type')).toBe('search');
+});
+
 test('all events with one error are retried together', async () => {
   const { page } = await openPage(`${url}/console/overview`);
   const { parked, done } = await client.subscription('billing').state();

@@ -1,11 +1,12 @@
 // Events: the live list, or the results of a search.
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
+import { useWindowEvent } from '../use-window-event.ts';
 import { EventList } from './event-list.tsx';
 import { moveFocus } from './event-table.tsx';
 import { filterIn, Filters } from './filters.tsx';
@@ -22,12 +23,8 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
   const [isLive, setLive] = useState(true);
   const [round, setRound] = useState(0);
-  useEffect(() => {
-    const stop = new AbortController();
-    addEventListener('keydown', moveFocus, { signal: stop.signal });
-    addEventListener(SEARCH_AGAIN, () => setRound((last) => last + 1), { signal: stop.signal });
-    return () => stop.abort();
-  }, []);
+  useWindowEvent('keydown', moveFocus);
+  useWindowEvent(SEARCH_AGAIN, () => setRound((last) => last + 1));
 
   const filter = filterIn(query);
   const cursor = query.get('cursor') ?? undefined;

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../session.ts';
 import { refreshAll } from '../use-data.ts';
+import { useWindowEvent } from '../use-window-event.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 export type Message = { readonly text: string; readonly isGood: boolean };
@@ -15,11 +16,7 @@ export const bad = (text: string): Message => ({ text, isGood: false });
 /** Use it once. A failure stays until it is closed. */
 export function Messages() {
   const [message, setMessage] = useState<Message | null>(null);
-  useEffect(() => {
-    const show = (event: Event): void => setMessage((event as CustomEvent<Message>).detail);
-    addEventListener(MESSAGE, show);
-    return () => removeEventListener(MESSAGE, show);
-  }, []);
+  useWindowEvent(MESSAGE, ({ detail }: CustomEvent<Message>) => setMessage(detail));
   useEffect(() => {
     if (message?.isGood !== true) return;
     const timer = setTimeout(() => setMessage(null), SHOWN_MS);
