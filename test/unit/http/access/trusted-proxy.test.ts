@@ -27,6 +27,10 @@ test('an invalid address is not trusted', () => {
   expect(invalid.filter(isTrusted)).toEqual([]);
 });
 
+test('an address is not trusted the second time either', () => {
+  expect(['192.0.2.1', '192.0.2.1'].map(trustedProxies(['loopback']))).toEqual([false, false]);
+});
+
 test('the answers for a thousand addresses are remembered, and no more', () => {
   const isTrusted = trustedProxies(['loopback']);
   using check = vi.spyOn(BlockList.prototype, 'check');
