@@ -1,6 +1,7 @@
 // While a partition moves, nothing changes it: the change could be missing at its new master.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
+import { parseItemId } from '../../src/items/item.ts';
 import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
@@ -8,7 +9,7 @@ import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { KeyClaims } from '../../src/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
-import { idsOf, numbered, subscribe } from '../support/delivery-examples.ts';
+import { idsOf, numbered, PARK, subscribe } from '../support/delivery-examples.ts';
 import { command, onlyShard, recordingObservers, redisAtMaster, sameData, saveAged } from '../support/open-store.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
 
@@ -79,4 +80,16 @@ test('such a set hands out nothing for that instance, because the cluster would 
   expect(await take()).toEqual([]);
   await redis.del(setLockKey(store.keyspace));
   expect(idsOf(await take())).toEqual(ids);
+});
+
+test('an operator cannot drop an item', async () => {
+  const store = await openRedisStore(1);
+  const { name, take, settle } = await subscribe(store);
+  const [id] = await store.save(numbered(1));
+  await settle(await take(), PARK);
+  const shards = { ...onlyShard(redis, store.keyspace), isCluster: true };
+  const deliveries = await store.instance({ shards, deadlineMs: 300 });
+  await redis.set(partitionLockKey(store.keyspace, 0), 'the mover');
+  await expect(deliveries.drop(name, parseItemId(id!)!)).rejects.toMatchObject({ code: 'store-unavailable' });
+  expect(await store.deliveries.state(name)).toMatchObject({ parked: 1 });
 });

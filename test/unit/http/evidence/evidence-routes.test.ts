@@ -65,7 +65,7 @@ test('a group of errors has the time of its last failure, and the state of each 
     await post('settle', { [verdict]: [{ receipt: taken?.receipt, error: 'no currency' }] });
   }
   expect((await service.get('/v1/subscriptions/shop/errors')).json()).toMatchObject({
-    groups: [{ lastAt: new Date(deliveries.nowMs).toISOString(), items }],
+    groups: [{ lastAt: new Date(deliveries.nowMs).toISOString(), failing: 1, parked: 1, items }],
   });
 });
 
@@ -80,6 +80,20 @@ test('the groups of errors are not complete if more items are parked than are ex
   );
   expect((await service.get('/v1/subscriptions/shop/errors')).json()).toMatchObject({
     groups: { length: 1 },
+    isComplete: false,
+  });
+});
+
+test('nor are they complete if there are more than a hundred', async () => {
+  // Errors that differ only in their numbers are one group.
+  const parked = Array.from({ length: 101 }, (_, ms) => ({
+    position: { ms, seq: 0, partition: 0 },
+    state: 'parked' as const,
+    failure: { atMs: 1, reason: `no ${String(ms).replaceAll(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}` },
+  }));
+  using _ = vi.spyOn(deliveries, 'newestIn').mockResolvedValueOnce(parked);
+  expect((await service.get('/v1/subscriptions/shop/errors')).json()).toMatchObject({
+    groups: { length: 100 },
     isComplete: false,
   });
 });
