@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
+import { engineProgram } from '../stack/engine.ts';
 import { wholeNumber } from '../stack/up-flags.ts';
 import { tableOf } from './report.ts';
 import type { Scenario } from './scenario.ts';
@@ -64,7 +65,8 @@ async function run(scenario: Scenario | undefined): Promise<void> {
 }
 
 function conditions(): string {
-  const redis = / v=(\S+)/.exec(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }))?.[1];
+  const version = execFileSync(engineProgram() ?? 'redis-server', ['--version'], { encoding: 'utf8' });
+  const redis = / v=(\S+)/.exec(version)?.[1];
   return `Measured on ${cpus().length} cores (${cpus()[0]?.model.trim()}) with Node ${process.version} and Redis ${redis}.`;
 }
 
