@@ -73,7 +73,7 @@ test('every item arrives once, in the order of its partition, while two instance
 test('partitions take turns, so that a busy one holds up no other', async () => {
   await using own = await openTestStore();
   await saveAll(own, ...numbered('turn', 200));
-  // An open reader at the end makes sure that the newest item of each partition is known.
+  // Opening a reader at `latest` waits until the feed knows the newest item of each partition.
   const events = await withReader(own, 'latest', () => withReader(own, 'beginning', (reader) => read(reader, 64)));
   expect(new Set(events.map(({ item }) => parseItemId(item.id)?.partition)).size).toBe(PARTITIONS);
 });

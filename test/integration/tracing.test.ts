@@ -70,9 +70,9 @@ describe('a save', () => {
     await service.until(async () => (await sampleOf(url, 'item_saves_pending')) === 2, 'the second did not join');
     redis.resume();
     expect([(await first).status, (await second).status]).toEqual([201, 409]);
-    // After a long pause, the steps of further attempts follow in both traces.
+    // Only the first steps are compared: if Redis was paused for long, the save is retried, which adds more.
     const leading = await collector.trace(one.traceId, 3, 'POST /v1/items');
-    const joined = await collector.trace(two.traceId, 2, 'POST /v1/items');
+    const joined = await collector.trace(two.traceId, 1, 'POST /v1/items');
     expect([leading[0]?.name, joined[0]?.name]).toEqual(['save.queue', 'save.join']);
     expect(named(joined, 'save.join').parentId).toBe(named(joined, 'POST /v1/items').spanId);
     expect(named(joined, 'POST /v1/items').attributes).toMatchObject({ 'item.outcome': 'duplicate' });
