@@ -30,6 +30,8 @@ export type Sender = {
   readonly answersFormsEmpty?: true;
   /** Its check of the address fails if a 401 has a body. */
   readonly wantsEmpty401?: true;
+  /** The members that the body of its check has besides the challenge of `echo`. */
+  readonly checkMembers?: readonly string[];
   /** The response to a check of the address, as text or JSON; undefined for other requests. */
   readonly handshake?: {
     /** Whether the check is signed. */
@@ -141,7 +143,10 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
     handshake: {
       isSigned: false,
       // Lists of SharePoint use lower case.
-      responseTo: (webhook) => parameterOf(webhook, 'validationToken') ?? parameterOf(webhook, 'validationtoken'),
+      responseTo: (webhook) =>
+        isOnly(webhook, /^\s*(?:\{\s*\})?$/)
+          ? (parameterOf(webhook, 'validationToken') ?? parameterOf(webhook, 'validationtoken'))
+          : undefined,
     },
   },
   monday: { wants200: true },
@@ -159,7 +164,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
         textIn(webhook, 'type') === 'url_verification' ? textIn(webhook, 'challenge') : undefined,
     },
   },
-  smartsheet: { wants200: true },
+  smartsheet: { wants200: true, checkMembers: ['challenge', 'webhookId'] },
   square: {
     otherWays: (first) => [{ ...first, in: inHeader('x-square-signature'), algorithm: 'sha1', isOutdated: true }],
   },
@@ -169,7 +174,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
     signature: { bodyHashIn: 'bodySHA256', sortsValues: true },
     otherWays: (first) => [{ ...first, algorithm: 'sha256' }],
   },
-  twitch: { signature: { timeFormat: 'iso' } },
+  twitch: { signature: { timeFormat: 'iso' }, checkMembers: ['subscription'] },
   // Of something deleted it sends only the id, and of an action only its argument. It can fire twice for one change, but
   // never repeats a failed webhook. Before the first one, it posts `webhook_id=…` without a signature (deliver_ping in
   // https://github.com/woocommerce/woocommerce).

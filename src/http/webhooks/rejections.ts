@@ -2,11 +2,11 @@
 import type { FastifyRequest } from 'fastify';
 import { cut } from '../../evidence/store.ts';
 import { inSpace } from '../../items/space.ts';
-import { signaturesOf, slotText, textAt } from '../../sources/signing/signed-text.ts';
+import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { type Refusal, timeMs } from '../../sources/signing/verify.ts';
 import { isSignature, timesOf, type Way } from '../../sources/signing/way.ts';
 import type { Source } from '../../sources/source.ts';
-import { headerOf, type Webhook } from '../../sources/webhook.ts';
+import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { PROBLEMS } from '../response/problems.ts';
@@ -29,6 +29,15 @@ export function noteRefusal(request: FastifyRequest, refusal: Refusal, ways: rea
 export function recordRejection(error: Error, source: Source, request: FastifyRequest, { evidence }: AppDeps): void {
   const { code, message } = toProblem(error);
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
+  evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
+    detail: cut(detail(), MAX_DETAIL_LENGTH),
+    status: PROBLEMS[code].status,
+    ...describeRequest(request, source),
+  }));
+}
+
+/** Without the body, the query and credentials. */
+export function describeRequest(request: FastifyRequest, source: Source) {
   const { headers } = request;
   const secrets = source.signer?.secrets.map((secret) => secret.toLowerCase()) ?? [];
   const shown = (text: string, length: number): string =>
@@ -37,9 +46,7 @@ export function recordRejection(error: Error, source: Source, request: FastifyRe
     const value = source.secretPlaces.has(`header:${name}`) ? undefined : headers[name];
     return value === undefined ? null : shown(String(value), MAX_VALUE_LENGTH);
   };
-  evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
-    detail: cut(detail(), MAX_DETAIL_LENGTH),
-    status: PROBLEMS[code].status,
+  return {
     requestId: shown(request.id, MAX_VALUE_LENGTH),
     method: request.method,
     address: shown(request.ip ?? '', MAX_VALUE_LENGTH),
@@ -49,7 +56,7 @@ export function recordRejection(error: Error, source: Source, request: FastifyRe
     headerNames: Object.keys(headers)
       .slice(0, MAX_HEADER_NAMES)
       .map((name) => shown(name, MAX_NAME_LENGTH)),
-  }));
+  };
 }
 
 function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Reason {
@@ -63,13 +70,6 @@ function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Re
     ? 'the sender has another secret, or something on the way has changed the request'
     : 'the sender has another secret';
   return { reason: 'signature-wrong', detail: () => `the ${placeOf(present)} is wrong: ${cause}` };
-}
-
-function isPresent(way: Way, webhook: Webhook): boolean {
-  if (way.kind === 'client-state') return true;
-  if (way.kind === 'basic') return headerOf(webhook, 'authorization') !== undefined;
-  const places = isSignature(way) ? signaturesOf(way, webhook) : [way];
-  return places.some((one) => textAt(webhook, one.in) !== undefined);
 }
 
 function placeOf(way: Way): string {

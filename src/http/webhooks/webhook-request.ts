@@ -2,9 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { Body, FORM_TYPE } from '../../items/body/body.ts';
+import { isPresent } from '../../sources/signing/signed-text.ts';
+import { isSignature } from '../../sources/signing/way.ts';
 import type { Source } from '../../sources/source.ts';
 import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { ProblemError } from '../response/problems.ts';
 import { proxyAttemptOf } from '../save/save-request.ts';
 import { receivedIn } from './webhook-body.ts';
 
@@ -32,8 +35,33 @@ export function withEventInQuery(webhook: Webhook, source: Source): Webhook {
 export const hasNoEvent = (request: FastifyRequest, source: Source): boolean =>
   request.method === 'HEAD' || (request.method === 'GET' && eventIn(queryOf(request), source) === '');
 
+/** Whether the query has more than the secret. */
+export const hasQuery = ({ query }: Webhook, { secretParameter }: Source): boolean =>
+  eventIn(query, { takesQueries: true, secretParameter }) !== '';
+
+/** Some clients add `{}` to every request. */
+const MAX_EMPTY_BODY_BYTES = 2;
+
+/** Throws a `bad-request` problem for a GET whose event can only be in its body, which Fastify does not read. */
+export function rejectUnreadBody(request: FastifyRequest, source: Source): void {
+  const { 'content-length': length, 'transfer-encoding': coding } = request.headers;
+  const hasBody = Number(length) > MAX_EMPTY_BODY_BYTES || coding !== undefined;
+  if (request.method === 'GET' && hasBody && hasNoEvent(request, source))
+    throw new ProblemError('bad-request', 'the body of a GET is not read; send the event with POST');
+}
+
+/** Throws a `bad-request` problem for a GET with a signature and a query. That is an event, but anybody could change it. */
+export function rejectUnsignedQuery(webhook: Webhook, source: Source): void {
+  const isSigned = source.signer?.ways.some((way) => isSignature(way) && isPresent(way, webhook)) === true;
+  if (webhook.method === 'GET' && isSigned && hasQuery(webhook, source))
+    throw new ProblemError('bad-request', 'the signature does not cover the query; send the event in a body with POST');
+}
+
 /** The fields of the query without the secret. Empty if the source takes no events there. */
-function eventIn(query: string, { takesQueries, secretParameter }: Source): string {
+function eventIn(
+  query: string,
+  { takesQueries, secretParameter }: Pick<Source, 'takesQueries' | 'secretParameter'>,
+): string {
   const fields = takesQueries ? filteredQuery(query, (name) => name !== secretParameter).split('&') : [];
   return fields.filter((field) => field !== '').join('&');
 }

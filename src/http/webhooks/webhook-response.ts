@@ -1,6 +1,6 @@
 // Responds to the sender of a webhook.
 import type { FastifyReply } from 'fastify';
-import type { Echo } from '../../sources/echo.ts';
+import { answerToEvent, type Echo } from '../../sources/echo.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import { pathOf } from '../response/responses.ts';
@@ -17,7 +17,7 @@ export function sendSaved(
   reply: FastifyReply,
   stored: readonly StoredOutcome[],
   source: Source,
-  { body }: Webhook,
+  webhook: Webhook,
 ): FastifyReply {
   const items = stored.map(({ kind, item }) => ({ id: item.id, isDuplicate: kind === 'duplicate' }));
   const [first] = stored;
@@ -25,12 +25,16 @@ export function sendSaved(
   void reply.headers(NO_STORE);
   if (!isList && first !== undefined) void reply.header('location', pathOf(first.item));
 
-  const isShown = source.sender.answersFormsEmpty === true && body.kind === 'form';
+  const echo = answerToEvent(source, webhook, Date.now());
+  if (echo !== undefined && echo.body !== '') return sendEcho(reply, echo);
+  void reply.headers(echo?.headers ?? {});
+
+  const isShown = source.sender.answersFormsEmpty === true && webhook.body.kind === 'form';
   const text = source.response ?? (isShown ? '' : null);
   // Twilio sends any text that is not declared as XML to the person who wrote the SMS.
   if (text !== null) return sendText(reply, text, /^\s*</.test(text) ? 'xml' : 'plain');
   // Some senders accept only 200, and send the event again. If each webhook is an event, it would be saved each time.
-  const wants200 = source.sender.wants200 === true || isAlwaysNew(source);
+  const wants200 = source.sender.wants200 === true || echo !== undefined || isAlwaysNew(source);
   void reply.code(wants200 || items.every(({ isDuplicate }) => isDuplicate) ? 200 : 201);
   return reply.send(isList ? { items } : items[0]);
 }

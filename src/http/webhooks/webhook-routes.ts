@@ -1,16 +1,24 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
-import { answerToCheck } from '../../sources/echo.ts';
+import { answerToCheck, type Echo } from '../../sources/echo.ts';
 import type { Source } from '../../sources/source.ts';
 import { itemsOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
+import { recordCheck } from './checks.ts';
 import { recordRejection } from './rejections.ts';
 import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
 import { recordRejected } from './webhook-records.ts';
-import { hasNoEvent, webhookOf, withEventInQuery } from './webhook-request.ts';
+import {
+  hasNoEvent,
+  hasQuery,
+  rejectUnreadBody,
+  rejectUnsignedQuery,
+  webhookOf,
+  withEventInQuery,
+} from './webhook-request.ts';
 import { NO_EVENT, sendConsent, sendEcho, sendSaved, sendText } from './webhook-response.ts';
 import { saveWebhook } from './webhook-save.ts';
 
@@ -44,9 +52,11 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
   };
   for (const method of ['get', 'post', 'put', 'patch'] as const)
     app[method](PATH, options, (request, reply) => receive(request, reply, deps));
-  app.options(PATH, { config: { isSigned, statusCodes: [204] } }, async (request, reply) =>
-    sendConsent(reply, findSource(request, deps)),
-  );
+  app.options(PATH, { config: { isSigned, statusCodes: [204] } }, async (request, reply) => {
+    const source = findSource(request, deps);
+    if (source !== undefined) recordCheck('options', source, request, deps);
+    return sendConsent(reply, source);
+  });
 }
 
 const isUnauthorized = (error: Error): boolean => error instanceof ProblemError && error.code === 'unauthorized';
@@ -57,14 +67,22 @@ const needsApiKey = (request: FastifyRequest, source: Source | undefined): boole
 async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDeps): Promise<FastifyReply> {
   const source = visibleSource(request, deps);
   const webhook = webhookOf(request, deps);
+  const sendCheck = (reason: Parameters<typeof recordCheck>[0], answer: Echo): FastifyReply => {
+    recordCheck(reason, source, request, deps);
+    return sendEcho(reply, answer);
+  };
 
+  rejectUnreadBody(request, source);
   const openAnswer = answerToCheck(source, webhook, null);
-  if (openAnswer !== undefined) return sendEcho(reply, openAnswer);
-  if (hasNoEvent(request, source)) return sendEcho(reply, NO_EVENT);
+  if (openAnswer !== undefined) return sendCheck('challenge', openAnswer);
+  if (hasNoEvent(request, source)) {
+    rejectUnsignedQuery(webhook, source);
+    return sendCheck(hasQuery(webhook, source) ? 'query-ignored' : 'no-event', NO_EVENT);
+  }
 
   const proof = proofOf(webhook, source, request);
   const provenAnswer = answerToCheck(source, webhook, source.signer?.secrets[proof?.secret ?? 0] ?? '');
-  if (provenAnswer !== undefined) return sendEcho(reply, provenAnswer);
+  if (provenAnswer !== undefined) return sendCheck('challenge', provenAnswer);
 
   const event = withEventInQuery(webhook, source);
   const items = itemsOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));

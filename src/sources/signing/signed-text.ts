@@ -5,7 +5,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
 import { hasSlot, type Place, type Slot } from './template.ts';
-import { keyOf, type Signature } from './way.ts';
+import { isSignature, keyOf, type Signature, type Way } from './way.ts';
 
 /** These limit the work for a body that is read before its signature is checked. */
 const MAX_VALUES = 65_536;
@@ -45,6 +45,14 @@ export function signaturesOf(way: Signature, { body }: Webhook): Signature[] {
       slot.place === 'body' ? { ...slot, path: [...each, String(index), ...slot.path] } : slot;
     return { ...way, in: inElement(way.in), signs: way.signs.map(inElement) };
   });
+}
+
+/** Whether the webhook has a signature, password or token in this way, right or wrong. */
+export function isPresent(way: Way, webhook: Webhook): boolean {
+  if (way.kind === 'client-state') return true;
+  if (way.kind === 'basic') return headerOf(webhook, 'authorization') !== undefined;
+  const places = isSignature(way) ? signaturesOf(way, webhook) : [way];
+  return places.some((one) => textAt(webhook, one.in) !== undefined);
 }
 
 /** What a template needs besides the webhook. */

@@ -141,7 +141,8 @@ describe('an event in the query, without a body', () => {
 
   test('is not accepted where the sender signs the body, because the signature does not cover it', async () => {
     const headers = { 'x-hub-signature-256': sign('') };
-    expect((await service.get('/v1/sources/code?paid=1', headers)).body).toContain('has none');
+    problemOf(await service.get('/v1/sources/code?paid=1', headers), 400, 'bad-request');
+    expect((await service.get('/v1/sources/code?paid=1')).body).toContain('has none');
     expect(saved()).toEqual([]);
     await deliver('code?paid=1', '', headers);
     expect(saved()).toMatchObject([{ text: '' }]);

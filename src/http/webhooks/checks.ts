@@ -1,0 +1,29 @@
+// Keeps the requests that got a success without an item, so that people see if an event was taken for a check.
+import type { FastifyRequest } from 'fastify';
+import { inSpace } from '../../items/space.ts';
+import type { Source } from '../../sources/source.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { describeRequest } from './rejections.ts';
+
+const DETAILS = {
+  challenge: 'the sender checked the address, and got the response that it expects',
+  'no-event': 'the request had no event',
+  'query-ignored': 'this source takes no events from the query of such a request',
+  options: 'the sender asked what the address accepts',
+};
+
+/** Checks are kept like the rejections of a source, in a list of their own. No source has a colon in its name. */
+export const checkListOf = ({ space, name }: Source): string => `${inSpace(space, name)}:checks`;
+
+export function recordCheck(
+  reason: keyof typeof DETAILS,
+  source: Source,
+  request: FastifyRequest,
+  { evidence }: AppDeps,
+): void {
+  evidence.recorder.rejected(checkListOf(source), reason, () => ({
+    detail: DETAILS[reason],
+    status: reason === 'options' ? 204 : 200,
+    ...describeRequest(request, source),
+  }));
+}
