@@ -155,6 +155,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   okta: { events: ['data', 'events'], spareKey: [{ path: ['eventId'] }], earlierKey: [{ path: ['eventId'] }] },
   paddle: { signature: { separator: ';' }, wants200: true },
   quickbooks: { wants200: true },
+  shopify: { wants200: true },
   // https://docs.slack.dev/reference/events/url_verification. Slash commands and buttons are forms.
   slack: {
     answersFormsEmpty: true,

@@ -64,7 +64,7 @@ test('only senders that accept every 2xx get 201', async () => {
   const created = [];
   for (const name of NAMES) if ((await post(name, sentBy(name))).statusCode === 201) created.push(name);
   expect(created.join(' ')).toBe(
-    'bitbucket calendly github gitlab google hubspot intercom microsoft-graph pubsub sendgrid shopify slack sns square standard-webhooks stripe twitch typeform zendesk paypal',
+    'bitbucket calendly github gitlab google hubspot intercom microsoft-graph pubsub sendgrid slack sns square standard-webhooks stripe twitch typeform zendesk paypal',
   );
 });
 
@@ -254,9 +254,13 @@ test('senders that do not wait five seconds have their own time limit', () => {
   expect(Object.fromEntries(others.map(({ name, timeoutMs }) => [name, timeoutMs / 1_000]))).toEqual({
     dropbox: 10,
     github: 10,
+    gitlab: 10,
     'microsoft-graph': 3,
     okta: 3,
+    quickbooks: 3,
     slack: 3,
+    square: 10,
+    twilio: 15,
     woocommerce: 60,
     zoom: 3,
   });
