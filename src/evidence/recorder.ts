@@ -2,7 +2,17 @@
 import type { NewItem } from '../items/content.ts';
 import { type Item, type ItemPosition, parseItemId } from '../items/item.ts';
 import { differences } from './differences.ts';
-import type { Counts, EvidenceStore, ItemNote, Note, Rejection, Series, Tallies } from './store.ts';
+import {
+  type Counts,
+  type EvidenceStore,
+  type ItemNote,
+  type Note,
+  type Rejection,
+  type Series,
+  sumOf,
+  type Tallies,
+} from './store.ts';
+import { UnwrittenTallies } from './unwritten-tallies.ts';
 
 /** Successes come in large numbers, and nobody waits for them. */
 const USUAL_DELAY_MS = 500;
@@ -27,14 +37,16 @@ export class Recorder {
   #compared = { count: 0, bytes: 0, untilMs: 0 };
   #next: { readonly timer: NodeJS.Timeout; readonly isUrgent: boolean } | null = null;
   #writtenMs = Number.NEGATIVE_INFINITY;
-  readonly #counts = new Map<string, { series: Series; counts: number[]; isEvent: boolean }>();
+  readonly #counts = new Map<string, { series: Series; counts: Counts; isEvent: boolean }>();
   /** By source and reason. */
   readonly #rejections = new Map<string, { source: string; rejection: Rejection; count: number }>();
+  readonly #unwritten: UnwrittenTallies;
   #tallyTimer: NodeJS.Timeout | null = null;
 
   constructor(store: EvidenceStore, nowMs: () => number) {
     this.#store = store;
     this.#nowMs = nowMs;
+    this.#unwritten = new UnwrittenTallies(store);
   }
 
   note(position: ItemPosition, note: Note): void {
@@ -64,7 +76,7 @@ export class Recorder {
   count(series: Series, counts: Counts, isEvent = false): void {
     const key = `${series.kind} ${series.name}`;
     const known = this.#counts.get(key) ?? { series, counts: [], isEvent };
-    known.counts = counts.map((count, i) => count + (known.counts[i] ?? 0));
+    known.counts = sumOf(known.counts, counts);
     known.isEvent ||= isEvent;
     this.#counts.set(key, known);
     this.#tallyLater();
@@ -125,7 +137,9 @@ export class Recorder {
     };
     this.#counts.clear();
     this.#rejections.clear();
-    if (tallies.counts.length + tallies.rejections.length > 0) await this.#store.addTallies(tallies);
+    if (tallies.counts.length + tallies.rejections.length > 0) this.#unwritten.add(tallies);
+    await this.#unwritten.write();
+    if (!this.#unwritten.isEmpty) this.#tallyLater();
   }
 }
 

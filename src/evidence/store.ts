@@ -84,7 +84,13 @@ export const COUNTED = {
   subscription: ['delivered', 'failed'],
   source: ['saved', 'duplicate', 'rejected'],
 } as const;
+/** A source has one more count, which is in no plot: rejected webhooks that were saved after their response. */
+export const SAVED_LATE = 3;
+/** Missing ones at the end are 0. */
 export type Counts = readonly number[];
+
+export const sumOf = (a: Counts, b: Counts): Counts =>
+  Array.from({ length: Math.max(a.length, b.length) }, (_, i) => (a[i] ?? 0) + (b[i] ?? 0));
 
 /** `name` includes the space, so that nothing is shown to another one if the file changes. */
 export type Series = { readonly kind: keyof typeof COUNTED; readonly name: string };
@@ -102,12 +108,13 @@ export type SeriesReading = {
   readonly lastEventMs: number | null;
 };
 
-/** Writes never throw, and may be dropped. Reads throw `ServiceFailure`. */
+/** Writes of notes never throw, and may be dropped. All else throws `ServiceFailure`. */
 export interface EvidenceStore {
   /** Notes of erased and expired items are dropped. */
   addNotes(notes: readonly ItemNote[]): Promise<void>;
   /** A note of this item was dropped before it came here. */
   markLost(position: ItemPosition): void;
+  /** After a failure, pass the same object again before any other. It is added only once. */
   addTallies(tallies: Tallies): Promise<void>;
   notesOf(position: ItemPosition): Promise<KeptNotes>;
   /** For each item, its last attempt in this subscription that did not succeed. */

@@ -72,7 +72,7 @@ describe('in a Sentinel set', async () => {
     const counts = [{ series: { kind: 'source', name: 'shop' } as const, counts: [1, 0, 0], isEvent: true }];
     await store.evidence.addTallies({ atMs: Date.now(), counts, rejections: [] });
     const keys = await evidenceKeysIn(redis, store.keyspace.prefix);
-    expect(keys).toHaveLength(5);
+    expect(keys).toHaveLength(6);
     for (const key of keys) expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
 
     const state = `${evidenceKeyStart(store.keyspace, position.partition)}state`;

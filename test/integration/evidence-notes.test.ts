@@ -120,7 +120,7 @@ test('nothing is written or read in a partition while it is moved', async () => 
   const { evidence, keyspace } = await opened();
   await redis.set(partitionLockKey(keyspace, 0), 'moving');
   await evidence.addNotes([noteFor(at(1), 'no currency')]);
-  await evidence.addTallies(rejected(Date.now()));
+  await expect(evidence.addTallies(rejected(Date.now()))).rejects.toMatchObject({ code: 'store-unavailable' });
 
   expect(await evidenceKeysIn(redis, keyspace.prefix)).toEqual([]);
   await expect(evidence.notesOf(at(1))).rejects.toMatchObject({ code: 'store-unavailable' });
@@ -129,6 +129,6 @@ test('nothing is written or read in a partition while it is moved', async () => 
 test('rejections, which have addresses, expire even if no instance runs', async () => {
   const { evidence, keyspace } = await opened();
   await evidence.addTallies(rejected(Date.now()));
-  const [key = ''] = await evidenceKeysIn(redis, keyspace.prefix);
+  const key = (await evidenceKeysIn(redis, keyspace.prefix)).find((one) => one.includes('rejections')) ?? '';
   expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
 });

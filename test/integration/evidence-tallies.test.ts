@@ -68,3 +68,28 @@ test('a rejection leaves when it is 30 days older than a new one', async () => {
   await reject(START_MS + MAX_AGE_MS, 'new');
   expect(await evidence.rejectionsOf('shop')).toMatchObject([{ reason: 'new' }]);
 });
+
+test('tallies that are sent again count once, also if later ones came between', async () => {
+  const { evidence, count, countsAt } = await opened();
+  const tallies = {
+    atMs: START_MS,
+    counts: [{ series: SHOP, counts: [0, 0, 5], isEvent: false }],
+    rejections: [{ source: 'shop', rejection: { atMs: START_MS, reason: 'store-unavailable' } as Rejection }],
+  };
+  await evidence.addTallies(tallies);
+  await evidence.addTallies(tallies);
+  await count(0, [0, 0, 5]);
+  await evidence.addTallies(tallies);
+  expect(await countsAt(0, 'hour')).toEqual({ 0: [0, 0, 10] });
+  expect(await evidence.rejectionsOf('shop')).toHaveLength(1);
+});
+
+test('counts that have waited for an hour replace neither newer counts nor the last event', async () => {
+  const { evidence, count, countsAt } = await opened();
+  await count(-10, [1, 0, 0]);
+  await count(-11, [2, 0, 0]);
+  await count(-70, [7, 0, 0]);
+  expect(await countsAt(-10, 'hour')).toEqual({ '-11': [2, 0, 0], '-10': [1, 0, 0] });
+  expect(await countsAt(-10, 'day')).toEqual({ '-75': [7, 0, 0], '-15': [3, 0, 0] });
+  expect(await evidence.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS - 10 * MINUTE_MS });
+});

@@ -21,12 +21,12 @@ export type OpenEvidence = EvidenceStore & {
 export function openEvidence(shards: Shards, items: Pick<ItemStore, 'find'>): OpenEvidence {
   const budget = new Budget(shards);
   const notes = new RedisNotes({ shards, budget, items });
-  const tallies = new RedisTallies(shards, budget);
+  const tallies = new RedisTallies(shards);
   let tidying: PollLoop | null = null;
   return {
     addNotes: (some) => notes.add(some),
     markLost: (position) => notes.markLost(position),
-    addTallies: (some) => tallies.add(some).catch(() => {}),
+    addTallies: (some) => tallies.add(some),
     notesOf: (position) => notes.notesOf(position),
     lastFailures: (subscription, positions) => notes.lastFailures(subscription, positions),
     read: (series, range, nowMs) => tallies.read(series, range, nowMs),

@@ -3,7 +3,7 @@
 --
 -- A range of a series is a hash that is used as a ring: number of a step modulo their count -> "STEP COUNT COUNT…". The field
 -- `last` is the time of the last event. The rejections of a source are a string with a line for each, "TIME REASON JSON",
--- oldest first.
+-- oldest first. Each process has a string with the serial number of its last write, so that it can repeat one safely.
 --
 -- KEYS:
 --   1 lock  string  of partition 0, see keys.ts
@@ -29,13 +29,20 @@ if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the p
 if call.kind == 'ring' then return redis.call('HMGET', call.key, unpack(call.fields)) end
 if call.kind == 'rejections' then return redis.call('GET', call.key) or '' end
 
+-- A write can have waited for Redis, and must not replace newer counts. A time in the future is from a wrong clock.
+local nowMs = (redis.call('TIME')[1] + 1) * 1000
+local function isNewer(storedMs, ms) return storedMs > ms and storedMs <= nowMs end
+
 local function addTo(ring)
   local numbers = {}
   for word in (redis.call('HGET', ring.key, ring.field) or ''):gmatch('%d+') do numbers[#numbers + 1] = tonumber(word) end
+  if isNewer((numbers[1] or 0) * ring.stepMs, ring.step * ring.stepMs) then return end
   if numbers[1] ~= ring.step then numbers = { ring.step } end
   for i, count in ipairs(ring.counts) do numbers[i + 1] = (numbers[i + 1] or 0) + count end
   redis.call('HSET', ring.key, ring.field, table.concat(numbers, ' '))
-  if ring.last then redis.call('HSET', ring.key, 'last', ring.last) end
+  if ring.last and not isNewer(tonumber(redis.call('HGET', ring.key, 'last') or 0), tonumber(ring.last)) then
+    redis.call('HSET', ring.key, 'last', ring.last)
+  end
   if may('PEXPIREAT', ring.key, '1') then redis.pcall('PEXPIREAT', ring.key, call.expiresAtMs) end
 end
 
@@ -60,6 +67,8 @@ local function reject(rejection)
   redis.call('SET', rejection.key, table.concat(lines, '\n'), 'PXAT', call.expiresAtMs)
 end
 
+if tonumber(redis.call('GET', call.writer.key) or 0) >= call.writer.serial then return 1 end
+redis.call('SET', call.writer.key, call.writer.serial, 'PXAT', call.expiresAtMs)
 for _, ring in ipairs(call.rings) do addTo(ring) end
 for _, rejection in ipairs(call.rejections) do reject(rejection) end
 return 1

@@ -1,4 +1,5 @@
 // Writes and reads counts over time and rejected webhooks, see tallies.lua. All are in partition 0.
+import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import {
   MAX_AGE_MS,
@@ -11,17 +12,29 @@ import {
 } from '../../evidence/store.ts';
 import { evidenceKeyStart, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import type { Budget } from './budget.ts';
 import { EvidenceScript } from './script.ts';
 
 const SOURCE = readFileSync(new URL('tallies.lua', import.meta.url), 'utf8');
 /** The range whose hash has the time of the last event. */
 const WITH_LAST_EVENT: Range = 'hour';
 
-type Ring = { key: string; field: string; step: number; counts: readonly number[]; last: string | undefined };
+type Ring = {
+  key: string;
+  field: string;
+  step: number;
+  stepMs: number;
+  counts: readonly number[];
+  last: string | undefined;
+};
 type Calls = {
   add: {
-    args: { rings: Ring[]; rejections: { key: string; line: string }[]; oldestMs: number; expiresAtMs: string };
+    args: {
+      rings: Ring[];
+      rejections: { key: string; line: string }[];
+      oldestMs: number;
+      expiresAtMs: string;
+      writer: { key: string; serial: number };
+    };
     reply: 1;
   };
   ring: { args: { key: string; fields: string[] }; reply: (string | null)[] };
@@ -30,22 +43,26 @@ type Calls = {
 
 export class RedisTallies {
   readonly #shards: Shards;
-  readonly #budget: Budget;
   readonly #script: EvidenceScript;
+  readonly #writerId = randomUUID();
+  readonly #serials = new WeakMap<Tallies, number>();
+  #lastSerial = 0;
 
-  constructor(shards: Shards, budget: Budget) {
+  constructor(shards: Shards) {
     this.#shards = shards;
-    this.#budget = budget;
     this.#script = new EvidenceScript(shards, SOURCE);
   }
 
-  async add({ atMs, counts: counted, rejections }: Tallies): Promise<void> {
-    if (!(await this.#budget.roomIn(0)).mayWrite) return;
+  /** Also while memory is short: their size is fixed, and a full Redis rejects webhooks. */
+  async add(tallies: Tallies): Promise<void> {
+    const { atMs, counts: counted, rejections } = tallies;
+    const serial = this.#serials.get(tallies) ?? ++this.#lastSerial;
+    this.#serials.set(tallies, serial);
     const rings = counted.flatMap(({ series, counts, isEvent }) =>
       Object.entries(RANGES).map(([range, { stepMs, steps }]): Ring => {
         const step = Math.floor(atMs / stepMs);
         const last = isEvent && range === WITH_LAST_EVENT ? String(atMs) : undefined;
-        return { key: this.#ringKey(series, range), field: String(step % steps), step, counts, last };
+        return { key: this.#ringKey(series, range), field: String(step % steps), step, stepMs, counts, last };
       }),
     );
     const lines = rejections.map(({ source, rejection }) => ({
@@ -53,7 +70,8 @@ export class RedisTallies {
       line: `${rejection.atMs} ${rejection.reason} ${JSON.stringify(rejection)}`,
     }));
     const ages = { oldestMs: atMs - MAX_AGE_MS, expiresAtMs: String(atMs + MAX_AGE_MS) };
-    await this.#run('add', { rings, rejections: lines, ...ages });
+    const writer = { key: `${this.#start}writer.${this.#writerId}`, serial };
+    await this.#run('add', { rings, rejections: lines, writer, ...ages });
   }
 
   /** `lastEventMs` is null for other ranges than the hour. */

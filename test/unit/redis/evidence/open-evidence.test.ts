@@ -63,27 +63,24 @@ test('a loss during a write is reported with the next one, and only once', async
   expect(script.mock.calls.map(([{ lostMs }]) => lostMs)).toEqual([undefined, 7, undefined]);
 });
 
-test('while memory is short, neither notes nor counts are written, and Redis learns of the loss', async () => {
+test('while memory is short, counts are written but no notes, and Redis learns of the loss', async () => {
   const { evidence, script } = evidenceAt(85);
   await evidence.addNotes([noteAt(2)]);
   await evidence.addTallies(TALLIES);
-  expect(script.mock.calls).toMatchObject([[{ kind: 'write', lostMs: 2, rest: [] }]]);
+  expect(script.mock.calls).toMatchObject([[{ kind: 'write', lostMs: 2, rest: [] }], [{ kind: 'add' }]]);
 });
 
-test('counts that cannot be written are dropped', async () => {
+test('counts that cannot be written are an error, so that their writer keeps them', async () => {
   const { evidence, script } = evidenceAt();
   script.mockImplementation(fail);
-  await expect(evidence.addTallies(TALLIES)).resolves.toBeUndefined();
+  await expect(evidence.addTallies(TALLIES)).rejects.toMatchObject({ code: 'store-unavailable' });
 });
 
-test.each([
-  ['Command timed out', 1],
-  ['NOSCRIPT No matching script.', 2],
-])('counts are sent again only if they cannot have been added: %s', async (message, times) => {
+test('counts are written to a Redis that does not know the script yet', async () => {
   const { evidence, script } = evidenceAt();
-  script.mockRejectedValueOnce(new Error(message));
+  script.mockRejectedValueOnce(new Error('NOSCRIPT No matching script.'));
   await evidence.addTallies(TALLIES);
-  expect(script).toHaveBeenCalledTimes(times);
+  expect(script).toHaveBeenCalledTimes(2);
 });
 
 test('each note of a large batch is written once', async () => {

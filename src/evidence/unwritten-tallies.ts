@@ -1,0 +1,63 @@
+// Counts and rejections on their way to the store. They wait while it is away, because that is when webhooks are lost.
+import { type EvidenceStore, RANGES, sumOf, type Tallies } from './store.ts';
+
+/** One for each minute. Beyond that, the oldest ones are joined: their counts stay, and their times become rough. */
+const MAX_WAITING = 60;
+
+const minuteOf = ({ atMs }: Tallies): number => Math.floor(atMs / RANGES.hour.stepMs);
+
+export class UnwrittenTallies {
+  readonly #store: Pick<EvidenceStore, 'addTallies'>;
+  /** It may have been added already, so it is sent again unchanged. */
+  #sent: Tallies | undefined;
+  readonly #waiting: Tallies[] = [];
+  #writing: Promise<void> | null = null;
+
+  constructor(store: Pick<EvidenceStore, 'addTallies'>) {
+    this.#store = store;
+  }
+
+  get isEmpty(): boolean {
+    return this.#sent === undefined && this.#waiting.length === 0;
+  }
+
+  add(tallies: Tallies): void {
+    const waiting = this.#waiting;
+    const last = waiting.at(-1);
+    if (last !== undefined && minuteOf(last) === minuteOf(tallies)) waiting.splice(-1, 1, joined(last, tallies));
+    else waiting.push(tallies);
+    if (waiting.length > MAX_WAITING) waiting.splice(0, 2, joined(waiting[0]!, waiting[1]!));
+  }
+
+  /** Writes the oldest first, until one fails. Never rejects. */
+  write(): Promise<void> {
+    this.#writing ??= this.#writeAll()
+      .catch(() => {})
+      .finally(() => (this.#writing = null));
+    return this.#writing;
+  }
+
+  async #writeAll(): Promise<void> {
+    while ((this.#sent ??= this.#waiting.shift()) !== undefined) {
+      await this.#store.addTallies(this.#sent);
+      this.#sent = undefined;
+    }
+  }
+}
+
+function joined(earlier: Tallies, later: Tallies): Tallies {
+  const counted = Map.groupBy([...earlier.counts, ...later.counts], ({ series }) => `${series.kind} ${series.name}`);
+  const rejected = Map.groupBy(
+    [...earlier.rejections, ...later.rejections],
+    ({ source, rejection }) => `${source} ${rejection.reason}`,
+  );
+  return {
+    atMs: later.atMs,
+    counts: [...counted.values()].map((all) =>
+      all.reduce((a, b) => ({ ...a, counts: sumOf(a.counts, b.counts), isEvent: a.isEvent || b.isEvent })),
+    ),
+    rejections: [...rejected.values()].map((all) =>
+      all.reduce((a, b) => ({ ...a, rejection: { ...a.rejection, count: a.rejection.count + b.rejection.count } })),
+    ),
+  };
+}
