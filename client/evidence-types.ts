@@ -152,6 +152,8 @@ export type SourceState = {
   readonly name: string;
   /** Its address after the base URL, such as `/v1/sources/stripe`. */
   readonly path: string;
+  /** The `scheme` of a well-known sender, such as `stripe`. Null for others. */
+  readonly sender: string | null;
   /** `signature` (also a password or token), `api-key` or `nothing`. */
   readonly asksFor: string;
   /** How it checks that: `hmac`, `public-key`, `basic`, `token` or `client-state`. */
@@ -160,6 +162,10 @@ export type SourceState = {
   readonly lastEventAt: string | null;
   readonly expectEverySeconds: number | null;
   readonly lastHour: Readonly<Record<'saved' | 'duplicate' | 'rejected', number>>;
+  /** Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate. */
+  readonly savedLateLastHour: number;
+  /** In about the last 60 seconds, and in the busiest minute of the last hour. */
+  readonly savedPerMinute: Readonly<Record<'now' | 'peak', number>>;
   readonly lastRejection: Rejection | null;
 };
 
@@ -170,9 +176,9 @@ export type Rejection = {
   readonly reason: string;
   /** For people. */
   readonly detail: string;
-  /** Of our response. */
+  /** Of our response. From 500, the webhook may have been saved all the same. */
   readonly status: number;
-  /** Requests with this reason within about a second. The other members are those of the first one. */
+  /** Requests with this reason within about a second, or a minute while Redis is away. The other members are those of the first one. */
   readonly count: number;
   readonly requestId: string;
   readonly method: string;

@@ -145,8 +145,10 @@ const rejection = z
     at: time,
     reason: text('`signature-missing`, `signature-wrong`, `signature-stale`, or the code of a problem.'),
     detail: z.string(),
-    status: z.int().meta({ description: 'Of the response.' }),
-    count: count('Requests with this reason within about a second. The other members are those of the first one.'),
+    status: z.int().meta({ description: 'Of the response. From 500, the webhook may have been saved all the same.' }),
+    count: count(
+      'Requests with this reason within about a second, or a minute while Redis is away. The other members are those of the first one.',
+    ),
     requestId: z.string(),
     method: z.string(),
     address: z.string(),
@@ -175,22 +177,33 @@ const source = z
   .strictObject({
     name: z.string(),
     path: text('Its address after the base URL.'),
+    sender: text('The `scheme` of a well-known sender.').nullable(),
     asksFor: z.enum(['signature', 'api-key', 'nothing']),
     checks: z.array(text('`hmac`, `public-key`, `basic`, `token` or `client-state`.')),
     lastEventAt: time.nullable().meta({ description: 'The last accepted webhook, to within a few seconds.' }),
     expectEverySeconds: z.number().nullable(),
     lastHour: z.strictObject(webhooks),
+    savedLateLastHour: count(
+      'Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate.',
+    ),
+    savedPerMinute: z.strictObject({
+      now: count('In about the last 60 seconds.'),
+      peak: count('In the busiest minute of the last hour.'),
+    }),
     lastRejection: rejection.nullable(),
   })
   .meta({ id: 'Source' });
 const SOURCE = {
   name: 'stripe',
   path: '/v1/sources/stripe',
+  sender: 'stripe',
   asksFor: 'signature',
   checks: ['hmac'],
   lastEventAt: AT,
   expectEverySeconds: null,
   lastHour: WEBHOOKS,
+  savedLateLastHour: 0,
+  savedPerMinute: { now: 2, peak: 9 },
   lastRejection: REJECTION,
 };
 const inSource = { path: z.object({ source: text('The name in the sources file.') }), header };

@@ -12,12 +12,15 @@ export const SENDER_NAMES: readonly string[] = [...ENTRIES.keys()];
 
 /** What the entry cannot hold. It is a class, so that no file can have one. */
 export class Preset {
+  /** The scheme that the file names, such as `stripe`. */
+  readonly name: string;
   readonly sender: Sender;
   /** Whether webhooks are compared in the sender's way, because the file names none. */
   readonly compares: boolean;
 
-  constructor(sender: Sender, compares: boolean) {
-    this.sender = sender;
+  constructor(name: string, compares: boolean) {
+    this.name = name;
+    this.sender = SENDERS[name] ?? {};
     this.compares = compares;
   }
 }
@@ -35,7 +38,7 @@ export function withKnownEntry(given: unknown): unknown {
   return {
     ...rest,
     ...(compares && { dedupKey, ignore }),
-    preset: new Preset(SENDERS[name] ?? {}, compares),
+    preset: new Preset(name, compares),
     ...given,
     verify: { ...known.verify, ...given['verify'], scheme: known.verify['scheme'] },
   };

@@ -63,6 +63,8 @@ export type Source = Comparison & {
   readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
   /** Empty unless it is a well-known one. */
   readonly sender: Pick<Sender, 'handshake' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
+  /** The scheme of a well-known sender, such as `stripe`. */
+  readonly senderName: string | null;
   /** For the log. */
   readonly warnings: readonly string[];
 };
@@ -102,6 +104,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     expectEveryMs: entry.expectEvery ?? null,
     echo: entry.echo ?? null,
     sender,
+    senderName: entry.preset?.name ?? null,
     warnings: warningsOf(entry, signer, headers),
   };
 }

@@ -1,6 +1,6 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { EvidenceStore, Series } from '../../evidence/store.ts';
+import { type EvidenceStore, RANGES, SAVED_LATE, type Series, type SeriesReading } from '../../evidence/store.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -42,19 +42,31 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
 
 async function stateOf(store: EvidenceStore, source: Source) {
   const series = seriesOf(source);
+  const nowMs = Date.now();
   const [{ points, lastEventMs }, [lastRejection]] = await Promise.all([
-    store.read(series, 'hour', Date.now()),
+    store.read(series, 'hour', nowMs),
     store.rejectionsOf(series.name),
   ]);
   const sum = (i: number): number => points.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
   return {
     name: source.name,
     path: `/v1/sources/${source.name}`,
+    sender: source.senderName,
     asksFor: source.asksFor,
     checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],
     lastEventAt: timeOf(lastEventMs),
     expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
     lastHour: { saved: sum(0), duplicate: sum(1), rejected: sum(2) },
+    savedLateLastHour: sum(SAVED_LATE),
+    savedPerMinute: ratesOf(points, nowMs),
     lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
   };
+}
+
+/** The last 60 seconds are the current minute, and the rest from the one before. */
+function ratesOf(points: SeriesReading['points'], nowMs: number): { now: number; peak: number } {
+  const saved = points.map(({ counts }) => counts[0] ?? 0);
+  const { stepMs } = RANGES.hour;
+  const now = Math.round((saved.at(-1) ?? 0) + (saved.at(-2) ?? 0) * (1 - (nowMs % stepMs) / stepMs));
+  return { now, peak: Math.max(now, ...saved) };
 }

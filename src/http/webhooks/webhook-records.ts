@@ -2,6 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SaveOutcome } from '../../items/save.ts';
+import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 
@@ -38,6 +39,16 @@ const differsInQuery = (one: StoredOutcome): boolean =>
 export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {
   request.saveLog ??= { outcome: 'failed', source: name };
   metrics.sourceWebhooks.inc({ source: name, outcome: 'failed' });
+}
+
+/** For a webhook whose items were confirmed after its 503. It also stays among the rejected ones. */
+export function recordSavedLate(
+  stored: readonly StoredOutcome[],
+  { space, name }: Source,
+  { evidence }: AppDeps,
+): void {
+  const counts = stored.every(({ kind }) => kind === 'duplicate') ? [0, 1, 0, 1] : [1, 0, 0, 1];
+  evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, true);
 }
 
 /** For a webhook that ended before its items were saved. */

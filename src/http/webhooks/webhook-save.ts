@@ -9,7 +9,7 @@ import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
 import { formToSave } from './earlier-items.ts';
-import { recordFailed, recordStored, type StoredOutcome } from './webhook-records.ts';
+import { recordFailed, recordSavedLate, recordStored, type StoredOutcome } from './webhook-records.ts';
 
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some((place) => 'isWebhookId' in place) === true;
@@ -28,12 +28,17 @@ export async function saveWebhook(
   // Saves go on after a 503, because some senders never send again. Not if each webhook is an event: one that is repeated
   // would be saved twice.
   const saveDeps = isAlwaysNew(source) ? { ...deps, saveDeadlineMs: Math.min(deps.saveDeadlineMs, timeMs) } : deps;
+  const saving = saveAll(items, source, request, saveDeps);
   try {
-    const stored = await within(timeMs, saveAll(items, source, request, saveDeps));
+    const stored = await within(timeMs, saving);
     recordStored(stored, source, request, deps);
     return stored;
   } catch (error) {
     recordFailed(source, request, deps);
+    saving.then(
+      (stored) => recordSavedLate(stored, source, deps),
+      () => {},
+    );
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 // GET /v1/sources, and the traffic of a source.
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/evidence/recorder.ts';
 import type { EvidenceStore, Rejection } from '../../../../src/evidence/store.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
@@ -23,7 +23,7 @@ const rejection = (atMs: number, reason: string): Rejection => ({
 });
 const read = vi.fn<EvidenceStore['read']>(async () => ({
   points: [
-    { atMs: NOW_MS - 60_000, counts: [1, 2, 3] },
+    { atMs: NOW_MS - 60_000, counts: [1, 2, 3, 2] },
     { atMs: NOW_MS, counts: [10, 20] },
   ],
   lastEventMs: NOW_MS,
@@ -32,11 +32,12 @@ const rejectionsOf = async () => [rejection(NOW_MS, 'signature-wrong'), rejectio
 const entries = {
   shop: { verify: { scheme: 'token', in: 'query:token', secretFile: 'secret' }, expectEvery: '1h' },
   code: { verify: 'none' },
+  till: { verify: { scheme: 'stripe', secretFile: 'secret' } },
 };
 const service = await sharedTestApp({
   sources: sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': 'our-secret' }),
   // A client of another space has the name of a source.
-  senders: () => ['shop', 'anonymous', 'code', 'acme/shop'],
+  senders: () => ['shop', 'anonymous', 'code', 'till', 'acme/shop'],
   evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, rejectionsOf } },
 });
 
@@ -45,7 +46,7 @@ test('each source is listed once, with what it asks for, its last hour and its n
 
   expect((await service.get('/v1/sources')).json()).toMatchObject({
     sources: [
-      { name: 'code', asksFor: 'nothing', checks: [], expectEverySeconds: null },
+      { name: 'code', sender: null, asksFor: 'nothing', checks: [], expectEverySeconds: null },
       {
         name: 'shop',
         asksFor: 'signature',
@@ -53,11 +54,25 @@ test('each source is listed once, with what it asks for, its last hour and its n
         expectEverySeconds: 3_600,
         lastEventAt: '2026-01-01T10:00:00.000Z',
         lastHour: { saved: 11, duplicate: 22, rejected: 3 },
+        savedLateLastHour: 2,
         lastRejection: { reason: 'signature-wrong', at: '2026-01-01T10:00:00.000Z' },
       },
+      { name: 'till', sender: 'stripe', checks: ['hmac'] },
     ],
   });
-  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'hour']);
+  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'hour', 'hour']);
+});
+
+test.each([
+  [[276, 276, 0], 0, { now: 276, peak: 276 }],
+  [[0, 276, 69], 15, { now: 276, peak: 276 }],
+  [[300, 0, 2], 30, { now: 2, peak: 300 }],
+  [[0, 0, 0], 30, { now: 0, peak: 0 }],
+])('with %j saved in the last minutes, the rate at second %i is %j', async (saved, second, savedPerMinute) => {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(NOW_MS + second * 1_000);
+  onTestFinished(() => clock.mockRestore());
+  read.mockResolvedValueOnce({ points: saved.map((count) => ({ atMs: 0, counts: [count] })), lastEventMs: null });
+  expect((await service.get('/v1/sources')).json()).toMatchObject({ sources: [{ savedPerMinute }, {}, {}] });
 });
 
 test.each([
