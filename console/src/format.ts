@@ -61,4 +61,4 @@ export const capitalised = (text: string): string => `${text.charAt(0).toUpperCa
 /** The service writes its details in lower case, without a full stop. */
 export const sentence = (text: string): string => capitalised(text).replace(/\.?$/, '.');
 
-export const rate = (perHour: number): string => (perHour < 60 ? `${perHour}/h` : `${number(perHour / 60)}/min`);
+export const rate = (perMinute: number): string => `${number(perMinute)}/min`;

@@ -1,9 +1,10 @@
 // Events: the live list, or the results of a search.
 import { useState } from 'preact/hooks';
-import type { SubscriptionState } from '../../../client/index.ts';
+import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
+import { troublesOf } from '../sources/source-texts.ts';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
@@ -18,7 +19,7 @@ const MAX_TROUBLED = 3;
 export function EventsView({ place: { query, searched } }: { readonly place: Place }) {
   const { client } = useSession();
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
-  const sources = useData('sources', (signal) => client.sources({ signal }), null).value ?? [];
+  const sources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value ?? [];
   // API clients are sources of events too, but no route lists them.
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
   const [isLive, setLive] = useState(true);
@@ -44,7 +45,7 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
           )}
         </Heading>
       )}
-      {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} />}
+      {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} sources={sources} />}
 
       <Filters
         filter={filter}
@@ -79,17 +80,29 @@ function troubleOf({ name, state, parked, waiting, lastFailure }: SubscriptionSt
   return waiting > 0 && lastFailure !== null ? `${counted(waiting, 'event')} waiting in ${name}` : null;
 }
 
-/** The first thing that somebody sees should be what waits for them. */
-function Attention({ subscriptions }: { readonly subscriptions: readonly SubscriptionState[] }) {
-  const troubled = subscriptions.filter((state) => troubleOf(state) !== null).toSorted((a, b) => b.parked - a.parked);
+type AttentionProps = {
+  readonly subscriptions: readonly SubscriptionState[];
+  readonly sources: readonly SourceState[];
+};
+
+/** The first thing that somebody sees should be what waits for them. Sources come first: what they reject can be lost. */
+function Attention({ subscriptions, sources }: AttentionProps) {
+  const troubled = [
+    ...sources.flatMap((source) =>
+      troublesOf(source).map(({ brief }) => ({ text: brief, href: pathTo('sources', source.name) })),
+    ),
+    ...subscriptions
+      .toSorted((a, b) => b.parked - a.parked)
+      .map((state) => ({ text: troubleOf(state), href: pathTo('subscriptions', state.name) })),
+  ].filter(({ text }) => text !== null);
   if (troubled.length === 0) return null;
   return (
     <Notice tone="warn">
       <div class="row wide">
         <b>Needs attention</b>
-        {troubled.slice(0, MAX_TROUBLED).map((state) => (
-          <a key={state.name} href={pathTo('subscriptions', state.name)}>
-            {troubleOf(state)}
+        {troubled.slice(0, MAX_TROUBLED).map(({ text, href }) => (
+          <a key={text} href={href}>
+            {text}
           </a>
         ))}
         {troubled.length > MAX_TROUBLED && <a href={pathTo('overview')}>and {troubled.length - MAX_TROUBLED} more</a>}

@@ -1,10 +1,9 @@
 // What needs a person, the most urgent first.
 import type { SourceState } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
-import { counted, duration } from '../format.ts';
+import { counted } from '../format.ts';
 import { pathTo } from '../router.ts';
-import { reasonText } from '../sources/rejections.tsx';
-import { isQuiet } from '../sources/source-table.tsx';
+import { quietTrouble, type SourceTrouble, troublesOf } from '../sources/source-texts.ts';
 import type { Backlog } from '../subscriptions/backlog.tsx';
 import { meaningPath } from './meanings.tsx';
 
@@ -62,22 +61,15 @@ function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }:
   return problems;
 }
 
-const quiet = (name: string, ms: number): Problem => ({
+const atSource = (name: string, { text }: SourceTrouble): Problem => ({
   tone: 'warn',
-  text: `No webhook has come to ${name} for ${duration(ms)}.`,
+  text,
   href: pathTo('sources', name),
 });
 
-function ofSource(source: SourceState): Problem[] {
-  const { name, lastEventAt, lastHour, lastRejection } = source;
-  const problems = isQuiet(source) ? [quiet(name, Date.now() - Date.parse(lastEventAt ?? ''))] : [];
-  if (lastHour.rejected === 0) return problems;
-  const why = lastRejection === null ? '' : ` The last one: ${reasonText(lastRejection).toLowerCase()}.`;
-  const text = `${name} has rejected ${counted(lastHour.rejected, 'request')} in the last hour.${why}`;
-  return [...problems, { tone: 'warn', text, href: pathTo('sources', name) }];
-}
+const ofSource = (source: SourceState): Problem[] => troublesOf(source).map((one) => atSource(source.name, one));
 
 const ofQuietSources = ({ sources, at }: Snapshot): Problem[] =>
   sources.flatMap(({ name, lastAt = at, expectEveryMs = Infinity }) =>
-    at - lastAt > expectEveryMs ? [quiet(name, at - lastAt)] : [],
+    at - lastAt > expectEveryMs ? [atSource(name, quietTrouble(name, at - lastAt))] : [],
   );

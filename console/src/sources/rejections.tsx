@@ -1,23 +1,18 @@
 // Requests that a source has rejected, with the true reason.
 import type { Rejection } from '../../../client/index.ts';
-import { bytes, capitalised, number, sentence } from '../format.ts';
+import { bytes, number, sentence } from '../format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Facts } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
+import { reasonText } from './source-texts.ts';
 
-const REASONS: Readonly<Record<string, string>> = {
-  'signature-missing': 'No signature',
-  'signature-wrong': 'Wrong signature',
-  'signature-stale': 'Signature too old',
-};
-
-export function reasonText({ reason }: Rejection): string {
-  return REASONS[reason] ?? capitalised(reason.replaceAll('-', ' '));
-}
+/** The save can go on after the response, or have reached Redis before. */
+const UNCONFIRMED = new Set(['not-replicated', 'store-unavailable']);
 
 export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
   const { at, detail, status, count, requestId, method, address, userAgent, contentType, bodyBytes, headerNames } =
     rejection;
+  const mayBeSaved = UNCONFIRMED.has(rejection.reason);
   return (
     <details class="rejection">
       <summary>
@@ -25,11 +20,15 @@ export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
         <span class="muted">
           <Clock at={at} />
         </span>
-        <Badge tone="bad">
+        <Badge tone={mayBeSaved ? 'warn' : 'bad'}>
           {reasonText(rejection)}
           {count > 1 && ` × ${number(count)}`}
         </Badge>
-        <span>{sentence(detail)}</span>
+        <span>
+          {mayBeSaved
+            ? `The sender got ${status}, but ${count > 1 ? 'they' : 'it'} may have been saved.`
+            : sentence(detail)}
+        </span>
       </summary>
       <Facts
         facts={[

@@ -6,23 +6,12 @@ import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { minuteAgo } from '../events/filters.tsx';
-
-const CHECKS: Readonly<Record<string, string>> = {
-  signature: 'Checks a signature, password or token',
-  'api-key': 'Needs an API key',
-  nothing: 'Accepts everybody',
-};
-export const checkText = ({ asksFor }: SourceState): string => CHECKS[asksFor] ?? asksFor;
+import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
 
 export const addressOf = ({ path }: SourceState): string => `${location.origin}${path}`;
 
 export const lastHourPath = ({ name }: SourceState): string =>
   eventsPath({ source: name, since: minuteAgo(3_600_000) });
-
-export const isQuiet = ({ lastEventAt, expectEverySeconds }: SourceState): boolean =>
-  lastEventAt !== null &&
-  expectEverySeconds !== null &&
-  Date.now() - Date.parse(lastEventAt) > expectEverySeconds * 1_000;
 
 const count = (value: number, href: string, isBad = false) => (
   <a class={value === 0 ? 'zero' : 'count'} href={href}>
@@ -32,7 +21,7 @@ const count = (value: number, href: string, isBad = false) => (
 
 export function SourceTable({ sources }: { readonly sources: readonly SourceState[] }) {
   const rows = sources.map((source) => {
-    const { name, lastEventAt, lastHour } = source;
+    const { name, lastEventAt, lastHour, savedPerMinute } = source;
     const page = pathTo('sources', name);
     const last = lastEventAt === null ? 'none known' : <Ago at={lastEventAt} />;
     return [
@@ -47,13 +36,19 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
         {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
       </a>,
-      <a key="rate" class={lastHour.saved === 0 ? 'zero' : 'count'} href={page}>
-        {rate(lastHour.saved)}
-      </a>,
+      // During an update, an older instance omits it.
+      savedPerMinute && (
+        <a key="rate" class={savedPerMinute.now === 0 ? 'zero' : 'count'} href={page}>
+          {rate(savedPerMinute.now)}
+          {savedPerMinute.peak > savedPerMinute.now && <p class="muted small">peak {rate(savedPerMinute.peak)}</p>}
+        </a>
+      ),
       count(lastHour.saved, lastHourPath(source)),
       count(lastHour.duplicate, page),
-      count(lastHour.rejected, page, true),
+      count(lastHour.rejected, page, unsavedOf(source) > 0),
     ] as const;
   });
-  return <Table titles={['Source', 'Address', 'Last event', '#Rate', '#Saved', '#Repeats', '#Rejected']} rows={rows} />;
+  return (
+    <Table titles={['Source', 'Address', 'Last event', '#Rate now', '#Saved', '#Repeats', '#Rejected']} rows={rows} />
+  );
 }

@@ -10,7 +10,8 @@ import { Ago } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { RejectionRow } from './rejections.tsx';
-import { addressOf, checkText, isQuiet, lastHourPath, SourceTable } from './source-table.tsx';
+import { addressOf, lastHourPath, SourceTable } from './source-table.tsx';
+import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
 
 const CURVES = [
   ['saved', 'Saved', 'plot-main'],
@@ -101,7 +102,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
 }
 
 function Figures(source: SourceState) {
-  const { name, lastEventAt, expectEverySeconds, lastHour } = source;
+  const { name, lastEventAt, expectEverySeconds, lastHour, savedLateLastHour, savedPerMinute } = source;
   return (
     <div class="figures">
       <Figure
@@ -114,15 +115,15 @@ function Figures(source: SourceState) {
       <Figure
         label="Saved"
         value={number(lastHour.saved)}
-        note={`in the last hour, ${rate(lastHour.saved)}`}
+        note={`in the last hour${savedPerMinute?.peak > 0 ? `, up to ${rate(savedPerMinute.peak)}` : ''}`}
         href={lastHourPath(source)}
       />
       <Figure label="Repeats" value={number(lastHour.duplicate)} note="recognised, not saved again" />
       <Figure
         label="Rejected"
         value={number(lastHour.rejected)}
-        note="in the last hour"
-        tone={lastHour.rejected > 0 ? 'bad' : 'plain'}
+        note={`in the last hour${savedLateLastHour > 0 ? `; ${number(savedLateLastHour)} saved all the same` : ''}`}
+        tone={unsavedOf(source) > 0 ? 'bad' : 'plain'}
       />
     </div>
   );
@@ -132,7 +133,7 @@ function Rejections({ name, title, limit }: { readonly name: string; readonly ti
   const { client } = useSession();
   const data = useData(name, (signal) => client.source(name).rejections({ signal }), 2 * LIVE_MS);
   return (
-    <Card title={title} note="newest first; nothing of them was saved">
+    <Card title={title} note="newest first">
       <Loaded data={data}>
         {(rejections) => (
           <>

@@ -1,0 +1,55 @@
+// What the console says about a source.
+import { expect, test } from 'vitest';
+import type { Rejection, SourceState } from '../../../client/index.ts';
+import { checkText, troublesOf } from '../../../console/src/sources/source-texts.ts';
+
+const hoursAgo = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
+const rejection = (hours: number, reason = 'signature-wrong') => ({ at: hoursAgo(hours), reason }) as Rejection;
+const rejected = (count: number) => ({ saved: 0, duplicate: 0, rejected: count });
+const SHOP: SourceState = {
+  name: 'shop',
+  path: '/v1/sources/shop',
+  sender: null,
+  asksFor: 'signature',
+  checks: ['hmac'],
+  lastEventAt: null,
+  expectEverySeconds: null,
+  lastHour: rejected(0),
+  savedLateLastHour: 0,
+  savedPerMinute: { now: 0, peak: 0 },
+  lastRejection: null,
+};
+
+test.each<[Partial<SourceState>, string]>([
+  [{ sender: 'stripe' }, 'Stripe, checked by signature'],
+  [{ sender: 'gitlab', checks: ['hmac', 'token'] }, 'GitLab, checked by signature or token'],
+  [{ checks: ['basic'] }, 'Checks a password'],
+  [{ asksFor: 'nothing', checks: [] }, 'Accepts everybody'],
+])('%j is described as "%s"', (source, text) => {
+  expect(checkText({ ...SHOP, ...source })).toBe(text);
+});
+
+test.each<[string, Partial<SourceState>, string[]]>([
+  ['no rejection', {}, []],
+  [
+    'rejections in the last hour',
+    { lastHour: rejected(30), lastRejection: rejection(0) },
+    ['shop has rejected 30 requests in the last hour. The last reason: Wrong signature.'],
+  ],
+  [
+    'rejections that were saved in part',
+    { lastHour: rejected(9), savedLateLastHour: 4 },
+    ['shop has rejected 9 requests in the last hour, and saved at least 4 of them all the same.'],
+  ],
+  ['rejections that were all saved', { lastHour: rejected(9), savedLateLastHour: 9, lastRejection: rejection(0) }, []],
+  [
+    'no event since an earlier rejection',
+    { lastRejection: rejection(5), lastEventAt: hoursAgo(6) },
+    ['shop rejected its last request 5 h ago, and has accepted none since. The last reason: Wrong signature.'],
+  ],
+  ['an event since then', { lastRejection: rejection(5), lastEventAt: hoursAgo(4) }, []],
+  ['a rejection of last week', { lastRejection: rejection(170) }, []],
+  ['a long pause', { lastEventAt: hoursAgo(2), expectEverySeconds: 60 }, ['No webhook has come to shop for 2 h.']],
+])('the problems of a source with %s', (_name, source, texts) => {
+  expect(troublesOf({ ...SHOP, ...source }).map(({ text }) => text)).toEqual(texts);
+});
