@@ -1,5 +1,6 @@
 // Opens and closes everything that uses Redis.
 import type { FileStore } from '../archive/file-store.ts';
+import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
@@ -15,6 +16,7 @@ import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
+import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
@@ -56,6 +58,7 @@ export type RedisStore = OpenStore & {
   readonly reports: StoreReports;
   readonly deliveries: Deliveries;
   readonly evidence: EvidenceStore;
+  readonly kept: KeptStore;
   readonly eventLog: EventLog;
   readonly lastBackup: () => number;
   /** Why Redis would reject the commands of subscriptions, or null. */
@@ -114,6 +117,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     items,
     deliveries,
     evidence,
+    kept: new RedisKeptStore(shards),
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: observers, deadlineMs }),
     erasure: {
       async erase(position, ofSpace) {

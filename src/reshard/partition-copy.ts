@@ -10,6 +10,7 @@ import {
   indexKey,
   isKeyOf,
   itemsKey,
+  keptKeys,
   keysOfSubscription,
   type Keyspace,
   metaKey,
@@ -29,6 +30,8 @@ const ENTRIES_PER_READ = 500;
 const BYTES_PER_READ = 4_194_304;
 const KEYS_PER_DUMP = 64;
 const RECORDS_PER_READ = 1_000;
+/** Each can have a megabyte. */
+const KEPT_PER_READ = 64;
 const NAMES_PER_DELETE = 1_000;
 /** Fields of the counts, see erase-item.lua. */
 export const MOVING = 'moving';
@@ -44,6 +47,8 @@ export class PartitionCopy {
   #next = '-';
   /** How far the list of new records of idempotency keys has been copied. */
   #newRecords = 0;
+  /** The keys of kept webhooks that have been copied. */
+  #kept = new Set<string>();
   copied = 0;
 
   /** `target` must have the slot or be importing it. */
@@ -68,6 +73,7 @@ export class PartitionCopy {
     // Redis 7.4 and later search only the slot of this pattern, others all keys.
     const records = `${recordKeyPrefix(this.#keyspace, this.#partition)}*`;
     for await (const names of keysLike(this.#source, records)) await this.#copyRecords(names);
+    await this.#copyKept();
     // The items that the copied index has; then newer ones, until few are left.
     while ((await this.#copyItems(last?.[0] ?? '0-0')) > 0);
     while ((await this.#copyItems()) >= ENTRIES_PER_READ / 10);
@@ -94,6 +100,7 @@ export class PartitionCopy {
       ...subscriptions.flatMap((name) => Object.values(keysOfSubscription(this.#keyspace, this.#partition, name))),
     ]);
     await sendImported(this.#target, [['HDEL', this.#counts, MOVING, ...erased.map(([field]) => field)]]);
+    await this.#copyWhole(await this.#copyKept());
     await this.#finishLog();
     const sizes: Command[] = [
       ['XLEN', this.#items],
@@ -173,6 +180,22 @@ export class PartitionCopy {
       return digest === null || expiresAtMs <= 0 ? [] : [['SET', name, digest, 'PXAT', expiresAtMs]];
     });
     await sendImported(this.#target, commands);
+  }
+
+  /** Makes the kept webhooks of the target equal to those of the source. Returns the keys that list them, see kept.lua. */
+  async #copyKept(): Promise<string[]> {
+    if (this.#partition !== 0) return [];
+    const { sources, indexStart, recordStart } = keptKeys(this.#keyspace);
+    const indexes = (await this.#source.hkeys(sources)).map((source) => indexStart + source);
+    const reads = indexes.map((index): Command => ['ZRANGE', index, 0, -1]);
+    const members = ((await sendAll(this.#source, reads)) as string[][]).flat();
+    const names = new Set(members.map((member) => recordStart + member.split(' ', 1)[0]));
+    const added = [...names].filter((name) => !this.#kept.has(name));
+    for (const some of chunksOf(added, KEPT_PER_READ)) await this.#copyRecords(some);
+    const removals = [...this.#kept].filter((name) => !names.has(name)).map((name): Command => ['DEL', name]);
+    await sendImported(this.#target, removals);
+    this.#kept = names;
+    return [sources, ...indexes];
   }
 
   /** Removes expired and trimmed items, and makes new ids begin after all that were ever used. */

@@ -13,6 +13,7 @@ import {
   recordKey,
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
+import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
@@ -86,6 +87,7 @@ async function valueOf(redis: Redis, key: string): Promise<unknown> {
   const type = await redis.type(key);
   if (type === 'stream') return redis.xrangeBuffer(key, '-', '+');
   if (type === 'hash') return redis.hgetall(key);
+  if (type === 'zset') return redis.call('ZRANGE', key, 0, -1, 'WITHSCORES');
   if (type === 'set') return redis.smembers(key);
   return [await redis.get(key), await redis.call('PEXPIRETIME', key)];
 }
@@ -102,6 +104,22 @@ describe('the copy equals the source', () => {
     await save(...numbered('before', 1_100), 'large'.padEnd(5_000_000, 'x'), 'after the large one');
     await copyWhile(() => save(...numbered('meanwhile', 1_100)));
     await expectEqualData();
+  });
+
+  test('with kept webhooks, if one is removed and another added meanwhile', async () => {
+    const kept = new RedisKeptStore(shards);
+    const keep = (id: string) => {
+      const webhook = { source: 'shop', id, atMs: Date.now(), costBytes: 1, record: Buffer.from(id) };
+      return kept.add({ webhooks: [webhook], notKept: [], sources: 1 });
+    };
+    await save('an item');
+    for (const id of ['removed', 'stays']) await keep(id);
+    await copyWhile(async () => {
+      await kept.remove('shop', (await kept.read('shop', 0)).oldest ?? 0);
+      await keep('added');
+    });
+    await expectEqualData();
+    expect(await target.keys('*kept.webhook.*')).toHaveLength(2);
   });
 
   test('if items are erased meanwhile, and one is saved again', async () => {

@@ -165,6 +165,12 @@ export const expiredSourcesKey = (keyspace: Keyspace, partition: number): string
 export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}evidence.`;
 
+/** The keys of rejected webhooks that are kept, see `evidence/kept.lua`. All are in partition 0. */
+export const keptKeys = (keyspace: Keyspace) => {
+  const start = `${evidenceKeyStart(keyspace, 0)}kept.`;
+  return { sources: `${start}sources`, indexStart: `${start}index.`, recordStart: `${start}webhook.` };
+};
+
 /** All keys of a subscription in a partition. `orderQueues` exists only in partition 0 of a Sentinel set. */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;

@@ -13,6 +13,11 @@ const WITHOUT_LIMIT_BYTES = 32 * MIB;
 const STOP_WRITING_ABOVE = 0.8;
 const DELETE_ABOVE = 0.9;
 const ASK_EVERY_MS = 2_000;
+/** For rejected webhooks that are kept, beside the other evidence. */
+const KEPT_SHARE = 0.05;
+const MAX_KEPT_BYTES = 64 * MIB;
+/** With fewer sources, reserves stay free for those that are added later. */
+const MIN_RESERVES = 4;
 
 /** `bytes` is for the notes of one partition. */
 export type Room = { readonly bytes: number; readonly mayWrite: boolean };
@@ -26,6 +31,16 @@ export function roomFor({ usedBytes, limitBytes }: Memory, partitions: number): 
   return { bytes, mayWrite: usedShare <= STOP_WRITING_ABOVE };
 }
 
+/** Each source has a reserve, and can also use the shared bytes. */
+export type KeptRoom = { readonly allBytes: number; readonly reserveBytes: number; readonly sharedBytes: number };
+
+export function keptRoomFor(memory: Memory, sources: number): KeptRoom {
+  const wanted = Math.min(MAX_KEPT_BYTES, KEPT_SHARE * memory.limitBytes || Infinity);
+  const allBytes = roomFor(memory, 1).mayWrite ? Math.floor(wanted) : 0;
+  const sharedBytes = Math.floor(allBytes / 2);
+  return { allBytes, reserveBytes: Math.floor(sharedBytes / Math.max(MIN_RESERVES, sources)), sharedBytes };
+}
+
 export class Budget {
   readonly #shards: Shards;
   readonly #asked = new WeakMap<Shard, { readonly atMs: number; readonly memory: Promise<Memory> }>();
@@ -36,14 +51,21 @@ export class Budget {
 
   /** Throws the errors of ioredis. */
   async roomIn(partition: number): Promise<Room> {
+    const { memory, partitions } = await this.masterOf(partition);
+    return roomFor(memory, partitions);
+  }
+
+  /** Throws the errors of ioredis. It also throws until the layout of the data is known, so nothing is written before. */
+  async masterOf(partition: number): Promise<{ memory: Memory; partitions: number }> {
     const shard = this.#shards.shardOf(partition);
+    const partitions = this.#shards.partitionsOf(shard).length || 1;
     let asked = this.#asked.get(shard);
     if (asked === undefined || performance.now() - asked.atMs > ASK_EVERY_MS) {
       asked = { atMs: performance.now(), memory: memoryOf(shard) };
       this.#asked.set(shard, asked);
       asked.memory.catch(() => this.#asked.delete(shard));
     }
-    return roomFor(await asked.memory, this.#shards.partitionsOf(shard).length || 1);
+    return { memory: await asked.memory, partitions };
   }
 }
 

@@ -1,9 +1,10 @@
 // Runs a script of this folder at the master of a partition, without waiting for replicas.
 import { hash } from 'node:crypto';
-import type { Redis } from 'ioredis';
 import { ServiceFailure } from '../../items/errors.ts';
 import { reasonOf } from '../connection/faults.ts';
-import type { Shards } from '../data/shards.ts';
+import type { Shard, Shards } from '../data/shards.ts';
+
+type Send = (shard: Shard) => Promise<unknown>;
 
 export class EvidenceScript {
   readonly #shards: Shards;
@@ -17,23 +18,35 @@ export class EvidenceScript {
   }
 
   /** Throws `ServiceFailure`, without the message of Redis, which can quote the arguments. */
-  async run(partition: number, keys: readonly string[], args: readonly string[]): Promise<unknown> {
+  run(partition: number, keys: readonly string[], args: readonly string[]): Promise<unknown> {
+    return this.#run(
+      partition,
+      ({ commands }) => commands.evalsha(this.#sha1, keys.length, ...keys, ...args),
+      ({ commands }) => commands.eval(this.#source, keys.length, ...keys, ...args),
+    );
+  }
+
+  /** Like `run`, with binary replies. Large arguments and replies must not delay the locks of contents. */
+  runWithBytes(partition: number, keys: readonly string[], args: readonly (string | Buffer)[]): Promise<unknown> {
+    return this.#run(
+      partition,
+      ({ pages }) => pages.callBuffer('evalsha', this.#sha1, keys.length, ...keys, ...args),
+      ({ pages }) => pages.callBuffer('eval', this.#source, keys.length, ...keys, ...args),
+    );
+  }
+
+  async #run(partition: number, bySha1: Send, bySource: Send): Promise<unknown> {
     let reply: unknown;
     try {
-      reply = await this.#send(this.#shards.shardOf(partition).commands, [keys.length, ...keys, ...args]);
+      const shard = this.#shards.shardOf(partition);
+      reply = await bySha1(shard).catch((error: Error) => {
+        if (reasonOf(error) !== 'noscript') throw error;
+        return bySource(shard);
+      });
     } catch (error) {
       throw new ServiceFailure('store-unavailable', `evidence is not available: ${reasonOf(error as Error)}`);
     }
     if (reply === null) throw new ServiceFailure('store-unavailable', 'the Redis user may not use the keys sub:*');
     return reply;
-  }
-
-  async #send(redis: Redis, args: [number, ...string[]]): Promise<unknown> {
-    try {
-      return await redis.evalsha(this.#sha1, ...args);
-    } catch (error) {
-      if (reasonOf(error as Error) !== 'noscript') throw error;
-      return redis.eval(this.#source, ...args);
-    }
   }
 }

@@ -1,0 +1,109 @@
+// Brings rejected webhooks to their store. No response waits for it, and strangers cannot make it grow.
+import { setTimeout } from 'node:timers/promises';
+import type { KeptStore, KeptWrite, NotKeptReason, ToKeep } from './kept-store.ts';
+
+const MIB = 1_048_576;
+/** Of webhooks that wait or are being written. One source leaves room for the others. */
+const MAX_WAITING_BYTES = 16 * MIB;
+const MAX_WAITING_BYTES_OF_SOURCE = 4 * MIB;
+/** Limits how long a script takes. */
+const WRITTEN_BYTES_AT_ONCE = MIB;
+const PAUSE_MS = 50;
+const PAUSE_AFTER_FAILURE_MS = 1_000;
+/** For so long, webhooks that do not fit are counted without asking the store. */
+const ROOM_KNOWN_MS = 1_000;
+
+/** The two least costs limit the work of verifying all: that for tiny requests, and for those that compress very well. */
+const MIN_COST_BYTES = 2_048;
+const MIN_COST_OF_SIZE = 1 / 8;
+/** To estimate memory: the bytes of its key and index entry, and a factor for what the allocator of Redis rounds up. */
+const ENTRY_BYTES = 300;
+const ROUNDING = 1.25;
+
+type Rejected = Pick<ToKeep, 'source' | 'id' | 'atMs'> & {
+  readonly bodyBytes: number;
+  /** Not called if there is no room anyway. */
+  readonly pack: () => Buffer;
+};
+
+export class KeptQueue {
+  readonly #store: Pick<KeptStore, 'add'>;
+  readonly #sources: () => number;
+  readonly #waiting: ToKeep[] = [];
+  readonly #waitingBytes = new Map<string, number>();
+  /** By source and reason. */
+  readonly #notKept = new Map<string, KeptWrite['notKept'][number]>();
+  #room: { readonly bytes: ReadonlyMap<string, number>; readonly untilMs: number } = { bytes: new Map(), untilMs: 0 };
+  #writing: Promise<void> | null = null;
+  #isClosed = false;
+
+  /** `sources` returns how many share the budget. */
+  constructor(store: Pick<KeptStore, 'add'>, sources: () => number) {
+    this.#store = store;
+    this.#sources = sources;
+  }
+
+  keep({ bodyBytes, pack, ...webhook }: Rejected): void {
+    const { source, atMs } = webhook;
+    const leastBytes = Math.max(MIN_COST_BYTES, bodyBytes * MIN_COST_OF_SIZE);
+    const roomBytes = performance.now() < this.#room.untilMs ? this.#room.bytes.get(source) : undefined;
+    if (leastBytes > (roomBytes ?? Infinity)) return this.countNotKept(source, 'no-room', atMs);
+    const ownBytes = this.#waitingBytes.get(source) ?? 0;
+    const allBytes = [...this.#waitingBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    if (ownBytes >= MAX_WAITING_BYTES_OF_SOURCE || allBytes >= MAX_WAITING_BYTES)
+      return this.countNotKept(source, 'overloaded', atMs);
+
+    const record = pack();
+    const costBytes = Math.ceil(Math.max(leastBytes, record.length * ROUNDING + ENTRY_BYTES));
+    this.#waiting.push({ ...webhook, costBytes, record });
+    this.#waitingBytes.set(source, ownBytes + costBytes);
+    this.#writing ??= this.#writeAll();
+  }
+
+  countNotKept(source: string, reason: NotKeptReason, atMs: number): void {
+    const key = `${source} ${reason}`;
+    const { count = 0, firstMs = atMs } = this.#notKept.get(key) ?? {};
+    this.#notKept.set(key, { source, reason, count: count + 1, firstMs, lastMs: atMs });
+    this.#writing ??= this.#writeAll();
+  }
+
+  /** Resolves when all is written, or the store has failed. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#writing;
+  }
+
+  async #writeAll(): Promise<void> {
+    while (this.#waiting.length + this.#notKept.size > 0) {
+      const isWritten = await this.#writeSome();
+      if (this.#isClosed && !isWritten) break;
+      if (!this.#isClosed) await setTimeout(isWritten ? PAUSE_MS : PAUSE_AFTER_FAILURE_MS, undefined, { ref: false });
+    }
+    this.#writing = null;
+  }
+
+  async #writeSome(): Promise<boolean> {
+    let bytes = 0;
+    const end = this.#waiting.findIndex(({ costBytes }) => (bytes += costBytes) >= WRITTEN_BYTES_AT_ONCE);
+    const webhooks = this.#waiting.slice(0, end === -1 ? undefined : end + 1);
+    const notKept = new Map(this.#notKept);
+    try {
+      const room = await this.#store.add({ webhooks, notKept: [...notKept.values()], sources: this.#sources() });
+      if (webhooks.length > 0) this.#room = { bytes: room, untilMs: performance.now() + ROOM_KNOWN_MS };
+    } catch {
+      return false;
+    }
+    this.#waiting.splice(0, webhooks.length);
+    for (const { source, costBytes } of webhooks) {
+      const left = (this.#waitingBytes.get(source) ?? 0) - costBytes;
+      if (left > 0) this.#waitingBytes.set(source, left);
+      else this.#waitingBytes.delete(source);
+    }
+    for (const [key, written] of notKept) {
+      const now = this.#notKept.get(key) ?? written;
+      if (now === written) this.#notKept.delete(key);
+      else this.#notKept.set(key, { ...now, count: now.count - written.count });
+    }
+    return true;
+  }
+}

@@ -1,0 +1,67 @@
+// Rejected webhooks that are kept until their secret is corrected, and what a store must do with them.
+
+export const KEPT_AGE_MS = 7 * 86_400_000;
+
+/** Why a rejected webhook was not kept. */
+export const NOT_KEPT_REASONS = [
+  'no-room',
+  'too-large',
+  'overloaded',
+  'no-signature',
+  'password',
+  'always-new',
+] as const;
+export type NotKeptReason = (typeof NOT_KEPT_REASONS)[number];
+
+/** `source` includes the space. Times are in ms since 1970. */
+export type ToKeep = {
+  readonly source: string;
+  /** The same id is kept once. */
+  readonly id: string;
+  readonly atMs: number;
+  /** What it takes of the budget. */
+  readonly costBytes: number;
+  readonly record: Buffer;
+};
+
+export type NotKept = {
+  readonly reason: NotKeptReason;
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+};
+
+export type KeptWrite = {
+  readonly webhooks: readonly ToKeep[];
+  readonly notKept: readonly (NotKept & { readonly source: string })[];
+  /** How many sources share the budget. */
+  readonly sources: number;
+};
+
+export type Kept = {
+  /** Grows with each webhook of a source. It is about its time in microseconds. */
+  readonly position: number;
+  /** Null if Redis has lost it. */
+  readonly record: Buffer | null;
+};
+
+export type KeptState = {
+  readonly count: number;
+  /** Positions; null without webhooks. */
+  readonly oldest: number | null;
+  readonly newest: number | null;
+  /** A reason is forgotten seven days after its last webhook. */
+  readonly notKept: readonly NotKept[];
+};
+
+/** All methods throw `ServiceFailure`. */
+export interface KeptStore {
+  /** Counts what does not fit. Returns the bytes that each source of the webhooks has left. */
+  add(write: KeptWrite): Promise<ReadonlyMap<string, number>>;
+  /** The next webhooks after this position, oldest first, and the state at that moment. None at the end. */
+  read(source: string, after: number): Promise<KeptState & { readonly webhooks: readonly Kept[] }>;
+  /** Whether it was still there. */
+  remove(source: string, position: number): Promise<boolean>;
+  /** Also forgets what was not kept. Returns how many there were. */
+  removeAll(source: string): Promise<number>;
+}

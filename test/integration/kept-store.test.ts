@@ -1,0 +1,119 @@
+// Rejected webhooks in Redis: their order, their age, and a budget that a flood neither exceeds nor takes from others.
+import { randomBytes, randomUUID } from 'node:crypto';
+import { Redis } from 'ioredis';
+import { describe, expect, test } from 'vitest';
+import { KeptQueue } from '../../src/evidence/kept-queue.ts';
+import { KEPT_AGE_MS, type KeptStore, type ToKeep } from '../../src/evidence/kept-store.ts';
+import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
+import { atEnd } from '../support/ending.ts';
+import { evidenceKeysIn } from '../support/evidence-service.ts';
+import { onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
+import { RedisServer } from '../support/redis-server.ts';
+
+const MIB = 1_048_576;
+
+const webhook = (source: string, more: Partial<ToKeep> = {}): ToKeep => ({
+  source,
+  id: randomUUID(),
+  atMs: Date.now(),
+  costBytes: 2_048,
+  record: randomBytes(40),
+  ...more,
+});
+const add = (kept: KeptStore, ...webhooks: ToKeep[]) => kept.add({ webhooks, notKept: [], sources: 4 });
+
+async function recordsOf(kept: KeptStore, source: string): Promise<(Buffer | null)[]> {
+  const records = [];
+  for (let after = 0; ;) {
+    const { webhooks } = await kept.read(source, after);
+    if (webhooks.length === 0) return records;
+    records.push(...webhooks.map(({ record }) => record));
+    after = webhooks.at(-1)?.position ?? 0;
+  }
+}
+
+describe('with the rights of an instance', async () => {
+  const redis = await redisAtMaster();
+
+  test('webhooks come back byte for byte and in order, once each, and only for their source', async () => {
+    const { kept } = await openTestStore();
+    const atMs = Date.now();
+    const many = Array.from({ length: 250 }, () => webhook('shop', { atMs }));
+    await add(kept, ...many, webhook('acme/shop'));
+    await add(kept, ...many.slice(0, 3));
+    expect(await recordsOf(kept, 'shop')).toEqual(many.map(({ record }) => record));
+    expect(await kept.read('acme/shop', 0)).toMatchObject({ count: 1, notKept: [] });
+  });
+
+  test('a removed webhook leaves no copy, and only one caller has removed it', async () => {
+    const { kept, keyspace } = await openTestStore();
+    await add(kept, webhook('shop'), webhook('shop'), webhook('shop'), webhook('other'));
+    const { oldest } = await kept.read('shop', 0);
+    expect(await Promise.all([1, 2].map(() => kept.remove('shop', oldest ?? 0)))).toEqual([true, false]);
+    expect(await kept.removeAll('shop')).toBe(2);
+    expect(await kept.read('shop', 0)).toMatchObject({ count: 0, oldest: null, newest: null });
+    const records = (await evidenceKeysIn(redis, keyspace.prefix)).filter((key) => key.includes('kept.webhook.'));
+    expect(records).toHaveLength(1);
+  });
+
+  test('after seven days, Redis removes a webhook by itself, and its room and its counts are free', async () => {
+    const { kept, keyspace } = await openTestStore();
+    const atMs = Date.now() - KEPT_AGE_MS;
+    const notKept = [{ source: 'shop', reason: 'too-large', count: 1, firstMs: atMs, lastMs: atMs - 60_000 }] as const;
+    const room = await kept.add({ webhooks: [webhook('shop', { atMs: atMs - 60_000 })], notKept, sources: 4 });
+    expect(await add(kept, webhook('shop'))).toEqual(room);
+    expect(await kept.read('shop', 0)).toMatchObject({ count: 1, notKept: [] });
+    const keys = await evidenceKeysIn(redis, keyspace.prefix);
+    expect(keys).toHaveLength(3);
+    for (const key of keys) expect(Math.round((await redis.pttl(key)) / 86_400_000), key).toBe(7);
+  });
+});
+
+describe('with little memory', async () => {
+  const server = await RedisServer.started();
+  const redis = new Redis(server.url, { protocol: 2, maxRetriesPerRequest: null }).on('error', () => {});
+  atEnd(() => redis.disconnect());
+  const opened = async (maxmemory: string): Promise<KeptStore> => {
+    await redis.flushall();
+    await redis.config('SET', 'maxmemory', maxmemory);
+    return new RedisKeptStore(onlyShard(redis, { prefix: '', partitions: 1, buckets: 1 }));
+  };
+
+  test('floods stay within 5 % of it, push nothing out, leave each source its reserve, and are counted', async () => {
+    const kept = await opened('40mb');
+    const first = webhook('a');
+    await add(kept, first);
+    const queue = new KeptQueue(kept, () => 4);
+    for (const source of ['a', 'b', 'c'])
+      for (let n = 0; n < 400; n++)
+        queue.keep({ source, id: randomUUID(), atMs: Date.now(), bodyBytes: 4_100, pack: () => randomBytes(4_100) });
+    await queue.close();
+    const { count, notKept } = await kept.read('a', 0);
+    expect(notKept).toMatchObject([{ reason: 'no-room', count: 401 - count }]);
+    expect((await recordsOf(kept, 'a'))[0]).toEqual(first.record);
+
+    const sizes = await Promise.all((await evidenceKeysIn(redis)).map((key) => redis.memory('USAGE', key)));
+    const usedBytes = sizes.reduce<number>((sum, bytes) => sum + (bytes ?? 0), 0);
+    expect(usedBytes).toBeGreaterThan(MIB);
+    expect(usedBytes).toBeLessThan(1.75 * MIB);
+    await add(kept, webhook('d', { costBytes: MIB / 4 }));
+    expect(await kept.read('d', 0)).toMatchObject({ count: 1, notKept: [] });
+  });
+
+  test('a full Redis keeps none, counts them, and still removes', async () => {
+    await add(await opened('40mb'), webhook('a'));
+    await redis.config('SET', 'maxmemory', '100kb');
+    const kept = new RedisKeptStore(onlyShard(redis, { prefix: '', partitions: 1, buckets: 1 }));
+    await add(kept, webhook('a'));
+    expect(await kept.read('a', 0)).toMatchObject({ count: 1, notKept: [{ reason: 'no-room', count: 1 }] });
+    expect(await kept.removeAll('a')).toBe(1);
+  });
+
+  test('they are kept if the provider refuses INFO', async () => {
+    const kept = await opened('40mb');
+    await redis.call('ACL', 'SETUSER', 'default', '-info');
+    await add(kept, webhook('a'));
+    await redis.call('ACL', 'SETUSER', 'default', '+info');
+    expect(await kept.read('a', 0)).toMatchObject({ count: 1 });
+  });
+});

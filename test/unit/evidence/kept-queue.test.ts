@@ -1,0 +1,67 @@
+// Rejected webhooks wait for their store within a limit, and each is written or counted.
+import { expect, test, vi } from 'vitest';
+import { KeptQueue } from '../../../src/evidence/kept-queue.ts';
+import type { KeptWrite } from '../../../src/evidence/kept-store.ts';
+import { ServiceFailure } from '../../../src/items/errors.ts';
+
+const LARGE = Buffer.alloc(500_000);
+
+function opened(roomBytes = Infinity) {
+  const store = {
+    isAway: false,
+    writes: [] as KeptWrite[],
+    async add(write: KeptWrite) {
+      if (store.isAway) throw new ServiceFailure('store-unavailable', 'away');
+      store.writes.push(write);
+      return new Map(write.webhooks.map(({ source }) => [source, roomBytes]));
+    },
+  };
+  const queue = new KeptQueue(store, () => 2);
+  return {
+    store,
+    queue,
+    keep: (source: string, id: string, pack = () => LARGE) => queue.keep({ source, id, atMs: 1, bodyBytes: 9, pack }),
+    ids: () => store.writes.flatMap(({ webhooks }) => webhooks.map(({ id }) => id)),
+    counts: () => store.writes.flatMap(({ notKept }) => notKept),
+  };
+}
+
+test('while the store is away, a flood is counted, and the webhook of another source waits for it', async () => {
+  const { store, queue, keep, ids, counts } = opened();
+  store.isAway = true;
+  for (let n = 0; n < 20; n++) keep('flooded', `f${n}`);
+  keep('shop', 'real');
+  store.isAway = false;
+  await expect.poll(ids).toEqual(['f0', 'f1', 'f2', 'f3', 'f4', 'f5', 'f6', 'real']);
+  await queue.close();
+  expect(counts()).toMatchObject([{ source: 'flooded', reason: 'overloaded', count: 13 }]);
+});
+
+test('what is counted during a write is written once', async () => {
+  const { queue, counts } = opened();
+  for (const atMs of [1, 2, 3]) queue.countNotKept('shop', 'password', atMs);
+  await queue.close();
+  expect(counts()).toMatchObject([
+    { count: 1, firstMs: 1 },
+    { count: 2, lastMs: 3 },
+  ]);
+});
+
+test('a webhook is not compressed if its source has no room', async () => {
+  using now = vi.spyOn(performance, 'now');
+  now.mockReturnValue(0);
+  const { queue, keep, counts } = opened(0);
+  keep('shop', 'first');
+  await queue.close();
+  keep('shop', 'second', () => expect.unreachable());
+  await queue.close();
+  expect(counts()).toMatchObject([{ reason: 'no-room', count: 1 }]);
+});
+
+test('a shutdown does not wait for a store that is away', async () => {
+  const { store, queue, keep, ids } = opened();
+  store.isAway = true;
+  keep('shop', 'lost');
+  await queue.close();
+  expect(ids()).toEqual([]);
+});
