@@ -57,6 +57,8 @@ export type Original = {
   readonly isPartial?: true;
   /** Only an item that has one is ever signed in the name of its source. */
   readonly proof?: Proof;
+  /** When the webhook arrived, in milliseconds since 1970. Only if it is saved later, see `LateWebhook`. */
+  readonly receivedMs?: number;
 };
 
 /** How an item proved that it belongs to its source. */

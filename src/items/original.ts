@@ -2,7 +2,7 @@
 import { typeOfText } from './body/body.ts';
 import type { NewItem, Original } from './content.ts';
 
-export type OriginalRequest = Omit<Original, 'body' | 'around'> & { readonly body: Buffer };
+export type OriginalRequest = Omit<Original, 'body' | 'around' | 'receivedMs'> & { readonly body: Buffer };
 
 /** For an item of a client or of an earlier release, what is known: its content, a fitting type and its stored headers. */
 export function requestOf({ content, details, original }: NewItem): OriginalRequest {
@@ -11,7 +11,19 @@ export function requestOf({ content, details, original }: NewItem): OriginalRequ
     const type = content.kind === 'json' ? 'application/json' : typeOfText(content.text);
     return { method: 'POST', query: '', headers: { ...details.headers, 'content-type': type }, body: text() };
   }
-  const { body, around, ...request } = original;
+  const { body, around, receivedMs: _, ...request } = original;
   if (around === undefined) return { ...request, body: body ?? text() };
   return { ...request, body: Buffer.concat([Buffer.from(around[0]), text(), Buffer.from(around[1])]) };
+}
+
+/** As JSON, with the body in base64. Empty without an original. */
+export function originalText(original: Original | undefined): string {
+  if (original === undefined) return '';
+  const { body } = original;
+  return JSON.stringify(body === undefined ? original : { ...original, body: body.toString('base64') });
+}
+
+export function originalIn(text: string): Original {
+  const { body, ...request } = JSON.parse(text) as Omit<Original, 'body'> & { body?: string };
+  return body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
 }

@@ -1,14 +1,14 @@
 // One item that is being saved, with all requests that wait for it.
 import { contentDiffers, type Identity, type NewItem } from './content.ts';
 import { ServiceFailure } from './errors.ts';
-import { expiredItemAt, formatItemId, itemAt } from './item.ts';
+import { expiredItemAt, formatItemId, itemAt, type ItemPosition } from './item.ts';
 import type { Claim, SaveCommand, Verdict } from './ports.ts';
 import { isRepeatable } from './request-token.ts';
 import type { SaveOutcome, SaveRequest, SaveStep, Waiter } from './save.ts';
 
 type Waiting = { readonly request: SaveRequest; readonly waiter: Waiter };
 /** Called before each response. */
-type OnAnswer = (identity: Identity, result: SaveOutcome | Error) => void;
+type OnAnswer = (request: SaveRequest, result: SaveOutcome | Error) => void;
 
 /** The verdicts that answer requests. */
 type Decision = Extract<Verdict, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
@@ -93,6 +93,8 @@ export class PendingSave {
       case 'duplicate':
       case 'key_reused':
         return this.#answer(result);
+      case 'erased':
+        return this.#answerErased(result.position);
       case 'busy':
         // The time since `sentMs` does not count, because this process may have been paused.
         this.#busySinceMs ??= sentMs;
@@ -113,13 +115,14 @@ export class PendingSave {
 
   /** Rejects requests after their deadline. Returns whether no request is left. */
   expire(nowMs: number): boolean {
-    const isExpired = ({ request }: Waiting): boolean => request.deadlineMs <= nowMs;
+    const isExpired = ({ request }: Waiting): boolean =>
+      request.deadlineMs <= nowMs || request.isWithdrawn?.() === true;
     if (this.#waiting.some(isExpired)) {
       const { failure, detail } = this.#unknown ?? NOT_SENT;
       const expired = this.#waiting.filter(isExpired);
       this.#waiting = this.#waiting.filter((one) => !isExpired(one));
-      for (const { waiter } of expired) {
-        this.#respond(waiter, this.#lacksRoom ? this.#fullFailure : new ServiceFailure(failure, detail));
+      for (const one of expired) {
+        this.#respond(one, this.#lacksRoom ? this.#fullFailure : new ServiceFailure(failure, detail));
       }
     }
     return this.#waiting.length === 0;
@@ -136,8 +139,15 @@ export class PendingSave {
     for (const one of this.#waiting.splice(0)) {
       const outcome = this.#outcomeOf(one.request, decision);
       if (outcome === 'undecided') this.#waiting.push(one);
-      else this.#respond(one.waiter, outcome);
+      else this.#respond(one, outcome);
     }
+    return this.#rest();
+  }
+
+  /** Only the first request, whose item was in the command. The others may have arrived after the erasure. */
+  #answerErased(position: ItemPosition): SaveStep | null {
+    for (const first of this.#waiting.splice(0, 1))
+      this.#respond(first, { kind: 'duplicate', item: expiredItemAt(position), isErased: true });
     return this.#rest();
   }
 
@@ -148,7 +158,7 @@ export class PendingSave {
   }
 
   #answerAll(result: SaveOutcome | Error): SaveStep | null {
-    for (const { waiter } of this.#waiting.splice(0)) this.#respond(waiter, result);
+    for (const one of this.#waiting.splice(0)) this.#respond(one, result);
     return this.#rest();
   }
 
@@ -162,8 +172,8 @@ export class PendingSave {
     return new ServiceFailure(this.#unknown === null ? 'storage-full' : 'not-replicated', 'the store is full');
   }
 
-  #respond(waiter: Waiter, result: SaveOutcome | Error): void {
-    this.#onAnswer(this.identity, result);
+  #respond({ request, waiter }: Waiting, result: SaveOutcome | Error): void {
+    this.#onAnswer(request, result);
     waiter(result);
   }
 

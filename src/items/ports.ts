@@ -44,6 +44,8 @@ export type Verdict =
     }
   /** All claims used their idempotency key for another item. Nothing was saved. */
   | { readonly kind: 'key_reused' }
+  /** The item has a `receivedMs`, and was erased at this position after that time. Nothing was saved. */
+  | { readonly kind: 'erased'; readonly position: ItemPosition }
   /** Another instance is saving the item. Nothing was saved. */
   | { readonly kind: 'busy' }
   /** The index refers to a missing log entry, because the data was changed by hand. */

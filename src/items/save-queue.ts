@@ -53,6 +53,12 @@ const MAX_IDLE_MS = 60_000;
 /** The share of the queue that shards without a master can fill. The rest is for the others. */
 const MAX_FAILING_SHARE = 0.75;
 
+/** Whether the sender sent the item again. A webhook that is saved late can find its own first save, which is no repeat. */
+function isRepeat({ item, isWithdrawn }: SaveRequest, outcome: SaveOutcome): boolean {
+  if (outcome.kind === 'replayed') return item.original?.receivedMs === undefined;
+  return outcome.kind === 'duplicate' && outcome.isErased !== true && isWithdrawn?.() !== true;
+}
+
 export class SaveQueue {
   readonly #deps: SaveQueueDeps;
   readonly #options: SaveQueueOptions;
@@ -128,11 +134,11 @@ export class SaveQueue {
     return this.#pending >= maxPendingSaves || (this.#queues.size > 1 && this.#queueOf(identity).isFailing);
   }
 
-  readonly #onAnswer = (identity: Identity, result: SaveOutcome | Error): void => {
-    if (!(result instanceof Error) && (result.kind === 'duplicate' || result.kind === 'replayed')) {
+  readonly #onAnswer = (request: SaveRequest, result: SaveOutcome | Error): void => {
+    if ('item' in result && isRepeat(request, result)) {
       const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
       const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
-      this.#deps.store.tally.add(identity, answer, { id: result.item.id, contentDiffers });
+      this.#deps.store.tally.add(request.identity, answer, { id: result.item.id, contentDiffers });
     }
     this.#pending--;
     if (this.#pending === 0) for (const wake of this.#idle) wake();

@@ -21,6 +21,8 @@ export type SaveRequest = {
   /** The token that the first release gave to the same item of the same request. */
   readonly formerToken?: string | undefined;
   readonly deadlineMs: number;
+  /** Ends the request like its deadline, once somebody else has promised to save the item. */
+  readonly isWithdrawn?: (() => boolean) | undefined;
   /** Absent unless the request is traced. */
   readonly trace?: SaveTrace | undefined;
 };
@@ -28,8 +30,14 @@ export type SaveRequest = {
 /** The expected outcomes of a save. Failures are `ServiceFailure`. */
 export type SaveOutcome =
   | { readonly kind: 'saved' | 'replayed'; readonly item: Item }
-  /** For `contentDiffers`, see content.ts. */
-  | { readonly kind: 'duplicate'; readonly item: Item | ExpiredItem; readonly contentDiffers?: boolean | undefined }
+  | {
+      readonly kind: 'duplicate';
+      readonly item: Item | ExpiredItem;
+      /** See content.ts. */
+      readonly contentDiffers?: boolean | undefined;
+      /** Only for a `LateWebhook`: the item was erased after the webhook had arrived. */
+      readonly isErased?: true;
+    }
   | { readonly kind: 'busy' | 'key_reused' };
 
 /** Called once with the result of a request. Must not throw. Not a promise, because those took a fifth of the CPU of a stream. */

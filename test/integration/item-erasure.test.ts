@@ -6,12 +6,14 @@ import type { ServiceFailure } from '../../src/items/errors.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { PARK, subscribe } from '../support/delivery-examples.ts';
 import {
   accessTo,
   command,
+  confirmed,
   expire,
   onlyShard,
   openTestStore,
@@ -271,3 +273,50 @@ async function notReplicated(erase: () => Promise<string>): Promise<void> {
   };
   await waitFor(fails, { what: 'it did not fail because it was not replicated' });
 }
+
+describe('a webhook that is saved late', () => {
+  const webhook = (
+    text: string,
+    { source = 'shop', token = 'first', dedupKey, receivedMs }: Late = {},
+  ): SaveCommand => {
+    const { item: plain, claims } = command(text, { source, token, dedupKey });
+    const original = { method: 'POST', query: '', headers: {}, ...(receivedMs !== undefined && { receivedMs }) };
+    const item = { ...plain, original };
+    return { identity: identityOfEvent(item, source), item, claims };
+  };
+  type Late = { source?: string; token?: string; dedupKey?: string | undefined; receivedMs?: number };
+  const HOUR_MS = 3_600_000;
+
+  test.each([undefined, 'event 1'])('does not bring back an item that was erased since (key: %s)', async (dedupKey) => {
+    const [text, receivedMs] = [randomUUID(), Date.now()];
+    const position = await save(webhook(text, { dedupKey }));
+    await store.erasure.erase(position);
+    const repeated = webhook(text, { dedupKey, token: 'second', receivedMs });
+    const ownWithClockAhead = webhook(text, { dedupKey, receivedMs: receivedMs + HOUR_MS });
+    for (const late of [repeated, ownWithClockAhead])
+      expect(await confirmed(store, [late])).toEqual([{ kind: 'erased', position }]);
+    expect(await store.items.lookup(repeated.identity)).toBeNull();
+  });
+
+  test.each<[string, Late]>([
+    ['arrived after the erasure', { token: 'second', receivedMs: Date.now() + HOUR_MS }],
+    ['is of another source', { source: 'other', token: 'second', receivedMs: 1 }],
+    ['is not late', { token: 'second' }],
+  ])('is saved if it %s', async (_case, late) => {
+    const text = randomUUID();
+    await store.erasure.erase(await save(webhook(text)));
+    expect(await store.items.find(await save(webhook(text, late)))).toMatchObject({ content: { text } });
+  });
+
+  test('only the erasure of a webhook leaves a note, and that expires', async () => {
+    const [ofClient, ofSender] = [command(randomUUID()), webhook(randomUUID())];
+    const ttls = [];
+    for (const what of [ofClient, ofSender]) {
+      const position = await save(what);
+      await store.erasure.erase(position);
+      const digest = what.identity.shared ?? what.identity.hex;
+      ttls.push(await redis.ttl(erasedKeyStart(store.keyspace, position.partition) + digest));
+    }
+    expect(ttls.map((seconds) => (seconds < 0 ? 'none' : Math.round(seconds / 86_400)))).toEqual(['none', 8]);
+  });
+});

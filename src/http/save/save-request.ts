@@ -47,7 +47,7 @@ export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
   result instanceof Error ? 'failed' : result.kind;
 
 /** One item of a request. */
-type ItemToSave = Pick<SaveRequest, 'identity' | 'item' | 'source' | 'formerToken' | 'trace'> & {
+type ItemToSave = Pick<SaveRequest, 'identity' | 'item' | 'source' | 'formerToken' | 'isWithdrawn' | 'trace'> & {
   readonly token: RequestToken;
   readonly mode: (typeof SAVE_MODES)[number];
   /** The name of a webhook source. */
@@ -72,12 +72,12 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
 export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps, waiter: Waiter): void {
-  const { identity, item, source, formerToken, trace, mode, client } = toSave;
+  const { identity, item, source, formerToken, isWithdrawn, trace, mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
-  submit({ identity, item, source, token, tokenKind, formerToken, deadlineMs, trace }, (result) => {
+  submit({ identity, item, source, token, tokenKind, formerToken, deadlineMs, isWithdrawn, trace }, (result) => {
     const outcome = outcomeOf(result);
     if (auditLog !== null) {
       const itemId = 'item' in result ? result.item.id : undefined;
@@ -85,12 +85,12 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
     }
     metrics.itemSaves.inc({ outcome, mode });
     metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
-    if (outcome === 'duplicate') noteDifferences(result, item, deps);
+    if (outcome === 'duplicate' && isWithdrawn?.() !== true) noteDifferences(result, item, deps);
     waiter(result);
   });
 }
 
-function noteDifferences(result: SaveOutcome | Error, sent: ItemToSave['item'], { evidence }: AppDeps): void {
+export function noteDifferences(result: SaveOutcome | Error, sent: ItemToSave['item'], { evidence }: AppDeps): void {
   if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
     evidence.recorder.repeated(result.item, sent);
 }

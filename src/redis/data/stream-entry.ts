@@ -1,14 +1,8 @@
 // Reads and writes the fields of log entries, in the order of save-items.lua.
 import type { Redis } from 'ioredis';
-import {
-  type Content,
-  EncodedContent,
-  type ItemDetails,
-  type NewItem,
-  NO_DETAILS,
-  type Original,
-} from '../../items/content.ts';
+import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { type Item, itemAt, type ItemPosition } from '../../items/item.ts';
+import { originalIn, originalText } from '../../items/original.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import { decompressed } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
@@ -59,18 +53,6 @@ export function detailsText(details: ItemDetails): string {
   return text === '{}' ? '' : text;
 }
 
-/** As JSON, with the body in base64. Empty without an original. */
-export function originalText(original: Original | undefined): string {
-  if (original === undefined) return '';
-  const { body } = original;
-  return JSON.stringify(body === undefined ? original : { ...original, body: body.toString('base64') });
-}
-
-export function originalIn(text: string): Original {
-  const { body, ...request } = JSON.parse(text) as Omit<Original, 'body'> & { body?: string };
-  return body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
-}
-
 export function savedItem(fields: RawFields): NewItem {
   const [, content = '', , meta = '', , details = '{}', , original] = fields;
   const kind = meta.toString().startsWith('j') ? 'json' : 'string';
@@ -94,6 +76,8 @@ export function entryFieldsOf({ content, details, original }: NewItem, source: s
 export const hasExpired = (fields: EntryFields): boolean => fields[3] === 'x  ';
 
 export const sourceIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 2)[1] ?? '';
+
+export const tokenIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 3)[2] ?? '';
 
 export const itemOf = ([id, fields]: RawEntry, partition: number): Item =>
   itemAt(positionOf(id, partition), savedItem(fields), sourceIn(fields));

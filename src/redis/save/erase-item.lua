@@ -16,6 +16,11 @@
 --   2 digest  20 bytes, binary: of its content as the caller read it, or what find-expired.lua found; empty without either
 --   3 erased  set     ids that the archiver removes from its files. No KEY, because the users.acl of 0.3.0 does not allow it
 --   4 evidence        the beginning of the keys of notes, see evidence/notes.lua
+--   5 note    string  with TTL: keeps a copy of this webhook that is saved late from bringing it back, see save-items.lua.
+--                     Empty if the item is no webhook
+--   6 noteText        the time of the erasure, the id, and the token and source of the item where they are known
+--   7 noteTtlMs
+--   8 newRecords  list  see keys.ts
 --
 -- Returns one of:
 --   'erased'    the item is erased
@@ -24,6 +29,7 @@
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+local note, noteText, noteTtlMs, newRecords = ARGV[5], ARGV[6], ARGV[7], ARGV[8]
 
 local function sortable(one) return string.format('%015.0f-%015.0f', (one or '0-0'):match('(%d+)-(%d+)')) end
 
@@ -65,7 +71,11 @@ if redis.call('HGET', index, digest) ~= id then
 end
 redis.call('HDEL', index, digest)
 tellArchiver(redis.call('XDEL', items, id) == 1)
-if redis.call('HGET', counts, 'moving') then redis.call('HSET', counts, 'erased ' .. id, digest) end
+if note ~= '' then redis.call('SET', note, noteText, 'PX', noteTtlMs) end
+if redis.call('HGET', counts, 'moving') then
+  redis.call('HSET', counts, 'erased ' .. id, digest)
+  if note ~= '' then redis.call('RPUSHX', newRecords, note) end
+end
 redis.call('HINCRBY', counts, 'deleted', 1)
 eraseNotes()
 return 'erased'

@@ -17,13 +17,23 @@ import {
   evidenceKeyStart,
   indexKey,
   itemsKey,
+  newRecordsKey,
   partitionKeys,
   partitionLockKey,
   placeOf,
 } from '../data/keys.ts';
-import { isBefore, readEntry, readExpiredOf, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
+import {
+  isBefore,
+  readEntry,
+  readExpiredOf,
+  savedItem,
+  sourceIn,
+  type StreamEntry,
+  tokenIn,
+} from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
 import type { Shards } from '../data/shards.ts';
+import { erasedKeyStart, NOTE_TTL_MS } from './erased-note.ts';
 
 const readScript = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
 const ERASE_SCRIPT = readScript('erase-item.lua');
@@ -50,6 +60,11 @@ type ItemErasureDeps = {
 
 /** `foreign`: the item is in another space. */
 type Outcome = EraseOutcome | 'foreign';
+/** `webhook` is null for an item that is certainly none. Its members are empty where they are not known. */
+type Erasable = {
+  readonly identity: Identity;
+  readonly webhook: { readonly token: string; readonly source: string } | null;
+};
 /** What earlier attempts have found. `mayBeErased`: one got no confirmation, but may have erased the item. */
 type History = { mayBeErased: boolean; disagreements: number };
 
@@ -89,11 +104,11 @@ export class RedisItemErasure {
   async #attempt(position: ItemPosition, ofSpace: string, history: History): Promise<Outcome> {
     const { keyspace } = this.#deps.shards;
     const { partition, ms, seq } = position;
-    const { at, identity, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
+    const { at, found, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
       throw notErased(reasonOf(error));
     });
-    const erasable = isForeign ? null : identity;
-    const index = indexKey(keyspace, partition, erasable === null ? 0 : placeOf(keyspace, erasable).bucket);
+    const erasable = isForeign ? null : found;
+    const index = indexKey(keyspace, partition, erasable === null ? 0 : placeOf(keyspace, erasable.identity).bucket);
     const keys = [
       itemsKey(keyspace, partition),
       index,
@@ -102,9 +117,13 @@ export class RedisItemErasure {
     ];
     const args = [
       isForeign ? NO_ITEM : `${ms}-${seq}`,
-      erasable?.digest ?? '',
+      erasable?.identity.digest ?? '',
       archiveKeys(keyspace, partition).erased,
       evidenceKeyStart(keyspace, partition),
+      erasable?.webhook ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
+      `${Date.now()} ${ms}-${seq} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
+      String(NOTE_TTL_MS),
+      newRecordsKey(keyspace, partition),
     ];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {
@@ -125,11 +144,16 @@ export class RedisItemErasure {
     const id = `${ms}-${seq}`;
     const entry = await readEntry(at.redis, itemsKey(shards.keyspace, partition), id);
     if (entry === null) {
-      const identity = await this.#findRemoved(at.redis, position);
-      return { at, identity, isForeign: identity !== null && !isMarkedFor(identity.hex, ofSpace) };
+      const found = await this.#findRemoved(at.redis, position);
+      return { at, found, isForeign: found !== null && !isMarkedFor(found.identity.hex, ofSpace) };
     }
-    const identity = await this.#identityIn(at.redis, position, entry);
-    return { at, identity, isForeign: spaceOf(sourceIn(entry[1])) !== ofSpace };
+    const [, fields] = entry;
+    const source = sourceIn(fields);
+    const found: Erasable = {
+      identity: await this.#identityIn(at.redis, position, entry),
+      webhook: savedItem(fields).original === undefined ? null : { token: tokenIn(fields), source },
+    };
+    return { at, found, isForeign: spaceOf(source) !== ofSpace };
   }
 
   /** The identity of an item in the index. An event has one of two, see `Identity.shared`. */
@@ -142,14 +166,14 @@ export class RedisItemErasure {
     return (await redis.hget(index, asEvent.digest)) === id ? asEvent : identityOf(item, source);
   }
 
-  /** The identity of an item whose entry has left the log, or null. An erasure also works while the archive is away. */
-  async #findRemoved(redis: Redis, position: ItemPosition): Promise<Identity | null> {
+  /** An item whose entry has left the log, or null. An erasure also works while the archive is away. */
+  async #findRemoved(redis: Redis, position: ItemPosition): Promise<Erasable | null> {
     const { shards, trimmedKeys } = this.#deps;
     const { partition, ms, seq } = position;
     const id = `${ms}-${seq}`;
     try {
       const [key] = await trimmedKeys(redis, partition, { after: idBefore(id), last: id }, 1);
-      if (key !== undefined) return new Identity(key.digest);
+      if (key !== undefined) return removed(key.digest, key.source);
     } catch (error) {
       if (!(error instanceof ServiceFailure)) throw error;
       return this.#findInIndex(redis, position);
@@ -159,17 +183,22 @@ export class RedisItemErasure {
   }
 
   /** Reads up to the whole index of the partition. */
-  async #findInIndex(redis: Redis, { partition, ms, seq }: ItemPosition): Promise<Identity | null> {
+  async #findInIndex(redis: Redis, { partition, ms, seq }: ItemPosition): Promise<Erasable | null> {
     const { keyspace } = this.#deps.shards;
     const [, , index = ''] = partitionKeys(keyspace, partition);
     for (let first = 0; first < keyspace.buckets; first += BUCKETS_PER_READ) {
       const last = Math.min(first + BUCKETS_PER_READ, keyspace.buckets) - 1;
       const digest = await redis.callBuffer('EVAL', FIND_SCRIPT, 1, index, `${ms}-${seq}`, first, last);
-      if (digest !== null) return new Identity((digest as Buffer).toString('hex'));
+      if (digest !== null) return removed((digest as Buffer).toString('hex'), '');
     }
     return null;
   }
 }
+
+const removed = (hex: string, source: string): Erasable => ({
+  identity: new Identity(hex),
+  webhook: { token: '', source },
+});
 
 const notErased = (reason: UnconfirmedReason): ServiceFailure =>
   new ServiceFailure(failureOf(reason), `not erased: ${reason}`);

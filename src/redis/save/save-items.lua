@@ -34,7 +34,9 @@
 --   6 lockValue  the value with which the caller acquired the lock; empty if it did not
 --   7 kind       s for a string, j for another JSON value
 --   8 details    JSON of the other stored members; empty if there are none
---   9 claims     number of claims
+--   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
+--                erase-item.lua
+--   10 claims    number of claims
 -- then for each claim, in the order of arrival, as in CLAIM:
 --   1 token     the request token
 --   2 source    the source of the request
@@ -48,6 +50,7 @@
 --                                         whose key could not be recorded because of isFull. fields: those of the log
 --                                         entry, absent if they equal the request, EXPIRED if the content has expired
 --   {'key_reused'}                        every claim's key was used for another item; nothing was saved
+--   {'erased', id}                        a late webhook whose item was erased after its arrival; nothing was saved
 --   {'unlocked'}                          a new item, and the caller does not hold its lock; nothing was saved
 --   {'postponed'}                         a duplicate that did not fit into this reply
 --   {'full'}                              a new item, and isFull; nothing was saved
@@ -56,7 +59,7 @@
 -- reused: tokens whose idempotency key was used for another item.
 
 -- Numbers are big-endian, and each text follows its length.
-local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 B'
+local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B'
 local CLAIM = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
@@ -166,19 +169,34 @@ local function findShared(items, counts, index, sources, own, shared)
   return own, false
 end
 
+-- The id of the item with this digest, if it was erased after the late webhook had arrived. The token proves that without clocks.
+local function erasedSince(late, digest)
+  local receivedMs, start = late:match('(%d+) (%S+)')
+  local hex = digest:gsub('.', function(byte) return string.format('%02x', byte:byte()) end)
+  local erasedMs, id, token, source = (redis.call('GET', start .. hex) or ''):match('(%d+) (%S+) (%S*) (%S*)')
+  local claimToken, claimant = struct.unpack(CLAIM, batch, at)
+  if not id or source ~= '' and source ~= claimant then return nil end
+  if token == claimToken or tonumber(erasedMs) >= tonumber(receivedMs) then return id end
+end
+
 -- New items for each hash of counts, so that each is written once.
 local saved = {}
 -- The counts of a partition that is here.
 local written
 
 local function decideNext(content, request)
-  local partition, bucket, digest, shared, lock, lockValue, kind, details, claims
-  partition, bucket, digest, shared, lock, lockValue, kind, details, claims, at = struct.unpack(ITEM, batch, at)
+  local partition, bucket, digest, shared, lock, lockValue, kind, details, late, claims
+  partition, bucket, digest, shared, lock, lockValue, kind, details, late, claims, at = struct.unpack(ITEM, batch, at)
   local items, counts, index, moveLock, sources = unpack(keysOf[partition + 1])
   if moved[moveLock] then return undecided(claims, 'moved', moved[moveLock]) end
   index, written = index .. bucket, counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
+
+  if late ~= '' then
+    local erased = erasedSince(late, digest) or shared ~= '' and erasedSince(late, shared)
+    if erased then return undecided(claims, 'erased', erased) end
+  end
 
   local id = redis.call('HGET', index, digest)
   if shared ~= '' and not id then digest, id = findShared(items, counts, index, sources, digest, shared) end

@@ -1,6 +1,7 @@
 // The arguments and replies of save-items.lua. Only this file knows them.
 import { readFileSync } from 'node:fs';
 import type { NewItem } from '../../items/content.ts';
+import { originalText } from '../../items/original.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
 import {
@@ -19,12 +20,12 @@ import {
   type EntryFields,
   hasExpired,
   kindCode,
-  originalText,
   positionOf,
   savedItem,
   textFields,
 } from '../data/stream-entry.ts';
 import { ByteWriter } from './byte-writer.ts';
+import { erasedKeyStart } from './erased-note.ts';
 
 export const SAVE_SCRIPT = readFileSync(new URL('save-items.lua', import.meta.url), 'utf8');
 export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
@@ -66,6 +67,8 @@ export function saveCall(
     batch.shortText(lockValue);
     batch.shortText(kindCode(item.content));
     batch.text(detailsText(item.details));
+    const receivedMs = item.original?.receivedMs;
+    batch.shortText(receivedMs === undefined ? '' : `${receivedMs} ${erasedKeyStart(keyspace, partition)}`);
     batch.byte(claims.length);
     for (const { token, source, isIdempotencyKey } of claims) {
       batch.shortText(token);
@@ -119,6 +122,7 @@ export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, part
       return { kind };
     case 'postponed':
       return { kind: 'busy' };
+    case 'erased':
     case 'damaged':
       return { kind, position: positionOf(String(values[0]), partition) };
     case 'moved':
