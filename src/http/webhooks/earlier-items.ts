@@ -10,7 +10,11 @@ import type { AppDeps } from '../app-deps.ts';
  * The item in the form that is stored already, or else the new one. It must be saved either way, because only a save
  * confirms that the replicas have it. Throws `ServiceFailure` if the store does not respond within the time of a save.
  */
-export async function formToSave({ item, earlier }: WebhookItem, source: string, deps: AppDeps): Promise<NewItem> {
+export async function formToSave(
+  { item, earlier }: Pick<WebhookItem, 'item' | 'earlier'>,
+  source: string,
+  deps: AppDeps,
+): Promise<NewItem> {
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const form of earlier) {
     if (await retryUntil(deadlineMs, () => isStored(form, source, deps.store), isTemporary)) return form;

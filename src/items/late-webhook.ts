@@ -1,0 +1,26 @@
+// A verified webhook that is saved after its sender has got a response.
+import type { NewItem } from './content.ts';
+
+export type LateItem = {
+  readonly item: NewItem;
+  /** The same event as earlier releases saved it. */
+  readonly earlier: readonly NewItem[];
+  /** That of the first attempt to save it, so that an attempt which succeeded after all is recognised. */
+  readonly token: string;
+};
+
+/** It has all that a save needs, so later changes of its source do not matter. */
+export type LateWebhook = {
+  /** With its space. */
+  readonly source: string;
+  /** When it arrived, in milliseconds since 1970. An item that was erased after this time is not saved again. */
+  readonly receivedMs: number;
+  /** For the audit log. */
+  readonly request: {
+    readonly requestId: string;
+    readonly address: string;
+    readonly client?: string | undefined;
+    readonly keyId?: string | undefined;
+  };
+  readonly items: readonly LateItem[];
+};
