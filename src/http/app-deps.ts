@@ -1,5 +1,7 @@
 // What the applications need from outside. Each route takes its part.
 import type { KeyCheck } from '../access/keyring.ts';
+import type { KeptQueue } from '../evidence/kept-queue.ts';
+import type { KeptStore } from '../evidence/kept-store.ts';
 import type { Recorder } from '../evidence/recorder.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { SaveRequest, Waiter } from '../items/save.ts';
@@ -75,6 +77,8 @@ export type AppDeps = OpsDeps &
     readonly subscriptions: SubscriptionDeps | null;
     readonly sourceWatch: SourceWatch;
     readonly evidence: { readonly recorder: Recorder; readonly store: EvidenceStore };
+    /** Rejected webhooks that can be accepted later. */
+    readonly kept: { readonly queue: KeptQueue; readonly store: KeptStore };
     /** The figures of the status page. Null while this instance shuts down. */
     readonly snapshot: () => Promise<Snapshot | null>;
     /** All names that the `source` of an item can have, with their spaces. */

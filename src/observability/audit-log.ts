@@ -7,7 +7,7 @@ import type { Metrics } from './metrics.ts';
 
 /** One audited action. It never contains the content of an item or an API key. */
 export type AuditEvent = {
-  readonly event: 'save' | 'erase' | 'authentication' | 'subscription';
+  readonly event: 'save' | 'erase' | 'authentication' | 'subscription' | 'source';
   readonly outcome: string;
   readonly requestId: string;
   /** The client address, taken from the proxy only if the proxy is trusted. */
@@ -18,6 +18,7 @@ export type AuditEvent = {
   readonly digest?: string | undefined;
   readonly itemId?: string | undefined;
   readonly subscription?: string | undefined;
+  readonly source?: string | undefined;
 };
 
 export type AuditLog = {

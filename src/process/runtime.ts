@@ -22,6 +22,7 @@ import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
 import { openArchiveFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
+import { openKept } from './open-kept.ts';
 import { openKeys } from './open-keys.ts';
 import { openRecorder } from './open-recorder.ts';
 import { openSources, watchSources } from './open-sources.ts';
@@ -112,6 +113,8 @@ export async function start(
   undo.defer(subscriptions.stop);
   const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries);
   undo.defer(closeRecorder);
+  const kept = openKept(store.kept, sources.entries);
+  undo.defer(kept.close);
   const queue: SaveQueue = new SaveQueue(
     { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
     { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
@@ -164,6 +167,7 @@ export async function start(
     sources: { get: (name) => sources.entries().get(name) },
     sourceWatch,
     evidence: { recorder, store: store.evidence },
+    kept,
     snapshot: latestSnapshots(status),
     senders: () => [ANONYMOUS, ...keys.clients(), ...sourceNames()],
     auditLog,

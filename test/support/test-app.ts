@@ -3,6 +3,7 @@ import type { FastifyInstance, LightMyRequestResponse } from 'fastify';
 import { afterAll, beforeEach } from 'vitest';
 import type { Scope } from '../../src/access/key-file.ts';
 import type { KeyCheck } from '../../src/access/keyring.ts';
+import { KeptQueue } from '../../src/evidence/kept-queue.ts';
 import { Recorder } from '../../src/evidence/recorder.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
 import { buildApp } from '../../src/http/app.ts';
@@ -32,6 +33,7 @@ import { MemoryDeliveries } from './memory-deliveries.ts';
 import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
 import { NO_EVIDENCE } from './no-evidence.ts';
+import { NO_KEPT } from './no-kept.ts';
 
 export const PARTITIONS = 16;
 export const SAVE_DEADLINE_MS = 12_000;
@@ -225,6 +227,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     admission: new BatchAdmission(MAX_PENDING_SAVES),
     sourceWatch: watchSources(metrics, logger),
     evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
+    kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },
     snapshot: async () => null,
     servesMetrics: true,
     corsOrigins: null,

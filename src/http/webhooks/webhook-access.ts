@@ -8,6 +8,7 @@ import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
+import { keepRejected } from './keep-rejected.ts';
 import { noteRefusal } from './rejections.ts';
 
 export const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
@@ -44,11 +45,15 @@ const isForeign = ({ headers }: FastifyRequest, origins: AppDeps['corsOrigins'])
   headers['sec-fetch-site'] === 'cross-site' && origins !== '*' && origins?.includes(headers.origin ?? '') !== true;
 
 /** How the webhook proves who sent it; undefined if its source asks for no proof. Throws an `unauthorized` problem. */
-export function proofOf(webhook: Webhook, { signer, name }: Source, request: FastifyRequest): Proof | undefined {
+export function proofOf(webhook: Webhook, source: Source, request: FastifyRequest, deps: AppDeps): Proof | undefined {
+  const { signer, name } = source;
   if (signer === null) return undefined;
-  const result = verify(signer, webhook, Date.now());
+  const nowMs = Date.now();
+  const result = verify(signer, webhook, nowMs);
   if (typeof result !== 'string') return result;
   noteRefusal(request, result, signer.ways, webhook);
+  // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
+  keepRejected(webhook, source, nowMs, deps);
   // RFC 9110, section 11.3.
   const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
   throw request.server.failedLogin(request, new ProblemError('unauthorized', REFUSALS[result], { headers }), name);

@@ -80,7 +80,7 @@ async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDe
     return sendCheck(hasQuery(webhook, source) ? 'query-ignored' : 'no-event', NO_EVENT);
   }
 
-  const proof = proofOf(webhook, source, request);
+  const proof = proofOf(webhook, source, request, deps);
   const provenAnswer = answerToCheck(source, webhook, source.signer?.secrets[proof?.secret ?? 0] ?? '');
   if (provenAnswer !== undefined) return sendCheck('challenge', provenAnswer);
 

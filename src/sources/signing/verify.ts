@@ -6,10 +6,13 @@ import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
 import { isSignedBy } from './public-keys.ts';
 import { digestOf, membersOf, type Pieces, signaturesOf, signedPieces, slotText, textAt } from './signed-text.ts';
 import { hasSlot } from './template.ts';
-import { appliesTo, nameOf, type Signature, timesOf, type Way } from './way.ts';
+import { appliesTo, isSignature, nameOf, type Signature, timesOf, type Way } from './way.ts';
 
 /** A sender signs with two keys while it replaces one. */
 const MAX_SIGNATURES = 8;
+const DIGEST_BYTES = { sha1: 20, sha256: 32, sha512: 64 };
+/** Those of Ed25519 and of ECDSA with P-256 are the shortest. */
+const MIN_PUBLIC_SIGNATURE_BYTES = 64;
 
 export type Verifier = {
   readonly ways: readonly Way[];
@@ -89,8 +92,23 @@ function verifySignature(way: Signature, verifier: Verifier, webhook: Webhook, n
   if (result === 'wrong' && webhook.unpacked !== webhook.bytes)
     result = resultFor(signerOf(webhook.unpacked), { isOfUnpacked: true });
   if (result === 'wrong') return result;
-  const isRecent = timesOf(way).every((at) => Math.abs(nowMs - timeMs(slotText(at, way, webhook))) <= way.toleranceMs);
-  return isRecent ? result : 'stale';
+  return isRecent(way, webhook, nowMs) ? result : 'stale';
+}
+
+const isRecent = (way: Signature, webhook: Webhook, nowMs: number): boolean =>
+  timesOf(way).every((at) => Math.abs(nowMs - timeMs(slotText(at, way, webhook))) <= way.toleranceMs);
+
+/** Whether the webhook has a signature that another secret or key could have made just now. */
+export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number): boolean {
+  const isWellFormed = (way: Signature): boolean =>
+    signaturesIn(way, textAt(webhook, way.in) ?? '').some(({ length }) =>
+      way.kind === 'hmac' ? length === DIGEST_BYTES[way.algorithm] : length >= MIN_PUBLIC_SIGNATURE_BYTES,
+    );
+  return ways.filter(isSignature).some((way) => {
+    if (way.isOutdated === true || !appliesTo(way, webhook)) return false;
+    const signatures = signaturesOf(way, webhook);
+    return signatures.length > 0 && signatures.every(isWellFormed) && isRecent(way, webhook, nowMs);
+  });
 }
 
 /** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used; or -1. */

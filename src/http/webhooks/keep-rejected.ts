@@ -1,0 +1,41 @@
+// Keeps a webhook with a wrong signature, so that it can be accepted when the secret is corrected.
+import { hash } from 'node:crypto';
+import type { NotKeptReason } from '../../evidence/kept-store.ts';
+import { inSpace } from '../../items/space.ts';
+import { packWebhook } from '../../sources/kept-webhook.ts';
+import { isPresent } from '../../sources/signing/signed-text.ts';
+import { looksSigned, type Verifier } from '../../sources/signing/verify.ts';
+import { isSignature } from '../../sources/signing/way.ts';
+import type { Source } from '../../sources/source.ts';
+import type { Webhook } from '../../sources/webhook.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { isAlwaysNew } from './webhook-save.ts';
+
+const MAX_KEPT_BODY_BYTES = 1_048_576;
+/** 96 bits. */
+const ID_LENGTH = 16;
+
+/** Returns at once. What is not kept is counted. */
+export function keepRejected(webhook: Webhook, source: Source, receivedMs: number, { kept }: AppDeps): void {
+  if (source.signer === null) return;
+  const name = inSpace(source.space, source.name);
+  const bodyBytes = Math.max(webhook.bytes.length, webhook.unpacked.length);
+  const reason =
+    lackOfSignature(source.signer, webhook, receivedMs) ??
+    // The sender's own retry would be saved as a second event.
+    (isAlwaysNew(source) ? 'always-new' : bodyBytes > MAX_KEPT_BODY_BYTES ? 'too-large' : null);
+  if (reason !== null) return kept.queue.countNotKept(name, reason, receivedMs);
+  kept.queue.keep({
+    source: name,
+    id: hash('sha256', `${name} ${webhook.id}`, 'base64url').slice(0, ID_LENGTH),
+    atMs: receivedMs,
+    bodyBytes,
+    pack: () => packWebhook({ webhook, receivedMs }, source),
+  });
+}
+
+/** A wrong password or token is not kept: it may be the right one of tomorrow, or that of another service. */
+function lackOfSignature(signer: Verifier, webhook: Webhook, nowMs: number): NotKeptReason | null {
+  if (looksSigned(signer, webhook, nowMs)) return null;
+  return signer.ways.some((way) => !isSignature(way) && isPresent(way, webhook)) ? 'password' : 'no-signature';
+}

@@ -1,0 +1,9 @@
+// A store of rejected webhooks that keeps nothing. Tests of keeping use Redis.
+import type { KeptStore } from '../../src/evidence/kept-store.ts';
+
+export const NO_KEPT: KeptStore = {
+  add: async () => new Map(),
+  read: async () => ({ count: 0, oldest: null, newest: null, notKept: [], webhooks: [] }),
+  remove: async () => false,
+  removeAll: async () => 0,
+};
