@@ -188,3 +188,6 @@ export type Rejection = {
   readonly bodyBytes: number | null;
   readonly headerNames: readonly string[];
 };
+
+/** A request that got a success and was no event. Its `reason` is `challenge`, `no-event`, `query-ignored` or `options`. */
+export type AddressCheck = Rejection;

@@ -1,5 +1,5 @@
 // A webhook source: what came to its address, and what was rejected.
-import type { Rejection, SourceTraffic, TrafficRange } from './evidence-types.ts';
+import type { AddressCheck, Rejection, SourceTraffic, TrafficRange } from './evidence-types.ts';
 import { type Connection, read } from './exchange.ts';
 
 type Call = { readonly signal?: AbortSignal };
@@ -17,6 +17,11 @@ export class Source {
   /** Recent rejected requests, newest first. */
   async rejections({ signal }: Call = {}): Promise<Rejection[]> {
     return (await read<{ rejections: Rejection[] }>(this.#connection, this.#path('rejections'), signal)).rejections;
+  }
+
+  /** Recent requests that got a success and were no event, newest first. */
+  async checks({ signal }: Call = {}): Promise<AddressCheck[]> {
+    return (await read<{ checks: AddressCheck[] }>(this.#connection, this.#path('checks'), signal)).checks;
   }
 
   /** Its webhooks over time. */

@@ -173,6 +173,20 @@ const REJECTION = {
   headerNames: ['host', 'user-agent', 'content-type', 'content-length'],
 };
 
+const check = z
+  .strictObject({ ...rejection.shape, reason: text('`challenge`, `no-event`, `query-ignored` or `options`.') })
+  .meta({ id: 'AddressCheck' });
+const CHECK = {
+  ...REJECTION,
+  reason: 'no-event',
+  detail: 'the request had no event',
+  status: 200,
+  method: 'GET',
+  contentType: null,
+  bodyBytes: null,
+  headerNames: ['host', 'user-agent'],
+};
+
 const source = z
   .strictObject({
     name: z.string(),
@@ -310,6 +324,19 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
         200: ok('Up to 20, newest first.', z.strictObject({ rejections: z.array(rejection) }), {
           rejections: [REJECTION],
         }),
+        ...problemResponses(...READ_CODES),
+      },
+    },
+  },
+  '/v1/sources/{source}/checks': {
+    get: {
+      operationId: 'listAddressChecks',
+      tags: ['sources'],
+      summary: 'Recent requests that got a success and were no event',
+      description: 'Bodies, queries and credentials are not kept.',
+      requestParams: inSource,
+      responses: {
+        200: ok('Up to 20, newest first.', z.strictObject({ checks: z.array(check) }), { checks: [CHECK] }),
         ...problemResponses(...READ_CODES),
       },
     },

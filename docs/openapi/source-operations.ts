@@ -32,7 +32,10 @@ const forEventGrid = z
 
 const forOthers = z
   .record(z.string(), z.unknown())
-  .meta({ description: 'What `echo` in the sources file describes. It can also be a text or a header.' });
+  .meta({
+    description:
+      'What `echo` in the sources file describes, which can also be a text or a header. Or what Amazon Data Firehose expects.',
+  });
 
 const ownText = { 'text/plain': { schema: z.string() }, 'text/xml': { schema: z.string() } };
 
@@ -133,7 +136,7 @@ export const sourceOperations: ZodOpenApiPathsObject = {
       tags: ['sources'],
       summary: 'Deliver an event in the query, or verify the URL',
       description:
-        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the signature of the sender does not cover the URL.',
+        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the signature of the sender does not cover the URL. Such a request is listed among the checks of the source. With a signature or a body, it gets 400.',
       requestParams,
       responses,
     },

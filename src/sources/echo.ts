@@ -1,7 +1,6 @@
 // Tells a sender's check of the address from an event, and what the sender expects back from each.
 import type { JsonValue } from '../items/body/json-value.ts';
 import { isCredentialName } from '../items/credentials.ts';
-import type { Sender } from './senders.ts';
 import { isPresent, membersOf, textAt } from './signing/signed-text.ts';
 import type { Place } from './signing/template.ts';
 import type { Source } from './source.ts';
@@ -63,7 +62,7 @@ function isEchoCheck(source: Source, webhook: Webhook, isProven: boolean): boole
 const MAX_MEMBERS = 16;
 const isEmptyList = (value: JsonValue): boolean => value.isList && value.firstElements(1).length === 0;
 
-function hasMoreInBody({ checkMembers = [] }: Sender, { body }: Webhook, from: Place): boolean {
+function hasMoreInBody({ checkMembers = [] }: Source['sender'], { body }: Webhook, from: Place): boolean {
   if (body.utf8.length === 0) return false;
   const members = membersOf(body);
   return members === null || hasMore(members, from.place === 'body' ? from.path : [], checkMembers);

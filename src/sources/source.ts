@@ -62,7 +62,7 @@ export type Source = Comparison & {
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
   /** Empty unless it is a well-known one. */
-  readonly sender: Pick<Sender, 'handshake' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
+  readonly sender: Pick<Sender, 'handshake' | 'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
   /** The scheme of a well-known sender, such as `stripe`. */
   readonly senderName: string | null;
   /** For the log. */

@@ -70,6 +70,21 @@ test('readers see why webhooks were rejected; the sender cannot tell a missing s
   expect(await evidenceTextIn(redis)).not.toMatch(/a-password|a-token|erika|v1=|whsec/);
 });
 
+test('readers see the checks of an address apart from rejections, and other spaces do not', async () => {
+  expect((await fetch(`${url}/v1/sources/open?challenge=a-challenge`)).status).toBe(200);
+  expect((await fetch(`${url}/v1/sources/open`, { method: 'HEAD' })).status).toBe(200);
+  const open = as('support').source('open');
+  const checks = async () => Object.fromEntries((await open.checks()).map((one) => [one.reason, one]));
+  await expect.poll(checks).toMatchObject({
+    challenge: { method: 'GET', status: 200, count: 1 },
+    'no-event': { method: 'HEAD', status: 200, count: 1 },
+  });
+  expect(await open.rejections()).toEqual([]);
+  expect(await evidenceTextIn(redis)).not.toContain('a-challenge');
+  await expect(as('stranger').source('open').checks()).rejects.toMatchObject({ status: 404 });
+  await expect(as('sender').source('open').checks()).rejects.toMatchObject({ status: 403 });
+});
+
 test('a flood is counted in few entries, keeps its true reason after 429, and leaves other reasons', async () => {
   await postSigned('flooded', SECRET, 6_000);
   const statuses = new Set<number>();

@@ -7,6 +7,7 @@ import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { parseQuery } from '../request/validation.ts';
 import { timeOf } from '../subscriptions/item-history.ts';
+import { checkListOf } from '../webhooks/checks.ts';
 import { findSource, noSource } from '../webhooks/webhook-access.ts';
 import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
 
@@ -17,10 +18,10 @@ const isVisible = (request: FastifyRequest, source?: Source): source is Source =
 
 export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { store } = deps.evidence;
-  const named = (request: FastifyRequest): Series => {
+  const named = (request: FastifyRequest): Source => {
     const source = findSource(request, deps);
     if (!isVisible(request, source)) throw noSource();
-    return seriesOf(source);
+    return source;
   };
 
   app.get('/v1/sources', READ_EVIDENCE, async (request, reply) => {
@@ -30,13 +31,18 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   });
 
   app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
-    const rejections = await store.rejectionsOf(named(request).name);
+    const rejections = await store.rejectionsOf(seriesOf(named(request)).name);
     return sendFresh(reply, { rejections: rejections.map(withTime) });
+  });
+
+  app.get('/v1/sources/:source/checks', READ_EVIDENCE, async (request, reply) => {
+    const checks = await store.rejectionsOf(checkListOf(named(request)));
+    return sendFresh(reply, { checks: checks.map(withTime) });
   });
 
   app.get('/v1/sources/:source/traffic', READ_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
-    return sendFresh(reply, await trafficOf(store, named(request), range));
+    return sendFresh(reply, await trafficOf(store, seriesOf(named(request)), range));
   });
 }
 
