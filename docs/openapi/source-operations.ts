@@ -30,12 +30,10 @@ const forEventGrid = z
   .strictObject({ validationResponse: z.string() })
   .meta({ description: 'What Azure Event Grid expects when it checks the address.' });
 
-const forOthers = z
-  .record(z.string(), z.unknown())
-  .meta({
-    description:
-      'What `echo` in the sources file describes, which can also be a text or a header. Or what Amazon Data Firehose expects.',
-  });
+const forOthers = z.record(z.string(), z.unknown()).meta({
+  description:
+    'What `echo` in the sources file describes, which can also be a text or a header. Or what Amazon Data Firehose expects.',
+});
 
 const ownText = { 'text/plain': { schema: z.string() }, 'text/xml': { schema: z.string() } };
 

@@ -162,6 +162,13 @@ test('a missing event leads to the true reason of its rejection', async () => {
   await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/stripe`);
 });
 
+test('a request that got a success without an event is shown as a check', async () => {
+  expect((await fetch(`${url}/v1/sources/stripe?order=17`)).status).toBe(200);
+  const { page } = await openPage(`${url}/console/sources/stripe`);
+  await cardOf(page, 'Checks of the address').getByText('Query not saved').click();
+  await expectText(cardOf(page, 'Checks of the address'), /GET from [^]*HTTP 200/);
+});
+
 test('a failing event can be parked, dropped, linked, copied and downloaded', async () => {
   const id = await failingItem({ order: 1 }, 'no such customer');
   const { page } = await openPage(`${url}/console/events/${id}`);

@@ -10,8 +10,7 @@ import { reasonText } from './source-texts.ts';
 const UNCONFIRMED = new Set(['not-replicated', 'store-unavailable']);
 
 export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
-  const { at, detail, status, count, requestId, method, address, userAgent, contentType, bodyBytes, headerNames } =
-    rejection;
+  const { at, detail, status, count } = rejection;
   const mayBeSaved = UNCONFIRMED.has(rejection.reason);
   return (
     <details class="rejection">
@@ -30,16 +29,23 @@ export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
             : sentence(detail)}
         </span>
       </summary>
-      <Facts
-        facts={[
-          ['Request', `${method} from ${address}`],
-          ['Our response', `HTTP ${status}`],
-          ['User agent', userAgent],
-          ['Body', [contentType, bodyBytes === null ? null : bytes(bodyBytes)].filter(Boolean).join(', ') || null],
-          ['Request id in the log', <code key="id">{requestId}</code>],
-          ['Its headers', <code key="names">{headerNames.join(', ')}</code>],
-        ]}
-      />
+      <RequestFacts request={rejection} />
     </details>
+  );
+}
+
+export function RequestFacts({ request }: { readonly request: Rejection }) {
+  const { status, requestId, method, address, userAgent, contentType, bodyBytes, headerNames } = request;
+  return (
+    <Facts
+      facts={[
+        ['Request', `${method} from ${address}`],
+        ['Our response', `HTTP ${status}`],
+        ['User agent', userAgent],
+        ['Body', [contentType, bodyBytes === null ? null : bytes(bodyBytes)].filter(Boolean).join(', ') || null],
+        ['Request id in the log', <code key="id">{requestId}</code>],
+        ['Its headers', <code key="names">{headerNames.join(', ')}</code>],
+      ]}
+    />
   );
 }

@@ -9,6 +9,7 @@ import { Card, Empty, Figure, Heading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
+import { Checks } from './checks.tsx';
 import { RejectionRow } from './rejections.tsx';
 import { addressOf, lastHourPath, SourceTable } from './source-table.tsx';
 import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
@@ -93,6 +94,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
                 load={(range, signal) => client.source(name).traffic(range, { signal })}
               />
               <Rejections name={name} title="Rejected requests" limit={Infinity} />
+              <Checks name={name} />
             </>
           )
         }

@@ -1,0 +1,46 @@
+// Requests that got a success and were no event.
+import { number, sentence } from '../format.ts';
+import { useSession } from '../session.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, Card } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { RequestFacts } from './rejections.tsx';
+
+const REASONS: Readonly<Record<string, string>> = {
+  'no-event': 'No event',
+  'query-ignored': 'Query not saved',
+};
+
+export function Checks({ name }: { readonly name: string }) {
+  const { client } = useSession();
+  const data = useData(name, (signal) => client.source(name).checks({ signal }), 2 * LIVE_MS);
+  return (
+    <Card title="Checks of the address" note="newest first; answered with a success, and not saved">
+      <Loaded data={data}>
+        {(checks) => (
+          <>
+            {checks.length === 0 && <p class="card-foot muted">None lately.</p>}
+            {checks.map((check) => (
+              <details class="rejection" key={`${check.at} ${check.requestId}`}>
+                <summary>
+                  <Icon name="next" />
+                  <span class="muted">
+                    <Clock at={check.at} />
+                  </span>
+                  <Badge tone={check.reason === 'query-ignored' ? 'warn' : 'plain'}>
+                    {REASONS[check.reason] ?? 'Check'}
+                    {check.count > 1 && ` × ${number(check.count)}`}
+                  </Badge>
+                  <span>{sentence(check.detail)}</span>
+                </summary>
+                <RequestFacts request={check} />
+              </details>
+            ))}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
