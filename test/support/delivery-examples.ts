@@ -179,6 +179,24 @@ export function transitionExamples(open: OpenExampleStore): void {
       expect(await settle([first], LATER)).toEqual(['taken-over']);
     });
 
+    test('has failed for want of a response from the end of its lease, also if nobody takes it again', async () => {
+      const store = await open();
+      const [id] = await store.save(numbered(1));
+      const { name, take, state, history } = await subscribe(store);
+      const atMs = (await take(ENDED))[0]!.leasedUntilMs;
+      const failure = { atMs, reason: 'no response' };
+      const expectFailure = async (): Promise<void> => {
+        expect((await history(id))?.attempts).toEqual([{ atMs, attemptNumber: 1, outcome: 'no response' }]);
+        expect((await state())?.lastFailure).toEqual({ ...failure, itemId: id });
+        expect(await store.deliveries.newestIn(name, 'failing', positionAt(id).partition, null, 9)).toMatchObject([
+          { failure },
+        ]);
+      };
+      await expectFailure();
+      expect(await take()).toHaveLength(1);
+      await expectFailure();
+    });
+
     test('is finished by a late worker, unless it has an order key', async () => {
       const { take, settle, state } = await start([{ order: 1 }, { n: 1 }], ORDERED);
       const late = await take(ENDED);

@@ -56,6 +56,13 @@ const UNTRIED = {
   reason: '',
 };
 
+const silentAttemptOf = ({ item, dueMs, attempt }: Entry): Attempt => ({
+  id: item.id,
+  atMs: dueMs,
+  attemptNumber: attempt,
+  outcome: 'no response',
+});
+
 export class MemorySubscription {
   readonly space: string;
   readonly entries = new Map<string, Entry>();
@@ -186,7 +193,7 @@ export class MemorySubscription {
     return entries.toReversed().flatMap(({ item: { id }, dueMs, reason }): Trouble[] => {
       const position = parseItemId(id) as ItemPosition;
       if (state === 'parked') return [{ position, state, failure: { atMs: dueMs, reason } }];
-      const last = this.#attempts.findLast((attempt) => attempt.id === id && attempt.outcome !== 'done');
+      const last = this.#allAttempts().findLast((attempt) => attempt.id === id && attempt.outcome !== 'done');
       const failure = last === undefined ? null : { atMs: last.atMs, reason: last.outcome };
       return this.stateOf(id).isFailing ? [{ position, state, failure }] : [];
     });
@@ -229,7 +236,9 @@ export class MemorySubscription {
 
   historyOf(id: string): Omit<ItemDelivery, 'subscription'> {
     const entry = this.entries.get(id);
-    const attempts = this.#attempts.filter((attempt) => attempt.id === id).map(({ id: _id, ...attempt }) => attempt);
+    const attempts = this.#allAttempts()
+      .filter((attempt) => attempt.id === id)
+      .map(({ id: _id, ...attempt }) => attempt);
     if (entry !== undefined) {
       const state = entry.state === 'parked' ? 'parked' : this.#leased().includes(entry) ? 'leased' : 'waiting';
       const dueMs = entry.state === 'leased' || entry.state === 'waiting' ? entry.dueMs || null : null;
@@ -251,7 +260,7 @@ export class MemorySubscription {
     const unread = later.filter(({ id }) => !gone.has(id));
     const open = this.#in('queued', 'ready', 'leased', 'waiting');
     const oldest = open[0]?.item ?? unread[0];
-    const failed = this.#attempts.findLast(({ outcome }) => outcome !== 'done');
+    const failed = this.#allAttempts().findLast(({ outcome }) => outcome !== 'done');
     const { done, filtered, keyless, expired } = this.#counts;
     return {
       name,
@@ -352,8 +361,14 @@ export class MemorySubscription {
     this.#attempts.push({ id: item.id, atMs: this.#store.nowMs, attemptNumber: attempt, outcome });
   }
 
+  /** Also those whose lease has ended, before their items are taken again. */
+  #allAttempts(): Attempt[] {
+    const ended = this.#in('leased').filter(({ dueMs }) => dueMs <= this.#store.nowMs);
+    return [...this.#attempts, ...ended.map(silentAttemptOf)];
+  }
+
   #loseLease(entry: Entry): void {
-    this.#note(entry, 'no response');
+    this.#attempts.push(silentAttemptOf(entry));
     Object.assign(entry, {
       state: 'waiting',
       silent: entry.silent + 1,

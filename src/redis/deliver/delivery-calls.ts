@@ -107,7 +107,7 @@ export type DeliveryCalls = {
   };
   /** Some of the open items, as with ZSCAN. */
   open: { args: OfPart & { cursor: string }; reply: [cursor: string, ids: string[]] };
-  /** The noted attempts that failed, oldest first. */
+  /** The noted attempts that failed, oldest first, and then the leases that have ended. */
   failures: { args: OfPart; reply: [id: string, atMs: number, reason: string][] };
   repeats: {
     args: { partition: number; id: string; after: string };

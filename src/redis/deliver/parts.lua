@@ -111,9 +111,13 @@ end
 
 local function attemptNumber(tries) return tries.serial - tries.uncounted end
 
-local function noteAttempt(part, id, tries, outcome)
-  command('XADD', part.failures, 'MAXLEN', '~', 1000, '*', 'i', id, 'n', attemptNumber(tries), 'o', outcome)
+-- `endMs` is given if the attempt has ended earlier than now.
+local function noteAttempt(part, id, tries, outcome, endMs)
+  local fields = { 'i', id, 'n', attemptNumber(tries), 'o', outcome, endMs and 't', endMs and digits(endMs) }
+  command('XADD', part.failures, 'MAXLEN', '~', 1000, '*', unpack(fields, 1, endMs and 8 or 6))
 end
+
+local function endMsOf(attempt) return tonumber(attempt[2][8]) or (numbersOf(attempt[1])) end
 
 -- The noted attempts of an item, as entries of `failures`.
 local function attemptsOf(part, id)

@@ -31,13 +31,26 @@ local function oldestOpenIn(part)
   return oldestMs
 end
 
-local function lastFailureIn(part)
+-- The last one first. Such an attempt has failed, but is noted only when the item is taken again.
+local function endedLeasesIn(part, most)
+  return itemsIn(part, 'ZREVRANGEBYSCORE', part.open, now, '(0', 'WITHSCORES', 'LIMIT', 0, most)
+end
+
+local function failureOf(part, id, atMs, reason)
+  return { atMs = atMs, itemId = id .. '-' .. part.log.number, reason = reason }
+end
+
+local function lastNotedFailureIn(part)
   for _, attempt in ipairs(list('XREVRANGE', part.failures, '+', '-', 'COUNT', SAMPLED)) do
     local id, outcome = attempt[2][2], attempt[2][6]
-    if outcome ~= 'done' then
-      return { atMs = numbersOf(attempt[1]), itemId = id .. '-' .. part.log.number, reason = outcome }
-    end
+    if outcome ~= 'done' then return failureOf(part, id, endMsOf(attempt), outcome) end
   end
+end
+
+local function lastFailureIn(part)
+  local noted, ended = lastNotedFailureIn(part), endedLeasesIn(part, 1)[1]
+  if not ended or noted and noted.atMs > dueMsOf(ended) then return noted end
+  return failureOf(part, ended.id, dueMsOf(ended), NO_RESPONSE)
 end
 
 -- If the queues are full: the first item of the key in their middle, which is the longest queue if one has most items.
@@ -122,10 +135,11 @@ function run.open(call)
 end
 
 function run.failures(call)
-  local failures = {}
-  for _, attempt in ipairs(list('XRANGE', partOf(logAt(call.partition), call.name).failures, '-', '+')) do
-    if attempt[2][6] ~= 'done' then failures[#failures + 1] = { attempt[2][2], numbersOf(attempt[1]), attempt[2][6] } end
+  local part, failures = partOf(logAt(call.partition), call.name), {}
+  for _, attempt in ipairs(list('XRANGE', part.failures, '-', '+')) do
+    if attempt[2][6] ~= 'done' then failures[#failures + 1] = { attempt[2][2], endMsOf(attempt), attempt[2][6] } end
   end
+  for _, item in ipairs(endedLeasesIn(part, maxWaiting)) do failures[#failures + 1] = { item.id, dueMsOf(item), NO_RESPONSE } end
   return failures
 end
 
@@ -133,7 +147,7 @@ end
 local function isFailing(item)
   if not item or not item.score or item.score == READY then return false end
   local tries = triesOf(item.part, item.id)
-  return tries.since ~= 0 or tries.isSeen and item.score < -AT_ONCE or hasLease(item) and not isLeased(item)
+  return tries.since ~= 0 or tries.isSeen and item.score < -AT_ONCE or hasEndedLease(item)
 end
 
 local function stateOfItem(part, id)
@@ -156,7 +170,11 @@ function run.history(call)
   local state, dueMs, outcome = unpack(stateOfItem(part, call.id))
   local attempts = {}
   for i, attempt in ipairs(attemptsOf(part, call.id)) do
-    attempts[i] = { numbersOf(attempt[1]), tonumber(attempt[2][4]), attempt[2][6] }
+    attempts[i] = { endMsOf(attempt), tonumber(attempt[2][4]), attempt[2][6] }
+  end
+  local _, item = find(part, call.id)
+  if item and hasEndedLease(item) then
+    attempts[#attempts + 1] = { dueMsOf(item), attemptNumber(triesOf(part, call.id)), NO_RESPONSE }
   end
   return { state, dueMs, outcome, attempts }
 end

@@ -15,11 +15,13 @@ local STATE = {}
 for name in ('unread queued leased waiting parked finished'):gmatch('%a+') do STATE[name] = name end
 
 local READY, AT_ONCE = 0, 1
+local NO_RESPONSE = 'no response'
 
 local function leaseScore(untilMs, isAlone) return isAlone and untilMs - 0.5 or untilMs end
 local function hasLease(item) return item.score > 0 end
 local function isAlone(item) return item.score % 1 ~= 0 end
 local function isLeased(item) return item.score ~= nil and item.score > now end
+local function hasEndedLease(item) return item.score ~= nil and hasLease(item) and not isLeased(item) end
 local function dueMsOf(item) return math.ceil(math.abs(item.score)) end
 
 local function itemOf(part, id, key) return { part = part, id = id, key = key } end
@@ -179,7 +181,7 @@ end
 
 -- leased -> waiting: the lease has ended without a response. The caller must lease or postpone the item.
 local function loseLease(item, tries)
-  noteAttempt(item.part, item.id, tries, 'no response')
+  noteAttempt(item.part, item.id, tries, NO_RESPONSE, dueMsOf(item))
   tries.silent = tries.silent + 1
   if tries.since == 0 then tries.since = dueMsOf(item) end
 end
