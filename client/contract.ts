@@ -172,6 +172,28 @@ export type SubscriptionState = {
   readonly kind?: string | null;
   /** The only sources that it takes; null for all. */
   readonly sources?: readonly string[] | null;
+  /** Null if it is not in the subscriptions file. Services before 0.5.0 omit it. */
+  readonly setup?: SubscriptionSetup | null;
+};
+
+/** The entry of a subscription in its file, with the defaults and without secrets. */
+export type SubscriptionSetup = {
+  readonly push: {
+    /** For people: `…` replaces the query, and the path from where it could be a secret. Null with `urlFile`. */
+    readonly address: string | null;
+    readonly as: string;
+    readonly timeoutSeconds: number;
+    readonly concurrency: number;
+    readonly perSecond: number | null;
+  } | null;
+  /** For people: a sentence for each condition of `where`. */
+  readonly filter: readonly string[];
+  readonly orderKey: string | null;
+  readonly whenParked: string | null;
+  readonly leaseSeconds: number;
+  /** The last one repeats. */
+  readonly retryAfterSeconds: readonly number[];
+  readonly parkAfter: { readonly seconds: number } | { readonly attempts: number };
 };
 
 export type ParkedItem = {

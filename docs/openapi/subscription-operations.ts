@@ -72,11 +72,37 @@ const delivery = z
   .meta({ id: 'Delivery' });
 
 const failure = z.strictObject({ id: itemId, at: time, error: z.string() });
+const setup = z
+  .strictObject({
+    push: z
+      .strictObject({
+        address: z.string().nullable().meta({
+          description:
+            'For people: `…` replaces the query, and the path from where it could be a secret. Null with `urlFile`.',
+        }),
+        as: z.enum(['item', 'original']),
+        timeoutSeconds: z.int(),
+        concurrency: z.int(),
+        perSecond: z.int().nullable(),
+      })
+      .nullable(),
+    filter: z.array(z.string()).meta({ description: 'For people: a sentence for each condition of `where`.' }),
+    orderKey: z.string().nullable(),
+    whenParked: z.enum(['wait', 'continue']).nullable(),
+    leaseSeconds: z.number(),
+    retryAfterSeconds: z.array(z.number()).meta({ description: 'The last one repeats.' }),
+    parkAfter: z.union([z.strictObject({ seconds: z.number() }), z.strictObject({ attempts: z.int() })]),
+  })
+  .meta({
+    id: 'SubscriptionSetup',
+    description: 'The entry in the subscriptions file, with the defaults and without secrets.',
+  });
 const state = z
   .strictObject({
     name,
     kind: z.enum(['push', 'pull']).nullable().meta({ description: 'Null if it is not in the subscriptions file.' }),
     sources: z.array(z.string()).nullable().meta({ description: 'The only sources that it takes; null for all.' }),
+    setup: setup.nullable(),
     state: z.enum(['active', 'blocked', 'paused', 'stopped']).meta({
       description:
         '`blocked`: too many items wait or are parked, so new ones are not delivered. `paused`: it is not in the subscriptions file. `stopped`: nothing is pushed.',
@@ -109,6 +135,15 @@ const STATE = {
   name: 'billing',
   kind: 'pull',
   sources: ['stripe'],
+  setup: {
+    push: null,
+    filter: ['/type is "invoice.paid"'],
+    orderKey: null,
+    whenParked: null,
+    leaseSeconds: 30,
+    retryAfterSeconds: [5, 300],
+    parkAfter: { attempts: 10 },
+  },
   state: 'active',
   problem: null,
   limit: null,

@@ -3,6 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { nameIn, spaceOf } from '../../items/space.ts';
 import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
 import { isSelective } from '../../subscriptions/selection.ts';
+import { shownSetup } from '../../subscriptions/shown-setup.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
@@ -41,6 +42,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     ...statusOf(consumer, state),
     kind: consumer === undefined ? null : kindOf(consumer),
     sources: consumer?.sources?.map(nameIn) ?? null,
+    setup: consumer === undefined ? null : shownSetup(consumer),
     limit: state && limitOf(consumer, state),
     pausedUntil: timeOf(pausedUntilMs),
     warnings,

@@ -1,0 +1,65 @@
+// The entry of a subscription as everybody may see it who can use the subscription: without anything that can be a secret.
+import type { Choice, Condition } from './item-filter.ts';
+import type { Consumer } from './subscription-file.ts';
+
+const WITHHELD = '…';
+/** Like `v2`, `orders`, `order-paid`, `stripeWebhook` or `index.php`. */
+const PLAIN_SEGMENT = /^(?:v\d{1,2}|[A-Z]?[a-z]{1,13}(?:(?:[-_.][a-z]|[A-Z])[a-z]{1,12})?|)$/;
+/** Random letters cannot be pronounced. */
+const UNSPEAKABLE = /[b-df-hj-np-tv-xz]{5}/i;
+const NAMES_SECRET = /token|key|secret|pass|pwd|auth|sig|code|private/i;
+
+/**
+ * Many receivers have their secret in the path, with no sign of it. So only plain words are shown, and nothing after the first
+ * other segment: a short secret often follows an account number.
+ */
+export function shownAddress({ origin, pathname, search }: URL): string {
+  const segments = pathname.split('/');
+  const first = segments.findIndex(
+    (one) => !PLAIN_SEGMENT.test(one) || UNSPEAKABLE.test(one) || NAMES_SECRET.test(one),
+  );
+  const path = first === -1 ? pathname : [...segments.slice(0, first), WITHHELD].join('/');
+  return `${origin}${path}${search === '' ? '' : `?${WITHHELD}`}`;
+}
+
+const COMPARISONS = { gt: 'is over', gte: 'is at least', lt: 'is under', lte: 'is at most' } as const;
+
+const valueText = (value: unknown): string => (typeof value === 'string' ? JSON.stringify(value) : String(value));
+
+function choiceText(choice: Choice): string {
+  if (typeof choice !== 'object') return `is ${valueText(choice)}`;
+  const { exists, prefix, not = [] } = choice;
+  return [
+    ...(exists === undefined ? [] : [exists ? 'exists' : 'is missing']),
+    ...(prefix === undefined ? [] : [`begins with ${prefix.map(valueText).join(' or ')}`]),
+    ...Object.entries(COMPARISONS).flatMap(([operator, words]) => {
+      const limit = choice[operator as keyof typeof COMPARISONS];
+      return limit === undefined ? [] : [`${words} ${limit}`];
+    }),
+    ...not.map((one) => (typeof one === 'object' ? `not (${choiceText(one)})` : `is not ${valueText(one)}`)),
+  ].join(' and ');
+}
+
+const conditionText = ({ place, choices }: Condition): string =>
+  `${place.text} ${choices.map(choiceText).join(', or ')}`;
+
+export function shownSetup({ push, where, orderKey, whenParked, leaseMs, retryAfterMs, parkAfter }: Consumer) {
+  return {
+    push:
+      push === undefined
+        ? null
+        : {
+            address: push.url === undefined ? null : shownAddress(push.url),
+            as: push.as,
+            timeoutSeconds: push.timeoutSeconds,
+            concurrency: push.concurrency,
+            perSecond: push.perSecond ?? null,
+          },
+    filter: where.map(conditionText),
+    orderKey: orderKey ?? null,
+    whenParked: orderKey === undefined ? null : (whenParked ?? 'wait'),
+    leaseSeconds: leaseMs / 1_000,
+    retryAfterSeconds: retryAfterMs.map((ms) => ms / 1_000),
+    parkAfter: 'ms' in parkAfter ? { seconds: parkAfter.ms / 1_000 } : parkAfter,
+  };
+}
