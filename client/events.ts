@@ -10,6 +10,8 @@ export type EventDelivery = {
   readonly outcome: string | null;
   /** An attempt has failed, and more will follow. */
   readonly isFailing: boolean;
+  /** Only in lists and searches, and only if the subscription is no longer in the file. */
+  readonly isRemoved?: boolean;
 };
 
 export type EventSummary = {

@@ -26,6 +26,13 @@ export function duration(ms: number): string {
   return days < 1_000 ? `${days} days` : `${number(Math.round(days / 365))} years`;
 }
 
+/** For a setting, which must not be rounded. */
+export function exactDuration(seconds: number): string {
+  if (seconds % 86_400 === 0) return counted(seconds / 86_400, 'day');
+  if (seconds % 3_600 === 0) return `${seconds / 3_600} h`;
+  return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`;
+}
+
 export const shortDuration = (ms: number): string =>
   ms < 1_000 ? `${Math.round(ms) || '<1'} ms` : `${number(ms / 1_000)} s`;
 

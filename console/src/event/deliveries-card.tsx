@@ -1,16 +1,16 @@
 // What became of an event in each subscription, why, and the buttons that change it.
 import { useState } from 'preact/hooks';
 import type { AttemptEntry, ItemAction, SubscriptionState, Timeline, TimelineDelivery } from '../../../client/index.ts';
-import { sentence } from '../format.ts';
+import { duration, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
+import { isInFile } from '../subscriptions/backlog.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Card, Empty, Notice } from '../ui/parts.tsx';
-import { byUrgency, type DeliveryStatus, lookOf, StatusBadge, statusOf } from '../ui/status.tsx';
-import { Ago } from '../ui/time.tsx';
-import { LIVE_MS, useData } from '../use-data.ts';
+import { byUrgency, type DeliveryStatus, isConcerned, lookOf, StatusBadge, statusOf } from '../ui/status.tsx';
+import { Ago, useNow } from '../ui/time.tsx';
 
 const DONE: Readonly<Record<string, string>> = {
   resent: 'Sent again to',
@@ -27,10 +27,14 @@ const WHY_NOT: Readonly<Record<string, string>> = {
   'too-many-parked': 'the subscription has too many parked events',
 };
 
-export function DeliveriesCard({ timeline }: { readonly timeline: Timeline }) {
-  const { client } = useSession();
-  const states = useData('subscriptions', (signal) => client.subscriptions({ signal }), 2 * LIVE_MS).value;
-  const deliveries = timeline.deliveries.map((delivery) => ({ ...delivery, status: statusOf(delivery) }));
+type Props = { readonly timeline: Timeline; readonly states: readonly SubscriptionState[] };
+
+export function DeliveriesCard({ timeline, states }: Props) {
+  const removed = new Set(states.filter((state) => !isInFile(state)).map(({ name }) => name));
+  const deliveries = timeline.deliveries
+    .map((delivery) => ({ ...delivery, isRemoved: removed.has(delivery.subscription) }))
+    .filter(isConcerned)
+    .map((delivery) => ({ ...delivery, status: statusOf(delivery) }));
   // The order of the first moment stays, so that a button does not move away when it has worked.
   const [order] = useState(() => deliveries.toSorted(byUrgency).map(({ subscription }) => subscription));
   const all = deliveries.toSorted((a, b) => order.indexOf(a.subscription) - order.indexOf(b.subscription));
@@ -47,7 +51,7 @@ export function DeliveriesCard({ timeline }: { readonly timeline: Timeline }) {
         <Delivery
           key={one.subscription}
           timeline={timeline}
-          owner={states?.find(({ name }) => name === one.subscription)}
+          owner={states.find(({ name }) => name === one.subscription)}
           {...one}
         />
       ))}
@@ -62,6 +66,17 @@ function holdUpOf({ name, state, problem, pausedUntil }: SubscriptionState) {
   return pausedUntil ? [`${name} has asked for a pause, which ends `, <Ago key="end" at={pausedUntil} />, '.'] : null;
 }
 
+/** Before that, the page may not know yet that a worker has taken it. */
+const OVERDUE_MS = 5_000;
+
+/** While it is leased, `dueAt` is the end of the lease. */
+function NextAttempt({ dueAt, isLeased }: { readonly dueAt: string; readonly isLeased: boolean }) {
+  const lateMs = useNow() - Date.parse(dueAt);
+  if (isLeased) return <> A worker is trying it again now.</>;
+  if (lateMs > OVERDUE_MS) return <> The next has been waiting for a worker for {duration(lateMs)}.</>;
+  return <> The next is due {lateMs < 0 ? <Ago at={dueAt} /> : 'now'}.</>;
+}
+
 type DeliveryProps = TimelineDelivery & {
   readonly status: DeliveryStatus;
   readonly timeline: Timeline;
@@ -72,7 +87,8 @@ function Delivery({ timeline, owner, state, parkedBecause, subscription, status,
   const { client } = useSession();
   const [asking, setAsking] = useState<ItemAction | null>(null);
   const needsHelp = status === 'parked' || status === 'failing';
-  const holdUp = state === 'finished' || state === 'leased' || owner === undefined ? null : holdUpOf(owner);
+  const holdUp =
+    state === 'finished' || state === 'leased' || status === 'removed' || owner === undefined ? null : holdUpOf(owner);
   const last = timeline.entries.findLast(
     (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
   );
@@ -103,7 +119,7 @@ function Delivery({ timeline, owner, state, parkedBecause, subscription, status,
           </div>
           <p class="muted">
             {status === 'pending' && holdUp !== null ? 'It waits for the subscription.' : lookOf(status).meaning}
-            {status === 'failing' && dueAt !== null && [' The next is due ', <Ago key="due" at={dueAt} />, '.']}
+            {status === 'failing' && dueAt !== null && <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />}
           </p>
         </div>
         <div class="row">
@@ -124,7 +140,9 @@ function Delivery({ timeline, owner, state, parkedBecause, subscription, status,
         </div>
       </div>
       {holdUp !== null && <Notice tone="warn">{holdUp}</Notice>}
-      {needsHelp && <Answer {...(last ?? { error: parkedBecause, status: null, answer: null })} />}
+      {(needsHelp || status === 'removed') && (
+        <Answer {...(last ?? { error: parkedBecause, status: null, answer: null })} />
+      )}
       {asking !== null && (
         <Dialog
           title={asking === 'drop' ? `Drop this event from ${subscription}?` : 'Send it a second time?'}

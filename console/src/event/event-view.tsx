@@ -5,7 +5,7 @@ import { eventsPath, pathTo, type Place } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Action, copy, Copyable, type Message } from '../ui/actions.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Empty, Facts, Heading } from '../ui/parts.tsx';
+import { Empty, Facts, Heading, Loading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { ContentCard } from './content-card.tsx';
@@ -18,6 +18,7 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
   const session = useSession();
   const stored = useData(id, (signal) => loadEvent(session, id, signal), null);
   const timeline = useData(id, (signal) => session.client.timeline(id, { signal }), LIVE_MS);
+  const states = useData('subscriptions', (signal) => session.client.subscriptions({ signal }), 2 * LIVE_MS);
   const parent = [searched === '' ? 'Events' : 'Search results', eventsPath({}, searched)] as const;
   const event = stored.value;
   if (timeline.value === null) {
@@ -58,7 +59,13 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
             {(loaded) =>
               loaded && (
                 <>
-                  <DeliveriesCard timeline={loaded} />
+                  {states.value === undefined && states.error === null ? (
+                    <div class="card">
+                      <Loading />
+                    </div>
+                  ) : (
+                    <DeliveriesCard timeline={loaded} states={states.value ?? []} />
+                  )}
                   <TimelineCard timeline={loaded} source={event?.summary.source} />
                 </>
               )

@@ -1,8 +1,9 @@
 // Events as rows, each a link to its page.
+import { useEffect } from 'preact/hooks';
 import type { EventDelivery, EventSummary, FoundEvent, Unreadable } from '../../../client/index.ts';
 import { pathTo } from '../router.ts';
 import { Badge, Notice } from '../ui/parts.tsx';
-import { byUrgency, lookOf, statusOf } from '../ui/status.tsx';
+import { byUrgency, isConcerned, lookOf, statusOf } from '../ui/status.tsx';
 import { Clock } from '../ui/time.tsx';
 
 const MAX_BADGES = 4;
@@ -24,9 +25,26 @@ export function moveFocus(event: KeyboardEvent): void {
   links[Math.max(0, at + step)]?.focus();
 }
 
+/** The row that was opened with the keyboard, and the address of its list. */
+let opened: { readonly list: string; readonly href: string } | null = null;
+
+function rememberRow({ detail: clicks, currentTarget }: MouseEvent): void {
+  opened = clicks === 0 ? { list: location.href, href: (currentTarget as HTMLAnchorElement).href } : null;
+}
+
+/** Gives that row the focus again when its list is back, unless something else has got it meanwhile. */
+function returnToRow(): void {
+  const { list, href } = opened ?? {};
+  const link = [...document.querySelectorAll<HTMLAnchorElement>('.events a')].find((one) => one.href === href);
+  if (list !== location.href || link === undefined) return;
+  opened = null;
+  if (document.activeElement?.matches('body, main')) link.focus();
+}
+
 type Props = { readonly events: readonly (EventSummary | FoundEvent)[]; readonly searched?: string };
 
 export function EventTable({ events, searched = '' }: Props) {
+  useEffect(returnToRow, [events.length]);
   return (
     <table class="events">
       <thead>
@@ -45,7 +63,9 @@ export function EventTable({ events, searched = '' }: Props) {
             </td>
             <td>{event.source}</td>
             <td>
-              <a href={pathTo('events', event.id, {}, searched)}>{titleOf(event)}</a>
+              <a href={pathTo('events', event.id, {}, searched)} onClick={rememberRow}>
+                {titleOf(event)}
+              </a>
               <p class="muted">{event.preview}</p>
               {'snippet' in event && (
                 <p class="muted">
@@ -76,6 +96,7 @@ const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
 
 function Deliveries({ deliveries }: { readonly deliveries: readonly EventDelivery[] }) {
   const wanted = deliveries
+    .filter(isConcerned)
     .map((delivery) => ({ name: delivery.subscription, status: statusOf(delivery) }))
     .filter(({ status }) => status !== 'filtered')
     .toSorted(byUrgency);

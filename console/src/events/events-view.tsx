@@ -5,6 +5,7 @@ import { counted } from '../format.ts';
 import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { troublesOf } from '../sources/source-texts.ts';
+import { isInFile } from '../subscriptions/backlog.tsx';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
@@ -92,6 +93,7 @@ function Attention({ subscriptions, sources }: AttentionProps) {
       troublesOf(source).map(({ brief }) => ({ text: brief, href: pathTo('sources', source.name) })),
     ),
     ...subscriptions
+      .filter(isInFile)
       .toSorted((a, b) => b.parked - a.parked)
       .map((state) => ({ text: troubleOf(state), href: pathTo('subscriptions', state.name) })),
   ].filter(({ text }) => text !== null);

@@ -4,7 +4,8 @@ import type { Snapshot } from '../../../src/status/report.ts';
 import { counted } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { quietTrouble, type SourceTrouble, troublesOf } from '../sources/source-texts.ts';
-import type { Backlog } from '../subscriptions/backlog.tsx';
+import { type Backlog, isInFile } from '../subscriptions/backlog.tsx';
+import { errorText } from '../ui/answer.tsx';
 import { meaningPath } from './meanings.tsx';
 
 export type Problem = { readonly tone: 'bad' | 'warn'; readonly text: string; readonly href: string };
@@ -19,7 +20,7 @@ export function problemsOf(
 ): Problem[] {
   const all = [
     ...(snapshot === null ? [] : ofService(snapshot)),
-    ...backlogs.flatMap(ofSubscription),
+    ...backlogs.filter(isInFile).flatMap(ofSubscription),
     ...(sources?.flatMap(ofSource) ?? (snapshot === null ? [] : ofQuietSources(snapshot))),
   ];
   return all.toSorted((a, b) => a.tone.localeCompare(b.tone));
@@ -54,7 +55,7 @@ function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }:
   if (waiting > 0 && lastFailure) {
     problems.push({
       tone: 'warn',
-      text: `${counted(waiting, 'event')} waiting in ${name}. Its last error: ${lastFailure.error}`,
+      text: `${counted(waiting, 'event')} waiting in ${name}. Its last error: ${errorText(lastFailure.error)}`,
       href,
     });
   }

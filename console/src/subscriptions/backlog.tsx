@@ -7,7 +7,7 @@ import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
 
 export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed'> &
   Pick<SubscriptionState, 'unread' | 'missed'> &
-  Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'lastFailure'>>;
+  Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'setup' | 'lastFailure'>>;
 
 export function backlogOf(state: SubscriptionState): Backlog {
   const { oldestUnfinishedAt: oldest } = state;
@@ -15,13 +15,15 @@ export function backlogOf(state: SubscriptionState): Backlog {
 }
 
 /** One that was removed from the file keeps its position, and can deliver nothing. */
-export const isInFile = ({ state }: SubscriptionState): boolean => state !== 'paused';
+export const isInFile = ({ state }: Pick<Backlog, 'state'>): boolean => state !== 'paused';
 
 /** Below this, items are only on their way. */
 const UP_TO_DATE_SECONDS = 5;
 
-export const behindText = ({ behindSeconds }: Backlog): string =>
-  behindSeconds < UP_TO_DATE_SECONDS ? 'up to date' : duration(behindSeconds * 1_000);
+export function behindText(backlog: Backlog): string {
+  if (!isInFile(backlog)) return '–';
+  return backlog.behindSeconds < UP_TO_DATE_SECONDS ? 'up to date' : duration(backlog.behindSeconds * 1_000);
+}
 
 /** A figure that can include items that the subscription does not want is an upper bound. */
 export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
@@ -32,12 +34,13 @@ export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
 
 export function StateBadge({ state, problem }: Pick<Backlog, 'state' | 'problem'>) {
   const word = state ?? (problem === null ? 'active' : 'stopped');
-  const tone: Tone = word === 'active' ? 'good' : word === 'paused' ? 'warn' : 'bad';
-  return <Badge tone={tone}>{capitalised(word)}</Badge>;
+  if (word === 'paused') return <Badge tone="plain">Removed</Badge>;
+  return <Badge tone={word === 'active' ? 'good' : 'bad'}>{capitalised(word)}</Badge>;
 }
 
-export function aboutText({ kind, sources }: Backlog): string {
-  const way = kind === 'push' ? 'Pushed' : kind === 'pull' ? 'Pulled' : null;
+export function aboutText({ kind, sources, setup }: Backlog): string {
+  const host = /\/\/([^/]+)/.exec(setup?.push?.address ?? '')?.[1];
+  const way = kind === 'push' ? `Pushed${host === undefined ? '' : ` to ${host}`}` : kind === 'pull' ? 'Pulled' : null;
   return way === null ? '' : `${way}, from ${sources?.join(', ') ?? 'all sources'}`;
 }
 
@@ -47,7 +50,7 @@ export function BacklogTable({ backlogs }: { readonly backlogs: readonly Backlog
     const { name, leased, waiting, parked } = backlog;
     const count = (state: string, text: string, tone?: Tone) => (
       <Link href={eventsPath({ subscription: name, state })} class={text === '0' ? 'zero' : 'count'}>
-        {tone === undefined || text === '0' ? text : <Badge tone={tone}>{text}</Badge>}
+        {tone === undefined || text === '0' || !isInFile(backlog) ? text : <Badge tone={tone}>{text}</Badge>}
       </Link>
     );
     return [

@@ -12,7 +12,9 @@ import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { aboutText, backlogOf, behindText, countText, isInFile, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
+import { RemovedNotice } from './removed-notice.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
+import { SetupCard } from './setup-card.tsx';
 
 const CURVES = [
   ['delivered', 'Delivered', 'plot-good'],
@@ -48,9 +50,10 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
       <Loaded data={data}>
         {(loaded) => (
           <>
-            <Notices {...loaded} />
+            {isInFile(loaded) ? <Notices {...loaded} /> : <RemovedNotice {...loaded} />}
             <Figures {...loaded} />
             <ErrorGroupsCard state={loaded} title="Errors" />
+            {loaded.setup && <SetupCard setup={loaded.setup} />}
             <TrafficCard
               title="Attempts"
               query={place.query}
@@ -96,11 +99,13 @@ function Figures(state: SubscriptionState) {
         label="Behind"
         value={behindText(backlog)}
         note={
-          oldest === null
-            ? parked > 0
-              ? 'apart from parked events'
-              : 'nothing is open'
-            : ['oldest from ', <Clock key="oldest" at={oldest} />]
+          !isInFile(state)
+            ? 'it is removed'
+            : oldest === null
+              ? parked > 0
+                ? 'apart from parked events'
+                : 'nothing is open'
+              : ['oldest from ', <Clock key="oldest" at={oldest} />]
         }
         href={eventsPath({ subscription: name, since: oldest })}
       />
@@ -115,14 +120,14 @@ function Figures(state: SubscriptionState) {
         label="Waiting"
         value={number(waiting)}
         note="for a retry or their turn"
-        tone={waiting > 0 ? 'warn' : 'plain'}
+        tone={waiting > 0 && isInFile(state) ? 'warn' : 'plain'}
         href={pathOf('waiting')}
       />
       <Figure
         label="Parked"
         value={number(parked)}
         note="until you send them"
-        tone={parked > 0 ? 'bad' : 'plain'}
+        tone={parked > 0 && isInFile(state) ? 'bad' : 'plain'}
         href={pathOf('parked')}
       />
       <Figure label="Delivered" value={countText(backlog, 'done')} note="confirmed" href={pathOf('done')} />

@@ -2,6 +2,10 @@
 
 type Props = { readonly error: string | null; readonly status: number | null; readonly answer: string | null };
 
+/** The service records an ended lease in two words. */
+export const errorText = (error: string): string =>
+  error === 'no response' ? 'no response: the worker did not answer in time, and its lease ended' : error;
+
 export function Answer({ error, status, answer }: Props) {
   // The error of a push repeats its status.
   const said = status !== null && error === `status ${status}` ? null : error;
@@ -9,7 +13,7 @@ export function Answer({ error, status, answer }: Props) {
   return (
     <div class="answer">
       {status !== null && <b class={status < 300 ? 'good' : 'bad'}>HTTP {status}</b>}
-      {said !== null && <pre>{said}</pre>}
+      {said !== null && <pre>{errorText(said)}</pre>}
       {answer && <pre>{answer}</pre>}
     </div>
   );

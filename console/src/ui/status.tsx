@@ -13,6 +13,7 @@ export type DeliveryStatus =
   | 'skipped'
   | 'expired'
   | 'unknown'
+  | 'removed'
   | 'filtered';
 type Look = { readonly word: string; readonly tone: Tone; readonly icon: IconName; readonly meaning: string };
 
@@ -31,6 +32,12 @@ const LOOKS: Readonly<Record<DeliveryStatus, Look>> = {
     icon: 'minus',
     meaning: 'It is no longer known whether it was delivered.',
   },
+  removed: {
+    word: 'Removed',
+    tone: 'plain',
+    icon: 'minus',
+    meaning: 'The subscription was removed before it had delivered this event.',
+  },
   filtered: { word: 'Filtered out', tone: 'plain', icon: 'minus', meaning: 'The subscription does not want it.' },
 };
 const URGENCY = Object.keys(LOOKS);
@@ -42,13 +49,17 @@ export const lookOf = (status: DeliveryStatus): Look =>
 export const byUrgency = (a: { status: DeliveryStatus }, b: { status: DeliveryStatus }): number =>
   URGENCY.indexOf(a.status) - URGENCY.indexOf(b.status);
 
-export function statusOf({ state, outcome, isFailing }: EventDelivery): DeliveryStatus {
+export function statusOf({ state, outcome, isFailing, isRemoved }: EventDelivery): DeliveryStatus {
   if (outcome !== null) return outcome === 'done' ? 'delivered' : (outcome as DeliveryStatus);
   if (state === 'finished') return 'unknown';
+  if (isRemoved) return 'removed';
   if (state === 'parked') return 'parked';
   if (isFailing) return 'failing';
   return state === 'leased' ? 'sending' : 'pending';
 }
+
+/** A removed subscription never looks at later events, so it is not named with them. */
+export const isConcerned = ({ state, isRemoved }: EventDelivery): boolean => !(isRemoved && state === 'unread');
 
 export function StatusBadge({ status }: { readonly status: DeliveryStatus }) {
   const { word, tone, icon } = lookOf(status);

@@ -1,0 +1,77 @@
+// Where a subscription delivers, what it wants, and what it does when that fails.
+import type { SubscriptionSetup } from '../../../client/index.ts';
+import { counted, exactDuration, number } from '../format.ts';
+import { Card } from '../ui/parts.tsx';
+
+export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
+  const { push, filter, orderKey, whenParked, leaseSeconds } = setup;
+  const conditions = filter.map((condition, index) => (
+    <p key={condition}>
+      {index > 0 && <span class="muted">and </span>}
+      <code>{condition}</code>
+    </p>
+  ));
+  const order = [
+    'One event at a time for each ',
+    <code key="key">{orderKey}</code>,
+    `. Later ones ${whenParked === 'wait' ? 'wait for' : 'pass'} a parked one.`,
+  ];
+  const rows = [
+    ['Address', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
+    ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
+    ['Retries', retryText(setup)],
+    ['Order', orderKey === null ? 'None: no event waits for another.' : order],
+    [
+      'Limits',
+      push === null
+        ? `A worker has ${exactDuration(leaseSeconds)} to confirm an event, unless it asks for another lease.`
+        : limitsText(push),
+    ],
+  ] as const;
+  return (
+    <Card title="Set-up" note="from the subscriptions file">
+      <dl class="meanings setup">
+        {rows.map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+    </Card>
+  );
+}
+
+type Push = NonNullable<SubscriptionSetup['push']>;
+
+const Address = ({ address, as }: Push) => (
+  <>
+    {address === null ? ['It is in its ', <code key="file">urlFile</code>, ', and not shown.'] : <code>{address}</code>}
+    <p class="muted">
+      It gets {as === 'original' ? 'the request as the sender made it' : 'the event as JSON'}.
+      {address?.includes('…') && ' The rest of the address could be a secret, and is not shown.'}
+    </p>
+  </>
+);
+
+function retryText({ retryAfterSeconds, parkAfter }: SubscriptionSetup): string {
+  if ('attempts' in parkAfter && parkAfter.attempts === 1) return 'None: an event is parked when it fails.';
+  const pauses = retryAfterSeconds.map(exactDuration);
+  const isCut = 'attempts' in parkAfter && parkAfter.attempts - 1 <= pauses.length;
+  const first = pauses.slice(0, isCut ? parkAfter.attempts - 1 : -1).join(', ');
+  const plan = isCut
+    ? `After ${first}`
+    : first === ''
+      ? `Every ${pauses.at(-1)}`
+      : `After ${first}, and then every ${pauses.at(-1)}`;
+  const end =
+    'attempts' in parkAfter
+      ? counted(parkAfter.attempts, 'attempt')
+      : `failing for ${exactDuration(parkAfter.seconds)}`;
+  return `${plan}. An event is parked after ${end}.`;
+}
+
+function limitsText({ concurrency, perSecond, timeoutSeconds }: Push): string {
+  const rate = perSecond === null ? '' : `, and ${number(perSecond)} per second`;
+  return `${counted(concurrency, 'request')} at a time${rate}. The receiver has ${exactDuration(timeoutSeconds)} to answer.`;
+}
