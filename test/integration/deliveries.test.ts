@@ -478,7 +478,7 @@ test('an item is failing if it has failed, was put off, or its lease has ended',
   await resend(ids[3]);
   const failure = { reason: LATER.reason };
   expect(await store.deliveries.newestIn(name, 'failing', 0, null, 10)).toMatchObject([
-    { position: positionAt(ids[6]), failure: null },
+    { position: positionAt(ids[6]), failure: { reason: 'no response' } },
     { position: positionAt(ids[5]), failure },
     { position: positionAt(ids[1]), failure: null },
     { position: positionAt(ids[0]), failure },
