@@ -1,4 +1,5 @@
 // Zstandard frames, see RFC 8878.
+import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 
 /** The installed package also runs on Node before 22.15, which has no zstd. WebAssembly is slower, and writes the same format. */
@@ -30,10 +31,21 @@ export function compressFast(bytes: Buffer): Buffer {
   return zlib.zstdCompressSync(bytes, { params: FAST_PARAMS, pledgedSrcSize: bytes.length, chunkSize });
 }
 
+const optionsFor = (size: number) => ({ maxOutputLength: size + 1, chunkSize: size + MIN_CHUNK_BYTES });
+
 /** Check the frame before, and the size afterwards: Node returns the beginning of a frame that is cut off, without an error. */
 export function decompress(frame: Buffer, size: number): Buffer {
   if (portable !== null) return Buffer.from(portable.decompress(frame));
-  return zlib.zstdDecompressSync(frame, { maxOutputLength: size + 1, chunkSize: size + MIN_CHUNK_BYTES });
+  return zlib.zstdDecompressSync(frame, optionsFor(size));
+}
+
+/** From this size on, a frame takes the event loop for about a millisecond. */
+const MIN_BYTES_FOR_POOL = 1_048_576;
+
+/** Like `decompress`, but a large frame does not hold the event loop. */
+export async function decompressAside(frame: Buffer, size: number): Promise<Buffer> {
+  if (portable !== null || size < MIN_BYTES_FOR_POOL) return decompress(frame, size);
+  return promisify(zlib.zstdDecompress)(frame, optionsFor(size));
 }
 
 export const checksum = (bytes: Buffer): number => zlib.crc32(bytes);

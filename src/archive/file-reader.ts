@@ -15,7 +15,7 @@ import {
   MAX_FRAME_BYTES,
   type Table,
 } from './table.ts';
-import { checksum, decompress, SKIPPABLE_HEADER_BYTES } from '../zstd.ts';
+import { checksum, decompressAside, SKIPPABLE_HEADER_BYTES } from '../zstd.ts';
 
 /** Most tables are within so many bytes of the end, so that one read gets them. A search reads them of each file. */
 const tailBytesOf = (fileSize: number): number => Math.min(4_096, 512 + Math.floor(fileSize / 512));
@@ -115,7 +115,7 @@ async function readTable<About>({ name, size: fileSize }: StoredFile, read: Read
   };
   if (frame.at < 0 || length === 0 || length > MAX_FRAME_BYTES) throw damaged(name);
   const stored = frame.at >= tailAt ? tail.subarray(frame.at - tailAt, -END_BYTES) : await read(frame.at, length);
-  const table = JSON.parse(unpack(name, stored, frame).toString()) as Table<About>;
+  const table = JSON.parse((await unpack(name, stored, frame)).toString()) as Table<About>;
   if (table.format !== FORMAT) throw newerFormat(name, table.format);
   return table;
 }
@@ -123,10 +123,10 @@ async function readTable<About>({ name, size: fileSize }: StoredFile, read: Read
 export const newerFormat = (name: string, format: number): ArchiveError =>
   new ArchiveError('refused', `${name} in the archive has format ${format}: start the newer version that wrote it`);
 
-function unpack(name: string, stored: Buffer, { length, size, crc }: Frame): Buffer {
+async function unpack(name: string, stored: Buffer, { length, size, crc }: Frame): Promise<Buffer> {
   if (stored.length !== length || size > MAX_FRAME_BYTES || checksum(stored) !== crc) throw damaged(name);
   try {
-    const bytes = decompress(stored, size);
+    const bytes = await decompressAside(stored, size);
     if (bytes.length !== size) throw new Error('a frame has another size');
     return bytes;
   } catch (error) {

@@ -45,8 +45,11 @@ export function lineOf({
   return Buffer.from(`${JSON.stringify(members)}\n`);
 }
 
-export function itemIn({ partition, id, bytes }: Line): ArchivedItem {
-  const { source, kind, digest, token, details, original, content } = JSON.parse(bytes.toString()) as ArchivedItem;
+export const itemIn = (line: Line): ArchivedItem => itemWith(line, JSON.parse(line.bytes.toString()) as object);
+
+/** For a line that is parsed already. */
+export function itemWith({ partition, id }: Line, members: object): ArchivedItem {
+  const { source, kind, digest, token, details, original, content } = members as ArchivedItem;
   return { partition, id, source, kind, digest, token, details, original, content };
 }
 

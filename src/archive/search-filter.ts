@@ -5,6 +5,7 @@ import { spaceOf } from '../items/space.ts';
 import type { TermLists } from '../search/query.ts';
 import { searchedTexts } from '../search/searched-texts.ts';
 import { findTerms, mixed, termOfOrigin } from '../search/terms.ts';
+import { atOnce } from '../search/work.ts';
 import type { ArchivedItem } from './line.ts';
 import { checksum } from '../zstd.ts';
 
@@ -31,7 +32,7 @@ export class FilterWriter {
       details: JSON.parse(details ?? '{}') as ItemDetails,
       original: original === null ? undefined : (JSON.parse(original) as Original),
     });
-    for (const { text } of texts) findTerms(text, this.#addTerm);
+    for (const { text } of atOnce(texts)) findTerms(text, this.#addTerm);
     this.#open.add(termOfOrigin('source', source)).add(termOfOrigin('space', spaceOf(source)));
   }
 

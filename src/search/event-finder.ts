@@ -1,7 +1,5 @@
 // Reads pages of events for all lists and searches of an instance, in limited time, and only a few at once.
 import pLimit, { type LimitFunction } from 'p-limit';
-import { Body } from '../items/body/body.ts';
-import type { JsonValue } from '../items/body/json-value.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import type { Item } from '../items/item.ts';
 import type { ItemStore, StreamPosition } from '../items/ports.ts';
@@ -14,7 +12,9 @@ import { eventTypeOf } from './event-type.ts';
 import { createPace, type Pace } from './pace.ts';
 import { previewOf } from './preview.ts';
 import type { Query, Snippet } from './query.ts';
+import { membersOf } from './row-members.ts';
 import { termOfOrigin } from './terms.ts';
+import { bytesIn, paced, type Work } from './work.ts';
 
 export type EventFilter = {
   readonly space: string;
@@ -35,7 +35,7 @@ export type PageRequest = {
   readonly before: readonly StreamPosition[];
   readonly from?: readonly StreamPosition[] | undefined;
   readonly limit: number;
-  /** False once the client is gone. */
+  /** False once the client is gone. The page may then lack events, and its `rest` is where it began. */
   readonly isWanted: () => boolean;
 };
 
@@ -55,13 +55,14 @@ export const PAGE_TIMES = { emptyMs: 1_000, startedMs: 400 };
 
 const LISTS = { atOnce: 4, waiting: 64 };
 const SEARCHES = { atOnce: 2, waiting: 16 };
-const MAX_MEMBERS = 1_000;
 const MAX_SEQ = 10 ** 15 - 1;
 
 const positionBefore = ({ ms, seq }: StreamPosition): StreamPosition =>
   seq > 0 ? { ms, seq: seq - 1 } : ms > 0 ? { ms: ms - 1, seq: MAX_SEQ } : BEGINNING;
 const inOrder = (a: StreamPosition, b: StreamPosition): readonly [StreamPosition, StreamPosition] =>
   compareInPartition(a, b) < 0 ? [a, b] : [b, a];
+
+type Options = { readonly isSaving?: () => boolean; readonly times?: typeof PAGE_TIMES; readonly pace?: Pace };
 
 export class EventFinder {
   readonly log: EventLog;
@@ -71,13 +72,13 @@ export class EventFinder {
   readonly #lists = pLimit(LISTS.atOnce);
   readonly #searches = pLimit(SEARCHES.atOnce);
 
-  /** `isSaving`: whether saves are on their way in this instance. Tests shorten the times. */
+  /** `isSaving`: whether saves are on their way in this instance. Tests shorten the times, and count pauses. */
   constructor(
     log: EventLog,
     store: Pick<ItemStore, 'find'>,
-    { isSaving = (): boolean => false, times = PAGE_TIMES } = {},
+    { isSaving = (): boolean => false, times = PAGE_TIMES, pace = createPace(isSaving) }: Options = {},
   ) {
-    this.#pace = createPace(isSaving);
+    this.#pace = pace;
     this.log = log;
     this.#store = store;
     this.#times = times;
@@ -91,21 +92,26 @@ export class EventFinder {
     return turns(() => this.#read(request));
   }
 
+  /** Does the work in the same slices as all lists and searches. */
+  run<Result>(work: Work<Result>): Promise<Result> {
+    return paced(work, this.#pace);
+  }
+
   async summariesOf(items: readonly Item[], visible: VisibleSubscriptions | null): Promise<EventSummary[]> {
     const states = await statesOf(visible, items);
     const summaries: EventSummary[] = [];
     for (const [i, item] of items.entries()) {
+      const members = await this.run(membersOf(item));
       await this.#pace();
-      const body = Body.ofItem(item);
-      const members = membersOf(body);
       const type = eventTypeOf(item, members);
+      await this.#pace();
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
         source: nameIn(item.source),
         type,
         dedupKey: item.details.dedupKey ?? null,
-        sizeBytes: body.utf8.length,
+        sizeBytes: item.content.bytes?.length ?? (await this.run(bytesIn(item.content.text))),
         preview: previewOf(item.content.text, members, type),
         deliveries: (states[i] ?? []).map(({ subscription, state, outcome, isFailing }) => ({
           subscription,
@@ -121,10 +127,20 @@ export class EventFinder {
   async #read({ filter, visible, query, before, from, limit, isWanted }: PageRequest): Promise<EventPage> {
     const { space, source, sinceMs = 0, untilMs } = filter;
     const snippets = new Map<string, Snippet>();
+    let isAbandoned = false;
+    // A long text in a large item can take a minute, and other searches wait for this turn.
+    function* whileWanted(work: Work<Snippet | null>): Work<Snippet | null> {
+      for (let step = work.next(); ; step = work.next()) {
+        if (step.done === true) return step.value;
+        yield;
+        isAbandoned ||= !isWanted();
+        if (isAbandoned) return null;
+      }
+    }
     const keeps = async (item: Item): Promise<boolean> => {
       await this.#pace();
       if (spaceOf(item.source) !== space || (source !== undefined && item.source !== source)) return false;
-      const snippet = await query?.findIn(item, this.#pace);
+      const snippet = query && (await this.run(whileWanted(query.findIn(item))));
       if (snippet) snippets.set(item.id, snippet);
       return snippet !== null;
     };
@@ -142,7 +158,8 @@ export class EventFinder {
       isTimeUp: (found) => !isWanted() || performance.now() - startedMs >= (found === 0 ? emptyMs : withItemsMs),
     });
     const summaries = await this.summariesOf(items, visible);
-    return { ...page, events: summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) })) };
+    const events = summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) }));
+    return { ...page, events, rest: isAbandoned ? before : page.rest };
   }
 
   #scanFor({ state, subscription }: EventFilter, visible: VisibleSubscriptions | null): Scan {
@@ -153,12 +170,6 @@ export class EventFinder {
     if (state === 'failing' || state === 'parked') return scanTroubled(this.#store, chosen, state);
     return scanInState(this.log.scan, chosen, state);
   }
-}
-
-/** Null for an object with so many members that looking through them would keep saves waiting. */
-function membersOf({ members }: Body): JsonValue | null {
-  const isHuge = members !== null && !members.isList && (members.outline.parts?.length ?? Infinity) > MAX_MEMBERS;
-  return isHuge ? null : members;
 }
 
 /** They let the archive skip blocks of other sources and spaces. Nearly all blocks have items without a space. */

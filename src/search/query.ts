@@ -1,7 +1,9 @@
 // What a typed text finds. docs/search.md has the rules.
+import { readJson } from './json-tokens.ts';
 import { type Ends, Needle } from './needle.ts';
-import type { Pace } from './pace.ts';
+import type { Occurrence } from './pattern.ts';
 import { type Searchable, type SearchedText, searchedTexts, unescaped } from './searched-texts.ts';
+import { trimmed, type Work } from './work.ts';
 
 /** `whole`: the ends of the text do not cut a number or a code. */
 export type Match = 'whole' | 'anywhere';
@@ -16,22 +18,16 @@ export type Snippet = {
 /** An item can be found only if it has all terms of one of these lists. An empty list rules out nothing. */
 export type TermLists = readonly (readonly number[])[];
 
-/** A longer text is cut into parts, because a pattern can take its length times that of the content. */
+/** A longer text is cut into parts, because a pattern takes longer for each character of the content the longer it is. */
 const MAX_NEEDLE_LENGTH = 200;
 /** Of a larger text, only the beginning is compared. */
 const MAX_NEEDLES = 2_000;
 /** Each costs a small read in each file that it does not rule out. */
 const MAX_TERMS = 12;
+const MAX_LENGTH = MAX_NEEDLES * MAX_NEEDLE_LENGTH;
 const SNIPPET_SIDE = 60;
 
 type Part = Ends & { readonly text: string };
-
-const SPELLINGS: readonly ((text: string) => string)[] = [
-  (text) => text,
-  (text) => unescaped(text).normalize('NFC'),
-  // Names of files from a Mac have an umlaut as two characters.
-  (text) => unescaped(text).normalize('NFD'),
-];
 
 export class Query {
   /** `anywhere` also if `whole` was asked for and makes no difference. */
@@ -40,27 +36,37 @@ export class Query {
   /** An item must have all needles of one spelling. */
   readonly #spellings: readonly (readonly Needle[])[];
 
+  private constructor(match: Match, terms: TermLists, spellings: readonly (readonly Needle[])[]) {
+    this.match = match;
+    this.terms = terms;
+    this.#spellings = spellings;
+  }
+
   /** The text must have more than spaces. */
-  constructor(typed: string, match: Match) {
-    const text = typed.trim();
-    const members = membersIn(text);
-    const isWhole = match === 'whole';
-    const parts = members ?? [{ text: text.slice(0, MAX_NEEDLES * MAX_NEEDLE_LENGTH), ...endsOf(text, isWhole) }];
-    const spelled = SPELLINGS.map((spell) => parts.flatMap((part) => cut({ ...part, text: spell(part.text).trim() })));
-    const distinct = new Map(spelled.filter(({ length }) => length > 0).map((one) => [JSON.stringify(one), one]));
-    this.#spellings = [...distinct.values()].map((one) =>
-      one.slice(0, MAX_NEEDLES).map((part) => new Needle(part.text, part)),
-    );
-    const isNarrowed = members === null && this.#spellings.flat().some((needle) => needle.isNarrowed);
-    this.match = isNarrowed ? 'whole' : 'anywhere';
-    this.terms = this.#spellings.map(rarestTerms);
+  static *of(typed: string, match: Match): Work<Query> {
+    const text = yield* trimmed(typed);
+    const members = yield* membersIn(text);
+    const parts = members ?? [{ text: text.slice(0, MAX_LENGTH), ...endsOf(text, match === 'whole') }];
+    const spellings: Needle[][] = [];
+    const terms: number[][] = [];
+    for (const spelling of yield* spellingsOf(parts)) {
+      const needles: Needle[] = [];
+      for (const part of spelling) {
+        yield;
+        needles.push(new Needle(part.text, part));
+      }
+      spellings.push(needles);
+      terms.push(yield* rarestTerms(needles));
+    }
+    const isNarrowed = members === null && spellings.flat().some((needle) => needle.isNarrowed);
+    return new Query(isNarrowed ? 'whole' : 'anywhere', terms, spellings);
   }
 
   /** Where the item has the text; null if it does not. */
-  async findIn(item: Searchable, pace: Pace): Promise<Snippet | null> {
-    const texts = searchedTexts(item);
+  *findIn(item: Searchable): Work<Snippet | null> {
+    const texts = yield* searchedTexts(item);
     for (const needles of this.#spellings) {
-      const snippet = await findAll(needles, texts, pace);
+      const snippet = yield* findAll(needles, texts);
       if (snippet !== null) return snippet;
     }
     return null;
@@ -69,98 +75,119 @@ export class Query {
 
 const endsOf = (text: string, isWhole: boolean): Ends => ({
   isStartWhole: isWhole,
-  isEndWhole: isWhole && text.length <= MAX_NEEDLES * MAX_NEEDLE_LENGTH,
+  isEndWhole: isWhole && text.length <= MAX_LENGTH,
 });
 
-const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/.source;
-const SCALAR = `${STRING}|[\\w.+-]+`;
-const MEMBER = new RegExp(`(?:${STRING}\\s*:\\s*)?(?:${SCALAR})`, 'g');
-
 /** The members of pasted JSON, so that neither their order nor the others matter. Null for other texts. */
-function membersIn(text: string): Part[] | null {
-  if (!/^[{[]/.test(text) || !text.includes('"') || !isJson(text)) return null;
+function* membersIn(text: string): Work<Part[] | null> {
+  if (!text.startsWith('{') && !text.startsWith('[')) return null;
   const members = new Set<string>();
   let length = 0;
-  for (const [member] of text.matchAll(MEMBER)) {
-    members.add(member.slice(0, MAX_NEEDLES * MAX_NEEDLE_LENGTH));
-    length += member.length;
-    if (members.size >= MAX_NEEDLES || length >= MAX_NEEDLES * MAX_NEEDLE_LENGTH) break;
-  }
-  return [...members].map((member) => {
-    // Formatters write 10.50 as 10.5, and 10.0 as 10.
-    const hasFraction = /\.\d+$/.test(member.slice(-40));
-    const kept = hasFraction ? member.replace(/\.?0{1,40}$/, '') : member;
-    return {
-      text: kept,
-      isStartWhole: true,
-      isEndWhole: !hasFraction && kept.length < MAX_NEEDLES * MAX_NEEDLE_LENGTH,
-    };
+  let hasString = false;
+  let name: readonly [start: number, end: number] | null = null;
+  const add = (start: number, end: number): void => {
+    if (members.size >= MAX_NEEDLES || length >= MAX_LENGTH) return;
+    members.add(text.slice(start, Math.min(end, start + MAX_LENGTH)));
+    length += end - start;
+  };
+  const isJson = yield* readJson(text, (token, start, end) => {
+    hasString ||= text[start] === '"';
+    if (token === 'scalar') add(name?.[0] ?? start, end);
+    else if (name !== null) add(...name);
+    name = token === 'name' ? [start, end] : null;
   });
+  return isJson && hasString ? [...members].map(partOfMember) : null;
 }
 
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
+function partOfMember(member: string): Part {
+  // Formatters write 10.50 as 10.5, and 10.0 as 10.
+  const [fraction] = /\.\d+$/.exec(member.slice(-40)) ?? [];
+  if (fraction === undefined) return { text: member, isStartWhole: true, isEndWhole: member.length < MAX_LENGTH };
+  const text = member.slice(0, -fraction.length) + fraction.replace(/\.?0+$/, '');
+  return { text, isStartWhole: true, isEndWhole: false };
+}
+
+/** As typed, and without escapes in both forms of Unicode: names of files from a Mac have an umlaut as two characters. */
+function* spellingsOf(parts: readonly Part[]): Work<Part[][]> {
+  const spellings: Part[][] = [];
+  for (const form of [null, 'NFC', 'NFD'] as const) {
+    const spelling: Part[] = [];
+    for (const part of parts) {
+      const text = form === null ? part.text : yield* normalized(yield* unescaped(part.text), form);
+      yield* cutInto(spelling, { ...part, text: yield* trimmed(text) });
+    }
+    if (spelling.length > 0 && !spellings.some((other) => isSame(other, spelling))) spellings.push(spelling);
   }
+  return spellings;
 }
 
-function cut({ text, isStartWhole, isEndWhole }: Part): Part[] {
-  const parts: Part[] = [];
-  for (let at = 0; at < text.length; at += MAX_NEEDLE_LENGTH) {
+const isSame = (a: readonly Part[], b: readonly Part[]): boolean =>
+  a.length === b.length &&
+  a.every(
+    ({ text, isStartWhole, isEndWhole }, i) =>
+      text === b[i]?.text && isStartWhole === b[i].isStartWhole && isEndWhole === b[i].isEndWhole,
+  );
+
+/**
+ * Some characters, and the accents or parts of a Korean syllable that follow. Normalising sorts accents, which takes the square
+ * of their number, so a longer run is cut. No real text has more than 30 (Unicode UAX #15, section 13).
+ */
+const NORMALIZED_AT_ONCE = /.{1,256}[\p{M}\u1160-\u11ff\u{16d67}]{0,256}/gsu;
+
+function* normalized(text: string, form: 'NFC' | 'NFD'): Work<string> {
+  const pieces: string[] = [];
+  for (const [piece] of text.matchAll(NORMALIZED_AT_ONCE)) {
+    pieces.push(piece.normalize(form));
+    yield;
+  }
+  return pieces.join('');
+}
+
+function* cutInto(parts: Part[], { text, isStartWhole, isEndWhole }: Part): Work<void> {
+  for (let at = 0; at < text.length && parts.length < MAX_NEEDLES; at += MAX_NEEDLE_LENGTH) {
+    yield;
     const end = at + MAX_NEEDLE_LENGTH;
-    parts.push({
-      text: text.slice(at, end).trim(),
-      isStartWhole: isStartWhole && at === 0,
-      isEndWhole: isEndWhole && end >= text.length,
-    });
+    const ends = { isStartWhole: isStartWhole && at === 0, isEndWhole: isEndWhole && end >= text.length };
+    const part = { text: text.slice(at, end).trim(), ...ends };
+    if (part.text !== '') parts.push(part);
   }
-  return parts.filter((part) => part.text !== '');
 }
 
 /** Needles take turns, because one that all items have can have many terms. */
-function rarestTerms(needles: readonly Needle[]): number[] {
-  const ranked = needles.flatMap(({ terms }) =>
-    terms.toSorted((a, b) => b.length - a.length).map((term, turn) => ({ ...term, turn })),
-  );
-  const hashes = ranked.toSorted((a, b) => a.turn - b.turn || b.length - a.length).map(({ hash }) => hash);
-  return [...new Set(hashes)].slice(0, MAX_TERMS);
+function* rarestTerms(needles: readonly Needle[]): Work<number[]> {
+  const hashes = new Set<number>();
+  for (let turn = 0; hashes.size < MAX_TERMS; turn++) {
+    yield;
+    const offered = needles.flatMap(({ terms }) => terms[turn] ?? []);
+    if (offered.length === 0) break;
+    for (const { hash } of offered.toSorted((a, b) => b.length - a.length)) hashes.add(hash);
+  }
+  return [...hashes].slice(0, MAX_TERMS);
 }
 
 /** The snippet of the first needle, if the texts have all. */
-async function findAll(
-  needles: readonly Needle[],
-  texts: readonly SearchedText[],
-  pace: Pace,
-): Promise<Snippet | null> {
+function* findAll(needles: readonly Needle[], texts: readonly SearchedText[]): Work<Snippet | null> {
   let snippet: Snippet | null = null;
   // The parts of a pasted body mostly come in order.
   const reached = texts.map(() => 0);
-  for (const needle of needles) {
-    await pace();
-    const isFound = texts.some((searched, i) => {
-      const found = needle.findIn(searched.text, reached[i] as number);
-      if (found === null) return false;
-      reached[i] = found.index;
-      snippet ??= snippetOf(searched, found.index, found.index + found[0].length);
-      return true;
-    });
-    if (!isFound) return null;
+  for (const { pattern } of needles) {
+    let found: Occurrence | null = null;
+    for (const [i, searched] of texts.entries()) {
+      found = yield* pattern.findIn(searched.text, reached[i] as number);
+      if (found === null) continue;
+      reached[i] = found.start;
+      snippet ??= snippetOf(searched, found);
+      break;
+    }
+    if (found === null) return null;
   }
   return snippet;
 }
 
-function snippetOf({ place, text }: SearchedText, start: number, end: number): Snippet {
+function snippetOf({ place, text }: SearchedText, { start, end, text: found }: Occurrence): Snippet {
   const oneLine = (from: number, to: number): string => text.slice(Math.max(0, from), to).replaceAll(/\s+/g, ' ');
   // Indentation takes most of the room in formatted JSON.
   const before = oneLine(start - 4 * SNIPPET_SIDE, start).slice(-SNIPPET_SIDE);
   const after = oneLine(end, end + 4 * SNIPPET_SIDE).slice(0, SNIPPET_SIDE);
-  return {
-    place,
-    before: before.toWellFormed(),
-    text: oneLine(start, end).toWellFormed(),
-    after: after.toWellFormed(),
-  };
+  return { place, before: before.toWellFormed(), text: found.toWellFormed(), after: after.toWellFormed() };
 }

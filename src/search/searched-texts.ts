@@ -1,6 +1,7 @@
 // The texts of an item that a search looks at. The filters in the archive are made of them: see `TERMS_VERSION` before you add one.
 import { isUtf8 } from 'node:buffer';
 import type { Content, ItemDetails, Original } from '../items/content.ts';
+import { STEP_LENGTH, textOf, type Work } from './work.ts';
 
 export type Searchable = {
   readonly content: Content;
@@ -11,43 +12,90 @@ export type Searchable = {
 export type SearchedText = { readonly place: 'content' | 'key' | 'request'; readonly text: string };
 
 /** Each text without its escapes, and as it was sent: what looks like an escape may be none, as in `100%4711`. */
-export function searchedTexts({ content, details, original }: Searchable): SearchedText[] {
+export function* searchedTexts({ content, details, original }: Searchable): Work<SearchedText[]> {
   const headers = Object.entries({ ...details.headers, ...original?.headers }).map((header) => header.join(': '));
   return [
-    ...bothWays('content', content.text, content.kind === 'string'),
-    ...bothWays('key', details.dedupKey ?? '', false),
-    ...bothWays('request', original?.query ?? '', true),
-    ...bothWays('request', [...headers, ...(original?.around ?? [])].join('\n'), false),
+    ...(yield* bothWays('content', content.text, content.kind === 'string')),
+    ...(yield* bothWays('key', details.dedupKey ?? '', false)),
+    ...(yield* bothWays('request', original?.query ?? '', true)),
+    ...(yield* bothWays('request', [...headers, ...(original?.around ?? [])].join('\n'), false)),
   ];
 }
 
-function bothWays(place: SearchedText['place'], sent: string, mayBeForm: boolean): SearchedText[] {
+function* bothWays(place: SearchedText['place'], sent: string, mayBeForm: boolean): Work<SearchedText[]> {
   if (sent === '') return [];
-  const plain = unescaped(mayBeForm ? sent.replaceAll('+', ' ') : sent);
+  const plain = yield* unescaped(mayBeForm ? yield* withSpacesForPlus(sent) : sent);
   return (plain === sent ? [sent] : [plain, sent]).map((text) => ({ place, text }));
+}
+
+function* withSpacesForPlus(text: string): Work<string> {
+  const pieces: string[] = [];
+  for (let at = 0; at < text.length; at += STEP_LENGTH) {
+    pieces.push(text.slice(at, at + STEP_LENGTH).replaceAll('+', ' '));
+    yield;
+  }
+  return pieces.join('');
 }
 
 /** Those of JSON, of forms and addresses, and of XML. */
 const ESCAPE =
   /\\(?:u[\da-fA-F]{4}|["\\/bfnrt])|(?:%[\da-fA-F]{2})+|&(?:#\d{1,6}|#x[\da-fA-F]{1,5}|amp|lt|gt|quot|apos);/g;
+const MAX_ESCAPE_LENGTH = '&#123456;'.length;
+const ESCAPED_BYTES = /^(?:%[\da-fA-F]{2})+/;
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 /** Such as an address in JSON in a form. */
 const MAX_LEVELS = 3;
 
-export function unescaped(text: string): string {
+export function* unescaped(text: string): Work<string> {
   let plain = text;
   for (let level = 0; level < MAX_LEVELS; level++) {
-    const next = plain.replace(ESCAPE, meaningOf);
+    const next = yield* unescapedOnce(plain);
     if (next.length === plain.length) break;
     plain = next;
   }
   return plain;
 }
 
+function* unescapedOnce(text: string): Work<string> {
+  const pieces: string[] = [];
+  /** The pieces have the text up to here. */
+  let done = 0;
+  for (let at = 0; at < text.length; at = Math.max(done, at + STEP_LENGTH)) {
+    yield;
+    const parts: string[] = [];
+    for (const { 0: escape, index } of text.slice(at, at + STEP_LENGTH + MAX_ESCAPE_LENGTH).matchAll(ESCAPE)) {
+      if (index >= STEP_LENGTH) break;
+      const mayGoOn = escape.startsWith('%') && index + escape.length > STEP_LENGTH;
+      const [meaning, length] = mayGoOn ? yield* bytesAt(text, at + index) : [meaningOf(escape), escape.length];
+      const before = text.slice(done, at + index);
+      // Joining copies, and a long stretch without escapes is copied at the end anyway.
+      (parts.length === 0 ? pieces : parts).push(before);
+      parts.push(meaning);
+      done = at + index + length;
+    }
+    if (parts.length > 0) pieces.push(parts.join(''));
+  }
+  return done === 0 ? text : [...pieces, text.slice(done)].join('');
+}
+
+/** The meaning and length of a run of escaped bytes. All of them together decide whether they are UTF-8. */
+function* bytesAt(text: string, start: number): Work<[meaning: string, length: number]> {
+  const pieces: Buffer[] = [];
+  let at = start;
+  for (let run; (run = ESCAPED_BYTES.exec(text.slice(at, at + STEP_LENGTH))?.[0]) !== undefined; yield) {
+    pieces.push(bytesOf(run));
+    at += run.length;
+  }
+  const bytes = Buffer.concat(pieces);
+  return [isUtf8(bytes) ? yield* textOf(bytes) : bytes.toString('latin1'), at - start];
+}
+
+const bytesOf = (escaped: string): Buffer => Buffer.from(escaped.replaceAll('%', ''), 'hex');
+
 function meaningOf(escape: string): string {
   if (escape.startsWith('\\')) return JSON.parse(`"${escape}"`) as string;
   if (escape.startsWith('%')) {
-    const bytes = Buffer.from(escape.replaceAll('%', ''), 'hex');
+    const bytes = bytesOf(escape);
     return bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1');
   }
   const name = escape.slice(1, -1);

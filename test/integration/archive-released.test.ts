@@ -9,11 +9,11 @@ import { FolderStore } from '../../src/archive/folder-store.ts';
 import { itemIn } from '../../src/archive/line.ts';
 import { listSegments } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
-import { Query } from '../../src/search/query.ts';
 import { finalVerdicts, listAll, newArchivePlace, openArchiver, openStoreAt } from '../support/archive.ts';
 import { idsOf, subscribe } from '../support/delivery-examples.ts';
 import { command } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { queryOf } from '../support/query.ts';
 
 const RELEASED = join(import.meta.dirname, '../released/archive-format-1');
 const WITH_FILTER = `${RELEASED}-filter`;
@@ -55,7 +55,7 @@ test('its search filter leads to each order, and rules out blocks', async () => 
   const [segment] = await Array.fromAsync(listSegments(files, 0));
   const reader = await openSegment(files, segment!, 'parts');
   const { blocks } = reader.table;
-  const blocksFor = (text: string) => reader.blocksWith(new Query(text, 'whole').terms, blocks);
+  const blocksFor = (text: string) => reader.blocksWith(queryOf(text, 'whole').terms, blocks);
   expect(blocks.length).toBeGreaterThan(1);
   for (const block of blocks) {
     const orders = (await reader.lines(block)).map(itemIn).filter(({ source }) => source === 'shop');

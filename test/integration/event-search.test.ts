@@ -8,16 +8,16 @@ import { type Item, type ItemPosition, parseItemId } from '../../src/items/item.
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { nameIn } from '../../src/items/space.ts';
 import { PAGE_TIMES } from '../../src/search/event-finder.ts';
-import { Query } from '../../src/search/query.ts';
 import { event } from '../../stack/events.ts';
 import { damage, listAll, pathsIn, webhook, webhooks } from '../support/archive.ts';
 import { follow, keyOf, openEvents } from '../support/event-service.ts';
 import { command, expire, redisAtMaster } from '../support/open-store.ts';
+import { atOnce } from '../../src/search/work.ts';
+import { queryOf } from '../support/query.ts';
 
 const positionOf = (id: string | undefined): ItemPosition => parseItemId(id ?? '') as ItemPosition;
 const mixed = (first: number, count: number): SaveCommand[] =>
   Array.from({ length: count }, (_, i) => webhook(first + i, { space: i % 4 === 0 ? 'acme' : '' }));
-const atOnce = async (): Promise<void> => {};
 
 test.each(['in Redis', 'partly in the archive'])('lists and searches equal a plain scan, %s', async (where) => {
   const { store, archiver, save, list, search } = await openEvents();
@@ -52,12 +52,12 @@ test.each(['in Redis', 'partly in the archive'])('lists and searches equal a pla
   await fc.assert(
     fc.asyncProperty(fc.constantFrom('', 'acme'), filters, texts, matches, async (space, filter, text, match) => {
       const { source, since = '', until = '9' } = filter;
-      const query = text.trim() === '' ? null : new Query(text, match);
+      const query = text.trim() === '' ? null : queryOf(text, match);
       const expected: string[] = [];
       for (const item of all[space]) {
         const isListed =
           (source ?? nameIn(item.source)) === nameIn(item.source) && item.createdAt >= since && item.createdAt < until;
-        if (isListed && (await query?.findIn(item, atOnce)) !== null) expected.push(item.id);
+        if (isListed && (query === null || atOnce(query.findIn(item)) !== null)) expected.push(item.id);
       }
       const found = await (query === null ? list(filter, space) : search({ ...filter, text, match }, space));
       expect(found.ids).toEqual(expected);
@@ -105,7 +105,7 @@ test('an erased item is not found, and a sweep takes it out of the filter', asyn
     for (const path of pathsIn(place.files, 'items')) {
       const file = { name: path.slice(place.files.place.length + 1), size: statSync(path).size };
       const reader = await openFile(place.files, file, 'parts');
-      if ((await reader.blocksWith(new Query('987654321', 'whole').terms, reader.table.blocks)).length > 0) return true;
+      if ((await reader.blocksWith(queryOf('987654321', 'whole').terms, reader.table.blocks)).length > 0) return true;
     }
     return false;
   };

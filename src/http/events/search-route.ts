@@ -5,6 +5,7 @@ import type { StreamPosition } from '../../items/ports.ts';
 import type { EventFilter, EventSummary, PageRequest } from '../../search/event-finder.ts';
 import { justAfter, BEGINNING } from '../../search/event-log.ts';
 import { Query } from '../../search/query.ts';
+import { trimmed } from '../../search/work.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { type Cursors, cursorsFor } from '../request/cursors.ts';
 import { readBody } from '../subscriptions/subscription-bodies.ts';
@@ -39,7 +40,7 @@ export function searchRoute(app: FastifyInstance, deps: Deps): void {
 /** The newest events with a text, as far as some seconds allow. `isComplete`: there are no others. */
 export async function firstMatches(request: FastifyRequest, deps: Deps, text: string, limit: number) {
   const events: EventSummary[] = [];
-  if (text.trim() === '') return { events, isComplete: true };
+  if ((await deps.events.run(trimmed(text))) === '') return { events, isComplete: true };
   const endMs = performance.now() + FIRST_MATCHES_MS;
   const isWanted = (): boolean => !request.raw.socket.destroyed && performance.now() < endMs;
   let isReadable = true;
@@ -55,7 +56,7 @@ export async function firstMatches(request: FastifyRequest, deps: Deps, text: st
 
 async function searchPage(request: FastifyRequest, deps: Deps, search: EventSearch, isWanted: () => boolean) {
   const { events: finder } = deps;
-  const { text, match, cursor, limit, ...filters } = search;
+  const { text: typed, match, cursor, limit, ...filters } = search;
   const visible = await subscriptionsFor(request, deps);
   const filter = filterOf(request, filters, visible);
   const { space } = filter;
@@ -67,12 +68,13 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     isWidened,
   });
   const place = cursor === undefined ? await start(false) : placeIn(cursors, cursor);
-  const query = new Query(text, match ?? (place.isWidened ? 'anywhere' : 'whole'));
+  const text = await finder.run(trimmed(typed));
+  const query = await finder.run(Query.of(text, match ?? (place.isWidened ? 'anywhere' : 'whole')));
   const asked = { filter, visible, before: place.before, limit, isWanted };
 
-  const named = cursor === undefined ? await eventNamed(deps, text.trim(), asked) : [];
+  const named = cursor === undefined ? await eventNamed(deps, text, asked) : [];
   const page = await finder.page({ ...asked, query, limit: limit - named.length });
-  const events = [...named, ...page.events.filter(({ id }) => id !== text.trim())];
+  const events = [...named, ...page.events.filter(({ id }) => id !== text)];
   const hasFound = place.hasFound || events.length > 0;
   const covered = place.covered + Math.round(page.covered);
   let next = page.rest && { ...place, before: page.rest, covered, hasFound };

@@ -3,15 +3,17 @@ import type { Redis } from 'ioredis';
 import { ArchiveError, isLost, isMissing } from '../../archive/errors.ts';
 import type { FileStore } from '../../archive/file-store.ts';
 import { idBefore, type IdRange, isAfter, isEmpty, latest, msOf, NO_ID } from '../../archive/ids.ts';
+import type { ArchivedItem } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { Item } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice } from '../../search/event-log.ts';
-import { countsKey } from '../data/keys.ts';
+import { paced, textOf, type Work } from '../../search/work.ts';
+import { countsKey, itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
-import { itemOf, positionOf, readExpired } from '../data/stream-entry.ts';
+import { itemOf, positionOf, rawEntry, readExpired, type StoredEntry } from '../data/stream-entry.ts';
 import { retryRead } from '../deliver/retry-read.ts';
-import { type Logs, redisLogs, wholeEntry } from '../read/read-log.ts';
+import { type Logs, readStored, redisLogs } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchiveObserver } from './archived-items.ts';
 import { Catalog } from './catalog.ts';
@@ -40,6 +42,13 @@ type Step = Omit<Slice, 'before'> & { readonly last: string };
 
 const idOf = ({ ms, seq }: StreamPosition): string => `${ms}-${seq}`;
 const NOTHING = { items: [], covered: 0, archiveBytes: 0 };
+
+function* itemInSteps(stored: StoredEntry, partition: number): Work<Item> {
+  const [id, fields] = rawEntry(stored);
+  const texts: string[] = [];
+  for (const field of fields) texts.push(typeof field === 'string' ? field : yield* textOf(field));
+  return itemOf([id, texts], partition);
+}
 
 export class RedisEventLog implements EventLog {
   readonly #deps: Deps;
@@ -96,11 +105,16 @@ export class RedisEventLog implements EventLog {
 
   async #stepInLog(partition: number, range: IdRange, count: number, { keeps, pace }: ScanOptions): Promise<Step> {
     await pace();
+    const { keyspace } = this.#deps.shards;
+    const readLarge = async (redis: Redis, id: string): Promise<StoredEntry | null> =>
+      (await redis.xrangeBuffer(itemsKey(keyspace, partition), id, id, 'COUNT', 1))[0] ?? null;
     const wanted = { partition, first: range.last, last: `(${range.after}`, count, maxBytes: BYTES_PER_READ };
     const { entries, isLast, isOvertaken } = await this.#read(partition, async (redis) => {
-      const part = await this.#inRedis.part(redis, { ...wanted, order: 'desc' });
-      const whole = await Promise.all(part.entries.map((entry) => wholeEntry(this.#inRedis, redis, partition, entry)));
-      const found = part.entries.map(([id], i) => ({ id, entry: whole[i] ?? null }));
+      const part = await readStored(redis, keyspace, { ...wanted, order: 'desc' });
+      const whole = await Promise.all(
+        part.entries.map(async (entry) => (entry.length === 2 ? entry : readLarge(redis, entry[0].toString()))),
+      );
+      const found = part.entries.map(([id], i) => ({ id: id.toString(), entry: whole[i] ?? null }));
       // Entries that are missing may have been trimmed since the marks were read.
       const mayLack = part.isLast || whole.includes(null);
       const trimmed = mayLack ? (await this.#marksOn(redis, partition)).trimmed : NO_ID;
@@ -109,7 +123,7 @@ export class RedisEventLog implements EventLog {
     if (isOvertaken) return { ...NOTHING, last: range.last };
     const items: Item[] = [];
     for (const { entry } of entries) {
-      const item = entry && itemOf(entry, partition);
+      const item = entry && (await paced(itemInSteps(entry, partition), pace));
       if (item !== null && (await keeps(item))) items.push(item);
     }
     const last = isLast ? range.after : idBefore(entries.at(-1)?.id ?? range.last);
@@ -138,13 +152,19 @@ export class RedisEventLog implements EventLog {
     try {
       if (files === null) throw new ArchiveError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
       segment = await this.#segmentWith(partition, last);
-      const keeps = (line: Parameters<typeof entryOf>[0]) => options.keeps(itemOf(entryOf(line), partition));
+      const items = new Map<string, Item>();
+      const keeps = (line: ArchivedItem): Promise<boolean> => {
+        const item = itemOf(entryOf(line), partition);
+        items.set(line.id, item);
+        return options.keeps(item);
+      };
       for await (const step of scanSegment(files, segment, range, options, keeps)) {
         const { kept, damage, covered, archiveBytes } = step;
         if (damage !== undefined) return yield unreadable(damage, step.last);
         const found = await this.#read(partition, (redis) => existing(redis, shards.keyspace, kept));
         last = step.last;
-        yield { items: found.map((line) => itemOf(entryOf(line), partition)), covered, archiveBytes, last };
+        yield { items: found.map((line) => items.get(line.id) as Item), covered, archiveBytes, last };
+        items.clear();
       }
     } catch (error) {
       if (!(error instanceof ArchiveError)) throw error;

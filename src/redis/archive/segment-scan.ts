@@ -3,11 +3,13 @@ import { ArchiveError } from '../../archive/errors.ts';
 import { openSegment } from '../../archive/file-reader.ts';
 import type { FileStore } from '../../archive/file-store.ts';
 import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../archive/ids.ts';
-import { type ArchivedItem, itemIn, type Line } from '../../archive/line.ts';
+import { type ArchivedItem, itemIn, itemWith, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import { inTime } from '../../archive/segment-cache.ts';
 import type { Block } from '../../archive/table.ts';
 import type { ScanOptions } from '../../search/event-log.ts';
+import { stringsIn } from '../../search/json-tokens.ts';
+import { NATIVE_STEP_LENGTH, paced, textOf, type Work } from '../../search/work.ts';
 
 export type SegmentStep = {
   /** Newest first. They may be erased. */
@@ -32,7 +34,7 @@ export async function* scanSegment(
   const read: FileStore['read'] = async (name, at, length) => {
     readBytes += length;
     const bytes = await inTime(() => files.read(name, at, length));
-    // They are decompressed next.
+    // They are checked and decompressed next.
     await pace();
     return bytes;
   };
@@ -68,12 +70,17 @@ export async function* scanSegment(
     if (lines instanceof ArchiveError) return yield { ...stepTo(before), damage: lines };
     const kept: ArchivedItem[] = [];
     for (const line of lines.toReversed()) {
-      const item = isIn(line.id, range) ? itemIn(line) : null;
+      const item = isIn(line.id, range) ? await paced(itemInSteps(line), pace) : null;
       if (item !== null && (await keeps(item))) kept.push(item);
     }
     yield stepTo(before, kept);
   }
   if (isAfter(last, latest(segment.after, range.after))) yield stepTo(segment.after);
+}
+
+function* itemInSteps(line: Line): Work<ArchivedItem> {
+  if (line.bytes.length <= NATIVE_STEP_LENGTH) return itemIn(line);
+  return itemWith(line, yield* stringsIn(yield* textOf(line.bytes)));
 }
 
 function whenDamaged(error: unknown): ArchiveError {

@@ -18,11 +18,11 @@ import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
 import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
 import { archivedItemOf, entryOf } from '../../../src/redis/archive/archived-entry.ts';
 import { entryFieldsOf, type StreamEntry } from '../../../src/redis/data/stream-entry.ts';
-import { Query } from '../../../src/search/query.ts';
 import { termOfOrigin, TERMS_VERSION } from '../../../src/search/terms.ts';
 import { event } from '../../../stack/events.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
+import { queryOf } from '../../support/query.ts';
 
 const SEEDED = { seed: 49 };
 const DIGEST = '0123456789'.repeat(4);
@@ -155,7 +155,7 @@ test('a filter with the terms of another version rules out nothing', async () =>
   const blocksFor = (version: number) =>
     new FileReader(segment.name, { ...table, filter: { ...table.filter!, version } }, (at, length) =>
       files.read(segment.name, at, length),
-    ).blocksWith(new Query('987654321', 'whole').terms, table.blocks);
+    ).blocksWith(queryOf('987654321', 'whole').terms, table.blocks);
   expect([await blocksFor(TERMS_VERSION), await blocksFor(TERMS_VERSION + 1)]).toEqual([[], table.blocks]);
 });
 
@@ -169,7 +169,7 @@ test('a filter leads to the blocks that have all terms of any one list', async (
   const reader = await openSegment(files, segment, 'parts');
   const { blocks } = reader.table;
   const [first = [], second = [], third = []] = ['4711', '4712', '4713'].flatMap(
-    (text) => new Query(text, 'whole').terms,
+    (text) => queryOf(text, 'whole').terms,
   );
   expect(await reader.blocksWith([third, first], blocks)).toEqual([blocks[0], blocks[2]]);
   expect(await reader.blocksWith([third], blocks.slice(1))).toEqual([blocks[2]]);
@@ -186,7 +186,7 @@ async function withLongFilter() {
   const reader = await openSegment(files, segment, 'parts');
   const { blocks, filter } = reader.table;
   const blocksWith = async (word: string): Promise<number[]> =>
-    (await reader.blocksWith(new Query(word, 'whole').terms, blocks)).map((block) => blocks.indexOf(block));
+    (await reader.blocksWith(queryOf(word, 'whole').terms, blocks)).map((block) => blocks.indexOf(block));
   return { files, segment, filter: filter!, blocksWith };
 }
 

@@ -5,9 +5,9 @@ import type { ItemStore } from '../../../src/items/ports.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';
 import type { VisibleSubscriptions } from '../../../src/search/event-states.ts';
-import { Query } from '../../../src/search/query.ts';
 import { termOfOrigin } from '../../../src/search/terms.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
+import { queryOf } from '../../support/query.ts';
 
 const NEVER = { emptyMs: Infinity, startedMs: Infinity };
 const END = { ms: 99, seq: 0 };
@@ -26,7 +26,7 @@ const pageOf = (items: readonly Item[], request: Partial<PageRequest>, times = N
 
 test('a row has the key, the size in bytes, the source without its space, and its own snippet', async () => {
   const items = [itemOf(1, 'für Müller', 'acme/shop'), itemOf(2, 'Müller zahlt', 'acme/shop')];
-  const { events } = await pageOf(items, { filter: { space: 'acme' }, query: new Query('müller', 'whole') });
+  const { events } = await pageOf(items, { filter: { space: 'acme' }, query: queryOf('müller', 'whole') });
   expect(events).toMatchObject([
     { source: 'shop', dedupKey: 'key-2', sizeBytes: 13, snippet: { before: '', after: ' zahlt' } },
     { source: 'shop', dedupKey: 'key-1', sizeBytes: 12, snippet: { before: 'für ', after: '' } },
@@ -40,7 +40,7 @@ test.each([
   [{ space: 'none' }, []],
 ])('the list and the search have only the events of their space: %j', async (filter, keys) => {
   const items = ['shop', 'acme/shop', 'acme/chat', 'other/shop'].map((source, n) => itemOf(n + 1, 'order', source));
-  for (const search of [{}, { query: new Query('order', 'whole') }])
+  for (const search of [{}, { query: queryOf('order', 'whole') }])
     expect((await pageOf(items, { filter, ...search })).events.map(({ dedupKey }) => dedupKey)).toEqual(keys);
 });
 
@@ -73,7 +73,7 @@ test('the time of a page counts from its own start', async () => {
   expect(events).toHaveLength(3);
 });
 
-const ORDER_NUMBER = new Query('4711', 'whole');
+const ORDER_NUMBER = queryOf('4711', 'whole');
 
 test.each([
   [{ space: '' }, []],
@@ -96,7 +96,7 @@ test.each([
 
 test('a page that has something to show ends sooner than an empty one, which reads on', async () => {
   const items = [itemOf(1), itemOf(3), itemOf(5, 'other'), itemOf(7, 'other')];
-  const { events, rest } = await pageOf(items, { query: new Query('order', 'whole') }, { ...NEVER, startedMs: 0 });
+  const { events, rest } = await pageOf(items, { query: queryOf('order', 'whole') }, { ...NEVER, startedMs: 0 });
   expect([events, rest]).toMatchObject([[{ id: '3-0-1' }], [{ ms: 0 }, { ms: 3 }]]);
 });
 

@@ -5,15 +5,15 @@ import { itemAt } from '../../../src/items/item.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';
 import { createPace } from '../../../src/search/pace.ts';
-import { Query } from '../../../src/search/query.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
+import { queryOf } from '../../support/query.ts';
 
 const END = { ms: 10 ** 12, seq: 0 };
 const SEARCH: PageRequest = {
   filter: { space: '' },
   visible: null,
-  query: new Query('absent', 'whole'),
+  query: queryOf('absent', 'whole'),
   before: [END],
   limit: 50,
   isWanted: () => true,
@@ -81,12 +81,16 @@ test.each<[string, (finder: EventFinder) => Promise<unknown>]>([
   expect(isSaving).toHaveBeenCalled();
 });
 
-test('a search can rest before each member of pasted JSON', async () => {
-  let rests = 0;
-  const text = '{"a":1,"b":2,"c":3}';
-  const rest = () => new Promise<void>((resolve) => setImmediate(() => (rests++, resolve())));
-  await new Query(text, 'whole').findIn({ content: { kind: 'json', text }, details: {} }, rest);
-  expect(rests).toBe(3);
+test('a search whose client is gone ends within a large item, and does not claim to be complete', async () => {
+  const large = { ...ITEM, content: { kind: 'string', text: `${'x'.repeat(500_000)} absent` } } as const;
+  const finder = new EventFinder(
+    memoryEventLog(1, async () => [large]),
+    { find: async () => null },
+    { times: NEVER },
+  );
+  let asked = 0;
+  expect(await finder.page({ ...SEARCH, isWanted: () => ++asked < 10 })).toMatchObject({ events: [], rest: [END] });
+  expect(await finder.page(SEARCH)).toMatchObject({ events: [{ id: ITEM.id }], rest: null });
 });
 
 test('a page without results ends when its time is up, and has got further', async () => {

@@ -1,24 +1,25 @@
 // What a typed text finds, and that the filters of the archive never rule out an item that it finds.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Match, Query } from '../../../src/search/query.ts';
+import { type Match, type Query } from '../../../src/search/query.ts';
 import { type Searchable, searchedTexts } from '../../../src/search/searched-texts.ts';
 import { findTerms } from '../../../src/search/terms.ts';
+import { atOnce, STEP_LENGTH } from '../../../src/search/work.ts';
 import { event } from '../../../stack/events.ts';
+import { queryOf } from '../../support/query.ts';
 
 const RUNS = { seed: 50, numRuns: 1_500 };
-const atOnce = async (): Promise<void> => {};
 
 const itemOf = (text: string): Searchable => ({
   content: { kind: /^[[{]/.test(text) ? 'json' : 'string', text },
   details: {},
 });
-const find = (typed: string, item: Searchable | string, match: Match = 'whole') =>
-  new Query(typed, match).findIn(typeof item === 'string' ? itemOf(item) : item, atOnce);
+const find = async (typed: string, item: Searchable | string, match: Match = 'whole') =>
+  atOnce(queryOf(typed, match).findIn(typeof item === 'string' ? itemOf(item) : item));
 
 function passesFilter({ terms }: Query, item: Searchable): boolean {
   const has = new Set<number>();
-  for (const { text } of searchedTexts(item)) findTerms(text, (term) => has.add(term));
+  for (const { text } of atOnce(searchedTexts(item))) findTerms(text, (term) => has.add(term));
   return terms.some((list) => list.every((term) => has.has(term)));
 }
 
@@ -63,7 +64,7 @@ describe('what a support desk types', () => {
     ['{"order":4711,"pai', '{"order":4711,"paid":true}'],
   ])('%s finds %s, also through a filter', async (typed, content) => {
     expect(await find(typed, content)).not.toBeNull();
-    expect(passesFilter(new Query(typed, 'whole'), itemOf(content))).toBe(true);
+    expect(passesFilter(queryOf(typed, 'whole'), itemOf(content))).toBe(true);
   });
 
   test.each([
@@ -76,7 +77,7 @@ describe('what a support desk types', () => {
     ['471', '{"order":1471}'],
   ])('%s is found in %s only anywhere, and the query says so', async (typed, content) => {
     expect(await find(typed, content)).toBeNull();
-    expect(new Query(typed, 'whole').match).toBe('whole');
+    expect(queryOf(typed, 'whole').match).toBe('whole');
     expect(await find(typed, content, 'anywhere')).not.toBeNull();
   });
 
@@ -117,11 +118,11 @@ describe('what a support desk types', () => {
   });
 
   test('pasted JSON is not searched again anywhere, because its members are always whole', () => {
-    expect(new Query('{"order":4711}', 'whole').match).toBe('anywhere');
+    expect(queryOf('{"order":4711}', 'whole').match).toBe('anywhere');
   });
 
   test('a word is not searched again anywhere, because it is found inside others at once', async () => {
-    expect(new Query('miller', 'whole').match).toBe('anywhere');
+    expect(queryOf('miller', 'whole').match).toBe('anywhere');
     expect(await find('miller', '{"name":"Windmillers"}')).not.toBeNull();
   });
 
@@ -143,8 +144,8 @@ describe('what a support desk types', () => {
     const bodies = Array.from({ length: 12 }, (_, n) => event(n).body);
     for (const body of bodies) {
       const reversed = Object.fromEntries(Object.entries(JSON.parse(body) as object).toReversed());
-      const query = new Query(JSON.stringify(reversed, null, '\t').replaceAll('\n', '\r\n'), 'whole');
-      const found = await Promise.all(bodies.map((other) => query.findIn(itemOf(other), atOnce)));
+      const query = queryOf(JSON.stringify(reversed, null, '\t').replaceAll('\n', '\r\n'), 'whole');
+      const found = bodies.map((other) => atOnce(query.findIn(itemOf(other))));
       expect(bodies.filter((_, i) => found[i] !== null)).toEqual([body]);
       expect(bodies.filter((other) => passesFilter(query, itemOf(other)))).toEqual([body]);
     }
@@ -153,12 +154,37 @@ describe('what a support desk types', () => {
   test('a long text is found wherever its parts divide a number, and only its own ends must be whole', async () => {
     for (let length = 190; length <= 200; length++) {
       const typed = `12 ${'-'.repeat(length - 3)}47114711 34`;
-      const query = new Query(typed, 'whole');
+      const query = queryOf(typed, 'whole');
       expect(await find(typed, typed)).not.toBeNull();
       expect(passesFilter(query, itemOf(typed))).toBe(true);
       expect([await find(typed, `9${typed}`), await find(typed, `${typed}9`)]).toEqual([null, null]);
     }
   });
+
+  test.each([
+    ['Jürgen Größer', 'JÜRGEN  GRÖSSER'],
+    ['Müller & Söhne 😀', String.raw`M%C3%BCller &#x00026; S\u00f6hne %F0%9F%98%80`],
+    ['4711', '0004711'],
+    ['a: b', `a${' '.repeat(3 * STEP_LENGTH)}:b`],
+    ['üü!', `${'%C3%BC'.repeat(STEP_LENGTH)}!`],
+    ['Ã¼Ã¼', `${'%C3%BC'.repeat(STEP_LENGTH)}%FF`],
+  ])('%s is found wherever a step ends', async (typed, content) => {
+    for (let before = STEP_LENGTH - 50; before <= STEP_LENGTH; before++)
+      expect(await find(typed, `${'.'.repeat(before)}${content}.`)).not.toBeNull();
+  });
+
+  test.each(['ệ', '각', 'e\u0301\u0316'.padEnd(100, '\u0301\u0316')])(
+    'a long text of %s is found in both forms of Unicode',
+    async (char) => {
+      for (const [typed, stored] of [
+        ['NFC', 'NFD'],
+        ['NFD', 'NFC'],
+      ]) {
+        const text = `x${char.repeat(300)}`;
+        expect(await find(text.normalize(typed), text.normalize(stored))).not.toBeNull();
+      }
+    },
+  );
 
   test('a pasted content of 1 MiB is found', async () => {
     const rows = Array.from({ length: 40_000 }, (_, n) => ({ n, sku: `s${n}` }));
@@ -183,7 +209,7 @@ describe('for any text', () => {
     fc.assert(
       fc.asyncProperty(withPart, async ({ text, part }) => {
         expect(await find(part, text, 'anywhere')).not.toBeNull();
-        expect(new Query(part, 'whole').match === 'whole' || (await find(part, text)) !== null).toBe(true);
+        expect(queryOf(part, 'whole').match === 'whole' || (await find(part, text)) !== null).toBe(true);
       }),
       RUNS,
     ));
@@ -191,8 +217,8 @@ describe('for any text', () => {
   test('what is found passes the filter', () =>
     fc.assert(
       fc.asyncProperty(withPart, fc.constantFrom<Match>('whole', 'anywhere'), async ({ text, part }, match) => {
-        const query = new Query(part, match);
-        const isFound = (await query.findIn(itemOf(text), atOnce)) !== null;
+        const query = queryOf(part, match);
+        const isFound = atOnce(query.findIn(itemOf(text))) !== null;
         expect(!isFound || passesFilter(query, itemOf(text))).toBe(true);
       }),
       RUNS,

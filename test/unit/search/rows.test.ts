@@ -1,17 +1,18 @@
 // What a row of the list shows of an event.
 import { expect, test, vi } from 'vitest';
-import { Body } from '../../../src/items/body/body.ts';
 import { JsonValue } from '../../../src/items/body/json-value.ts';
 import type { NewItem } from '../../../src/items/content.ts';
 import { eventTypeOf } from '../../../src/search/event-type.ts';
 import { previewOf } from '../../../src/search/preview.ts';
+import { membersOf } from '../../../src/search/row-members.ts';
+import { atOnce } from '../../../src/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { newItem } from '../../support/new-item.ts';
 
 function rowOf(text: string, headers: Record<string, string> = {}) {
   const content = { kind: /^[[{]/.test(text) ? 'json' : 'string', text } as const;
   const item: NewItem = { content, details: {}, original: { method: 'POST', query: '', headers } };
-  const { members } = Body.ofItem(item);
+  const members = atOnce(membersOf(item));
   const type = eventTypeOf(item, members);
   return { type, preview: previewOf(text, members, type) };
 }
@@ -94,7 +95,36 @@ test.each([
   [131_073, 'a: 1'],
 ])('with a part of %i bytes, the preview is "%s", because reading larger ones would delay saves', (bytes, preview) => {
   const part = `${'{"total":5'.padEnd(bytes - 1)}}`;
-  expect(rowOf(`{"a":1,"order":${part}}`).preview).toBe(preview);
+  const text = `{"a":1,"order":${part}}`;
+  expect(previewOf(text, JsonValue.in(Buffer.from(text)), null)).toBe(preview);
+});
+
+const LARGE = 'ж'.repeat(100_000);
+const partWith = (name: string, value: string): string =>
+  `--b\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
+
+test.each([
+  [
+    'JSON',
+    JSON.stringify({
+      lines: Array.from({ length: 9_000 }, (_, n) => ({ n })),
+      text: LARGE,
+      event: { type: 'paid' },
+      total: 5,
+    }),
+  ],
+  ['a form', `text=${encodeURIComponent(LARGE)}&type=paid&total=5`],
+  ['a multipart form', `${partWith('text', LARGE)}${partWith('type', 'paid')}${partWith('total', '5')}--b--\r\n`],
+])('the row of %s has the members that follow a large one', (_name, text) => {
+  const { type, preview } = rowOf(text);
+  expect([type, ...preview.split(' · ').slice(0, 2)]).toEqual(['paid', `text: ${'ж'.repeat(59)}…`, 'total: 5']);
+});
+
+test('an event has the same row if it is too large to be read at once', () => {
+  for (let n = 0; n < 30; n++) {
+    const { body, headers } = event(n);
+    expect(rowOf(body + ' '.repeat(40_000), headers)).toEqual(rowOf(body, headers));
+  }
 });
 
 test('the preview of a huge object opens only its first members', () => {

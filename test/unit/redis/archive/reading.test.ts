@@ -19,10 +19,11 @@ import { type LogReader, redisLogReader } from '../../../../src/redis/data/log-r
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { type LogRange, redisLogs } from '../../../../src/redis/read/read-log.ts';
 import { BEGINNING, type ScanOptions } from '../../../../src/search/event-log.ts';
-import { Query, type TermLists } from '../../../../src/search/query.ts';
+import type { TermLists } from '../../../../src/search/query.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { singleShard } from '../../../support/open-store.ts';
+import { queryOf } from '../../../support/query.ts';
 
 const KEYSPACE = { prefix: '', partitions: 1, buckets: 8 };
 
@@ -300,14 +301,14 @@ describe('a list of events', () => {
   test('asks an archive that is away only once, and names all that it lacks', async () => {
     const { files, scan } = await partition();
     files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
-    const { terms } = new Query('4711', 'whole');
+    const { terms } = queryOf('4711', 'whole');
     expect(await scan(terms)).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
   });
 
   test('uses the filters of the archive again some time after it was away', async () => {
     useFakeTime();
     const { files, scan } = await partition();
-    const { terms } = new Query('987654321', 'whole');
+    const { terms } = queryOf('987654321', 'whole');
     using _ = vi.spyOn(files, 'read').mockRejectedValueOnce(new ArchiveError('unavailable', 'no response'));
     expect((await scan(terms)).found).toEqual(from(14, 9));
     vi.advanceTimersByTime(600_000);
@@ -332,7 +333,7 @@ describe('a list of events', () => {
     const shards = singleShard({ pages: redis } as Shard, KEYSPACE);
     const events = new RedisEventLog({ shards, files: null, observer, deadlineMs: 0 });
     const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
-    const options = { terms: new Query('4711', 'whole').terms, keeps: async () => true, pace: async () => {} };
+    const options = { terms: queryOf('4711', 'whole').terms, keeps: async () => true, pace: async () => {} };
     const slices = await Array.fromAsync(events.scan(range, options));
 
     expect(numbersIn(slices.flatMap(({ items }) => items))).toEqual(from(14, 9));
@@ -413,7 +414,7 @@ describe('a list of events', () => {
 
   test('counts the items that a filter rules out as searched', async () => {
     const { scan } = await partition();
-    expect(await scan(new Query('987654321', 'whole').terms)).toMatchObject({ found: [14, 13], covered: 14 });
+    expect(await scan(queryOf('987654321', 'whole').terms)).toMatchObject({ found: [14, 13], covered: 14 });
   });
 });
 
