@@ -1,8 +1,9 @@
 // /item: subscriptions and items on pages that need no JavaScript. Browsers ask for the API key as a password.
-import { parse } from 'node:querystring';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { formatItemId, itemJson, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { fieldIn } from '../../search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';
 import { firstMatches } from '../events/search-route.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { HTML } from '../response/responses.ts';
@@ -12,6 +13,8 @@ import { escaped, pageHeaders, PLAIN_PAGE_POLICY, plainPage, tableWith } from '.
 
 const HEADERS = {
   ...pageHeaders({ ...PLAIN_PAGE_POLICY, 'form-action': "'self'" }),
+  // With `no-referrer`, browsers send our own form with `Origin: null`.
+  'referrer-policy': 'same-origin',
   'content-type': HTML,
   'cache-control': 'no-store',
 };
@@ -35,7 +38,7 @@ const notFound = (reply: FastifyReply): FastifyReply =>
   send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
 
 export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<void> {
-  addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes.toString());
+  addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes);
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
     const item = position && (await deps.store.find(position, spaceIn(request)));
     if (position === null || item === null) return notFound(reply);
@@ -55,11 +58,13 @@ export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<v
     return send(reply, 'Subscriptions and items', [about, FORM, tableOf(states), ...lists].join('\n'));
   });
 
+  const search = {
+    config: { ...PAGE.config, statusCodes: [...PAGE.config.statusCodes, 400] },
+    onRequest: async (request: FastifyRequest) => rejectFormsOfOtherWebsites(request, deps.corsOrigins),
+  };
   // Not in the address, because addresses are logged.
-  app.post('/item', PAGE, async (request, reply) => {
-    const { text: sent = '' } = parse((request.body as string | undefined) ?? '');
-    // Browsers send line breaks as CR LF.
-    const text = String(sent).replaceAll('\r\n', '\n');
+  app.post<{ Body: Buffer | undefined }>('/item', search, async (request, reply) => {
+    const text = await deps.events.run(fieldIn(request.body ?? Buffer.alloc(0), 'text'));
     const exact = await findItems(request, deps, text);
     if (exact.length === 1) return sendItem(request, reply, exact[0] ?? null);
     const { events, isComplete } = await firstMatches(request, deps, text, MAX_FOUND);

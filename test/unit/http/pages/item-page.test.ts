@@ -33,6 +33,23 @@ describe('the pages for items of any sender', () => {
     expect((await search('x', '/v1/items')).statusCode).toBe(415);
   });
 
+  test.each([
+    ['another website', { origin: 'https://other.example', 'sec-fetch-site': 'cross-site' }, 400],
+    ['another port of the same host', { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' }, 400],
+    ['another website over HTTP', { origin: 'http://other.example' }, 400],
+    ['a website that hides its origin', { origin: 'null' }, 400],
+    ['our page', { origin: 'https://proxy.example', 'sec-fetch-site': 'same-origin' }, 404],
+    ['our page over HTTP', { origin: 'http://localhost:8080', host: 'localhost:8080' }, 404],
+  ])('answer the form of %s, also with the password that the browser adds', async (_name, sent, status) => {
+    const statusWith = async (login: object): Promise<number> => {
+      const headers = { 'content-type': 'application/x-www-form-urlencoded', ...sent, ...login };
+      return (await service.post('text=absent', headers, '/item')).statusCode;
+    };
+    expect(await statusWith({})).toBe(status);
+    const key = keyWith(['items:read']).headers['authorization']?.slice(7);
+    expect(await statusWith({ authorization: `Basic ${btoa(`any:${key}`)}` })).toBe(status);
+  });
+
   test('show all that became of it, without scripts', async () => {
     const id = await saved({ content: '<b>bold</b>' });
     deliveries.repeats.set(id, [{ atMs: 1_763_712_005_000, count: 3, differing: 1 }]);

@@ -169,5 +169,5 @@ test.each([
 ])('%s has %s, and does not tell other websites its address', async (path, directive) => {
   const { headers } = await service.get(path);
   expect(String(headers['content-security-policy']).split('; ')).toContain(directive);
-  expect(headers['referrer-policy']).toBe('no-referrer');
+  expect(headers['referrer-policy']).toBe(path === '/item' ? 'same-origin' : 'no-referrer');
 });
