@@ -3,10 +3,13 @@ import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
 import { SCOPES } from '../../src/access/key-file.ts';
 import { MAX_CHANGES } from '../../src/evidence/differences.ts';
+import { NOT_KEPT_REASONS } from '../../src/evidence/kept-store.ts';
 import { ACTIONS, ATTEMPT_RESULTS } from '../../src/evidence/store.ts';
 import { trafficQuery } from '../../src/http/evidence/responses.ts';
+import { acceptBody } from '../../src/http/webhooks/kept-routes.ts';
 import { OUTCOMES } from '../../src/subscriptions/deliveries.ts';
-import { ITEM } from './examples.ts';
+import { ITEM, jsonOf } from './examples.ts';
+import { BODY_CODES } from './item-operations.ts';
 import { itemId } from './item-schemas.ts';
 import { problemResponses } from './problem-responses.ts';
 import { count, header, inSubscription, name, ok, READ_CODES, time } from './subscription-operations.ts';
@@ -187,6 +190,31 @@ const CHECK = {
   headerNames: ['host', 'user-agent'],
 };
 
+const kept = z
+  .strictObject({
+    count: count('Rejected webhooks that are kept, and can be accepted when the secret is corrected.'),
+    valid: count('Those that are valid with the present secrets. Null while they are being verified.').nullable(),
+    expiresAt: time.nullable().meta({ description: 'When the oldest one is deleted.' }),
+    notKept: z
+      .array(z.strictObject({ reason: z.enum(NOT_KEPT_REASONS), count: z.int(), firstAt: time, lastAt: time }))
+      .meta({ description: 'Each reason is forgotten seven days after its last webhook.' }),
+  })
+  .meta({ id: 'KeptWebhooks' });
+
+const acceptance = z
+  .strictObject({
+    valid: count('Webhooks that are valid with the present secrets.'),
+    invalid: count('Their signature is still wrong. They stay kept.'),
+    tooLarge: count('Their signature is right, but they are too large for an item. They stay kept.'),
+    saved: count('Valid ones with a new item. This and the following ones are 0 in a dry run.'),
+    duplicate: count('Valid ones with only existing items.'),
+    erased: count('Valid ones whose items were erased after their arrival. They are not saved again.'),
+    checks: count("Valid ones that were the sender's check of the address, and no event."),
+    next: text('Send it as `after` to go on. Null at the end.').nullable(),
+  })
+  .meta({ id: 'Acceptance' });
+const ACCEPTANCE = { valid: 212, invalid: 2, tooLarge: 0, saved: 209, duplicate: 3, erased: 0, checks: 0, next: null };
+
 const source = z
   .strictObject({
     name: z.string(),
@@ -205,6 +233,7 @@ const source = z
       peak: count('In the busiest minute of the last hour.'),
     }),
     lastRejection: rejection.nullable(),
+    kept,
   })
   .meta({ id: 'Source' });
 const SOURCE = {
@@ -219,6 +248,12 @@ const SOURCE = {
   savedLateLastHour: 0,
   savedPerMinute: { now: 2, peak: 9 },
   lastRejection: REJECTION,
+  kept: {
+    count: 0,
+    valid: 0,
+    expiresAt: null,
+    notKept: [{ reason: 'no-signature', count: 1, firstAt: AT, lastAt: AT }],
+  },
 };
 const inSource = { path: z.object({ source: text('The name in the sources file.') }), header };
 
@@ -318,7 +353,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       operationId: 'listRejections',
       tags: ['sources'],
       summary: 'Recent rejected webhooks, with their reasons',
-      description: 'Bodies, queries and credentials are not kept.',
+      description: 'They have no body, no query and no credentials.',
       requestParams: inSource,
       responses: {
         200: ok('Up to 20, newest first.', z.strictObject({ rejections: z.array(rejection) }), {
@@ -338,6 +373,34 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok('Up to 20, newest first.', z.strictObject({ checks: z.array(check) }), { checks: [CHECK] }),
         ...problemResponses(...READ_CODES),
+      },
+    },
+  },
+  '/v1/sources/{source}/kept/accept': {
+    post: {
+      operationId: 'acceptKeptWebhooks',
+      tags: ['sources'],
+      summary: 'Save the rejected webhooks that are valid now',
+      description:
+        'Verifies each kept webhook with the present secrets as of its arrival, and saves the valid ones, oldest first. A request works for about two seconds; repeat it with `after` until `next` is null. Sending it again saves nothing twice. The API key must not be limited to some subscriptions.',
+      requestParams: inSource,
+      requestBody: { required: true, content: jsonOf(acceptBody, { accept: {}, count: { dryRun: true } }) },
+      responses: {
+        200: ok('The numbers of this request.', acceptance, ACCEPTANCE),
+        ...problemResponses(...BODY_CODES, ...READ_CODES, 'storage-full'),
+      },
+    },
+  },
+  '/v1/sources/{source}/kept': {
+    delete: {
+      operationId: 'discardKeptWebhooks',
+      tags: ['sources'],
+      summary: 'Delete the rejected webhooks that are kept',
+      description: 'Also the valid ones, and the counts of those that were not kept.',
+      requestParams: inSource,
+      responses: {
+        200: ok('They are deleted.', z.strictObject({ discarded: count('How many.') }), { discarded: 2 }),
+        ...problemResponses('bad-request', ...READ_CODES),
       },
     },
   },

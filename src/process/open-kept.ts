@@ -8,7 +8,8 @@ import type { Source } from '../sources/source.ts';
 /** A shutdown does not wait longer for the last ones. */
 const GRACE_MS = 1_500;
 
-const needsRoom = ({ signer }: Source): boolean => signer?.ways.some(isSignature) === true;
+const needsRoom = ({ keepsRejected, signer }: Source): boolean =>
+  keepsRejected && signer?.ways.some(isSignature) === true;
 
 export function openKept(store: KeptStore, sources: () => ReadonlyMap<string, Source>) {
   const queue = new KeptQueue(store, () => [...sources().values()].filter(needsRoom).length);

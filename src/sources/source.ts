@@ -45,6 +45,8 @@ export type Source = Comparison & {
   readonly asksFor: 'api-key' | 'signature' | 'nothing';
   /** Checks its webhooks, and signs them anew. Null unless it asks for a signature, which can also be a password or token. */
   readonly signer: Verifier | null;
+  /** Whether webhooks with a wrong signature are kept, so that they can be accepted later. */
+  readonly keepsRejected: boolean;
   /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
   readonly secretPlaces: ReadonlySet<string>;
   /** The places that its rules read. They are stored even if their names look like credentials. */
@@ -95,6 +97,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     headers,
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     signer,
+    keepsRejected: entry.keepRejected ?? true,
     secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
     usedPlaces: usedPlacesOf(headers, comparison.key ?? [], ways),
     takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),

@@ -24,14 +24,15 @@ export async function evidenceService({ subscriptions = {}, sources = SOURCES, f
   const folder = temporaryFolder('evidence');
   const all = { subscriptions: JSON.stringify({ subscriptions }), sources: JSON.stringify({ sources }), ...files };
   for (const [name, text] of Object.entries(all)) writeFileSync(join(folder, name), text);
-  const service = new ServiceProcess({
+  const env = {
     REDIS_URL: server.url,
     SUBSCRIPTIONS_FILE: join(folder, 'subscriptions'),
     SOURCES_FILE: join(folder, 'sources'),
     AUDIT_LOG: join(folder, 'audit'),
     LOG_LEVEL: 'trace',
     ...settings?.(folder),
-  });
+  };
+  const service = new ServiceProcess(env);
   const url = await service.ready();
   const client = new ItemsClient({ baseUrl: url });
   return {
@@ -39,6 +40,9 @@ export async function evidenceService({ subscriptions = {}, sources = SOURCES, f
     client,
     redis,
     service,
+    folder,
+    /** For a second instance. */
+    env,
     /** Posts a webhook, and returns the id of its item. */
     send: async (
       { source, headers, body }: Omit<Event, 'source' | 'key'> & { source: string },
@@ -67,8 +71,9 @@ export const evidenceKeysIn = async (redis: Redis, prefix = ''): Promise<string[
   return [...new Set(keys)];
 };
 
-/** All evidence that Redis has. */
+/** All evidence that Redis has, but no kept webhooks, which no route returns. */
 export async function evidenceTextIn(redis: Redis, prefix = ''): Promise<string> {
   const read = async (key: string) => ((await redis.type(key)) === 'hash' ? redis.hgetall(key) : redis.get(key));
-  return JSON.stringify(await Promise.all((await evidenceKeysIn(redis, prefix)).map(read)));
+  const keys = (await evidenceKeysIn(redis, prefix)).filter((key) => !key.includes('evidence.kept.'));
+  return JSON.stringify(await Promise.all(keys.map(read)));
 }

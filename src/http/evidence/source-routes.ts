@@ -1,5 +1,6 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KEPT_AGE_MS } from '../../evidence/kept-store.ts';
 import { type EvidenceStore, RANGES, SAVED_LATE, type Series, type SeriesReading } from '../../evidence/store.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
@@ -8,6 +9,8 @@ import type { AppDeps } from '../app-deps.ts';
 import { parseQuery } from '../request/validation.ts';
 import { timeOf } from '../subscriptions/item-history.ts';
 import { checkListOf } from '../webhooks/checks.ts';
+import { keptRoutes } from '../webhooks/kept-routes.ts';
+import { KeptStates, type VerifiedState } from '../webhooks/kept-states.ts';
 import { findSource, noSource } from '../webhooks/webhook-access.ts';
 import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
 
@@ -18,6 +21,7 @@ const isVisible = (request: FastifyRequest, source?: Source): source is Source =
 
 export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { store } = deps.evidence;
+  const keptStates = new KeptStates(deps);
   const named = (request: FastifyRequest): Source => {
     const source = findSource(request, deps);
     if (!isVisible(request, source)) throw noSource();
@@ -27,7 +31,9 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   app.get('/v1/sources', READ_EVIDENCE, async (request, reply) => {
     const names = [...new Set(deps.senders().map(nameIn))].toSorted();
     const sources = names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
-    return sendFresh(reply, { sources: await Promise.all(sources.map((source) => stateOf(store, source))) });
+    return sendFresh(reply, {
+      sources: await Promise.all(sources.map((source) => stateOf(store, keptStates, source))),
+    });
   });
 
   app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
@@ -44,14 +50,17 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
     const { range } = parseQuery(trafficQuery, request.query);
     return sendFresh(reply, await trafficOf(store, seriesOf(named(request)), range));
   });
+
+  keptRoutes(app, deps);
 }
 
-async function stateOf(store: EvidenceStore, source: Source) {
+async function stateOf(store: EvidenceStore, keptStates: KeptStates, source: Source) {
   const series = seriesOf(source);
   const nowMs = Date.now();
-  const [{ points, lastEventMs }, [lastRejection]] = await Promise.all([
+  const [{ points, lastEventMs }, [lastRejection], kept] = await Promise.all([
     store.read(series, 'hour', nowMs),
     store.rejectionsOf(series.name),
+    keptStates.of(source),
   ]);
   const sum = (i: number): number => points.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
   return {
@@ -66,8 +75,20 @@ async function stateOf(store: EvidenceStore, source: Source) {
     savedLateLastHour: sum(SAVED_LATE),
     savedPerMinute: ratesOf(points, nowMs),
     lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
+    kept: keptJson(kept),
   };
 }
+
+const keptJson = ({ count, valid, oldest, notKept }: VerifiedState) => ({
+  count,
+  valid,
+  expiresAt: timeOf(oldest && Math.floor(oldest / 1_000) + KEPT_AGE_MS),
+  notKept: notKept.map(({ firstMs, lastMs, ...rest }) => ({
+    ...rest,
+    firstAt: timeOf(firstMs),
+    lastAt: timeOf(lastMs),
+  })),
+});
 
 /** The last 60 seconds are the current minute, and the rest from the one before. */
 function ratesOf(points: SeriesReading['points'], nowMs: number): { now: number; peak: number } {

@@ -17,7 +17,7 @@ const ID_LENGTH = 16;
 
 /** Returns at once. What is not kept is counted. */
 export function keepRejected(webhook: Webhook, source: Source, receivedMs: number, { kept }: AppDeps): void {
-  if (source.signer === null) return;
+  if (!source.keepsRejected || source.signer === null) return;
   const name = inSpace(source.space, source.name);
   const bodyBytes = Math.max(webhook.bytes.length, webhook.unpacked.length);
   const reason =

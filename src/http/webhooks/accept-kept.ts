@@ -1,0 +1,89 @@
+// Verifies kept webhooks with the present secrets, and saves the valid ones. No other way leads from them to an item.
+import type { Kept } from '../../evidence/kept-store.ts';
+import type { LateWebhook } from '../../items/late-webhook.ts';
+import { requestToken } from '../../items/request-token.ts';
+import { inSpace } from '../../items/space.ts';
+import { answerToCheck } from '../../sources/echo.ts';
+import { type KeptWebhook, unpackWebhook } from '../../sources/kept-webhook.ts';
+import { verify } from '../../sources/signing/verify.ts';
+import { isSignature } from '../../sources/signing/way.ts';
+import type { Source } from '../../sources/source.ts';
+import { itemsOf, type WebhookItem } from '../../sources/webhook-items.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { ProblemError } from '../response/problems.ts';
+import { saveLater } from './late-save.ts';
+import { checkedElements } from './webhook-body.ts';
+import { withEventInQuery } from './webhook-request.ts';
+
+/** nginx waits 4.5 s for the routes of sources. */
+const WORK_MS = 1_500;
+const HOUR_MS = 3_600_000;
+
+/** `items` is empty for a sender's check of the address. */
+type Valid = KeptWebhook & { readonly items: () => readonly WebhookItem[] };
+
+/** As of its arrival, because a signed time is old by now. */
+export function verifyKept({ record }: Kept, source: Source, maxItemBytes: number): Valid | 'invalid' | 'tooLarge' {
+  const kept = record && unpackWebhook(record);
+  if (kept === null || source.signer === null) return 'invalid';
+  const { webhook, receivedMs } = kept;
+  const proof = verify({ ...source.signer, ways: source.signer.ways.filter(isSignature) }, webhook, receivedMs);
+  if (typeof proof === 'string') return 'invalid';
+  const isCheck = answerToCheck(source, webhook, source.signer.secrets[proof.secret ?? 0] ?? '') !== undefined;
+  if (isCheck) return { ...kept, items: () => [] };
+  const event = withEventInQuery(webhook, source);
+  try {
+    const elements = checkedElements(source, event, maxItemBytes);
+    return { ...kept, items: () => itemsOf(source, event, proof, elements) };
+  } catch (error) {
+    if (error instanceof ProblemError) return 'tooLarge';
+    throw error;
+  }
+}
+
+type Outcome = 'saved' | 'duplicate' | 'erased' | 'checks';
+/** `next` is null at the end. */
+export type Acceptance = Record<'valid' | 'invalid' | 'tooLarge' | Outcome, number> & { next: number | null };
+type Wanted = { readonly after: number; readonly isDryRun: boolean; readonly by: LateWebhook['request'] };
+
+/** Goes on from `after` for a short time. One after the other, so that items get the order of their arrival. */
+export async function acceptKept(source: Source, { after, isDryRun, by }: Wanted, deps: AppDeps): Promise<Acceptance> {
+  const counts = { valid: 0, saved: 0, duplicate: 0, erased: 0, checks: 0, invalid: 0, tooLarge: 0 };
+  const endMs = deps.nowMs() + WORK_MS;
+  let last = after;
+  for (;;) {
+    const { webhooks, newest } = await deps.kept.store.read(inSpace(source.space, source.name), last);
+    for (const kept of webhooks) {
+      if (last !== after && deps.nowMs() > endMs) return { ...counts, next: last };
+      const verified = verifyKept(kept, source, deps.maxContentBytes);
+      counts[typeof verified === 'string' ? verified : 'valid']++;
+      if (typeof verified !== 'string' && !isDryRun) counts[await acceptOne(verified, kept, source, by, deps)]++;
+      last = kept.position;
+    }
+    if (newest === null || newest <= last) return { ...counts, next: null };
+  }
+}
+
+/** The copy is removed only when all its items are confirmed. Until then, trying again is safe. */
+async function acceptOne(
+  { webhook, receivedMs, items }: Valid,
+  { position }: Kept,
+  { space, name }: Source,
+  request: LateWebhook['request'],
+  deps: AppDeps,
+): Promise<Outcome> {
+  const source = inSpace(space, name);
+  const late = items().map(({ item, earlier }, index) => {
+    const { token } = requestToken({ source, attemptId: `${webhook.id} ${index}` });
+    return { item, earlier, token };
+  });
+  const stored = late.length === 0 ? [] : await saveLater({ source, receivedMs, request, items: late }, deps);
+  // Of two requests that accept it at once, both find their token in the item.
+  const isFirst = await deps.kept.store.remove(source, position);
+  // It stays among the rejected ones of the last hour, which would look as if it were lost.
+  if (isFirst && stored.length > 0 && Date.now() - receivedMs < HOUR_MS)
+    deps.evidence.recorder.count({ kind: 'source', name: source }, [0, 0, 0, 1]);
+  if (stored.length === 0) return 'checks';
+  if (stored.every((one) => one.kind === 'duplicate' && one.isErased === true)) return 'erased';
+  return isFirst && stored.some(({ kind }) => kind !== 'duplicate') ? 'saved' : 'duplicate';
+}

@@ -1,0 +1,59 @@
+// /v1/sources/{source}/kept: accepts or discards the rejected webhooks that a source has kept. No route returns one.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import { inSpace } from '../../items/space.ts';
+import { audit } from '../access/audit.ts';
+import { rejectOtherWebsites } from '../access/other-websites.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { sendFresh } from '../evidence/responses.ts';
+import { ProblemError } from '../response/problems.ts';
+import { readBody } from '../subscriptions/subscription-bodies.ts';
+import { acceptKept } from './accept-kept.ts';
+import { visibleSource } from './webhook-access.ts';
+
+const NO_CURSOR = 'must be the next of an earlier response';
+
+export const acceptBody = z.strictObject(
+  {
+    dryRun: z.boolean('must be true or false').optional().meta({ description: 'Only verify and count them.' }),
+    after: z
+      .string(NO_CURSOR)
+      .regex(/^\d{1,16}$/, NO_CURSOR)
+      .optional()
+      .meta({ description: 'The `next` of the previous response.' }),
+  },
+  'must be an object',
+);
+
+const statusCodes = [200, 400, 401, 403, 404, 413, 415, 422, 429, 500, 503, 507];
+
+export function keptRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const preHandler = async (request: FastifyRequest) => rejectOtherWebsites(request, deps.corsOrigins);
+
+  const accepting = { config: { scope: 'subscriptions:manage', statusCodes }, preHandler } as const;
+  app.post('/v1/sources/:source/kept/accept', accepting, async (request, reply) => {
+    rejectLimitedKey(request);
+    const source = visibleSource(request, deps);
+    const { dryRun = false, after = '0' } = readBody(acceptBody, request.body);
+    if (!dryRun) audit(deps.auditLog, request, { event: 'source', outcome: 'accept', source: source.name });
+    const { id: requestId, ip: address, caller } = request;
+    const by = { requestId, address, client: caller?.client, keyId: caller?.keyId };
+    const { next, ...counts } = await acceptKept(source, { after: Number(after), isDryRun: dryRun, by }, deps);
+    return sendFresh(reply, { ...counts, next: next === null ? null : String(next) });
+  });
+
+  const discarding = { config: { scope: ['subscriptions:manage', 'items:delete'], statusCodes }, preHandler } as const;
+  app.delete('/v1/sources/:source/kept', discarding, async (request, reply) => {
+    if (request.caller?.scopes.has('items:delete') !== true) rejectLimitedKey(request);
+    const { space, name } = visibleSource(request, deps);
+    audit(deps.auditLog, request, { event: 'source', outcome: 'discard', source: name });
+    return sendFresh(reply, { discarded: await deps.kept.store.removeAll(inSpace(space, name)) });
+  });
+}
+
+/** The webhooks of a source concern all subscriptions of its space. */
+function rejectLimitedKey({ caller }: FastifyRequest): void {
+  if (caller?.subscriptions === undefined) return;
+  const headers = { 'www-authenticate': 'Bearer realm="items"' };
+  throw new ProblemError('forbidden', 'this API key is limited to some subscriptions', { headers });
+}
