@@ -167,6 +167,39 @@ export type SourceState = {
   /** In about the last 60 seconds, and in the busiest minute of the last hour. */
   readonly savedPerMinute: Readonly<Record<'now' | 'peak', number>>;
   readonly lastRejection: Rejection | null;
+  readonly kept: KeptWebhooks;
+};
+
+/** Rejected webhooks that can be accepted when the secret is corrected. */
+export type KeptWebhooks = {
+  readonly count: number;
+  /** With the present secrets. Null while they are being verified. */
+  readonly valid: number | null;
+  /** When the oldest one is deleted. */
+  readonly expiresAt: string | null;
+  /** `reason` is `no-room`, `too-large`, `overloaded`, `no-signature`, `password` or `always-new`. */
+  readonly notKept: readonly {
+    readonly reason: string;
+    readonly count: number;
+    readonly firstAt: string;
+    readonly lastAt: string;
+  }[];
+};
+
+/** Numbers of kept webhooks. Each is `valid`, `invalid` or `tooLarge`; the last two kinds stay kept. */
+export type Acceptance = {
+  readonly valid: number;
+  /** Its signature is wrong with the present secrets, too. */
+  readonly invalid: number;
+  /** Its signature is right, but it is too large for an item. */
+  readonly tooLarge: number;
+  /** This and the following ones say what became of the valid ones. They are 0 in a dry run. */
+  readonly saved: number;
+  readonly duplicate: number;
+  /** Its item was erased after it had arrived, so it is not saved again. */
+  readonly erased: number;
+  /** It was the sender's check of the address, and no event. */
+  readonly checks: number;
 };
 
 /** A webhook that was not accepted. Its body, its query and the values of other headers are not kept. */

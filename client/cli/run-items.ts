@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { ProblemError, UnreachableError } from '../errors.ts';
 import { ItemsClient } from '../items-client.ts';
+import { accept } from './accept-command.ts';
 import { type Command, type Context, EXIT, helpOf, Interrupted, readArguments, textOf, UsageError } from './command.ts';
 import { parseExactly } from './exact-json.ts';
 import { exportItems, tail } from './flow-commands.ts';
@@ -30,6 +31,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   deliveries,
   seek,
   listen,
+  accept,
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 
