@@ -62,7 +62,21 @@ export function quietTrouble(name: string, ms: number): SourceTrouble {
 
 export function troublesOf(source: SourceState): SourceTrouble[] {
   const quiet = isQuiet(source) ? [quietTrouble(source.name, Date.now() - Date.parse(source.lastEventAt ?? ''))] : [];
-  return [...rejectionTroubles(source), ...quiet];
+  return [...keptTroubles(source), ...quiet];
+}
+
+export const validText = (valid: number, count: number): string =>
+  `${number(valid)} of ${counted(count, 'rejected webhook')} ${valid === 1 ? 'is' : 'are'} valid now`;
+
+/** Valid webhooks wait for a person until they expire. During an update, an older instance omits `kept`. */
+function keptTroubles(source: SourceState): SourceTrouble[] {
+  const { name, kept } = source;
+  if (kept?.valid) {
+    const brief = `${name}: ${validText(kept.valid, kept.count)}`;
+    return [{ brief, text: `${brief}. Accept ${kept.valid === 1 ? 'it' : 'them'} before the seven days are over.` }];
+  }
+  const hint = kept?.count > 0 ? ` Kept until you correct the secret: ${number(kept.count)}.` : '';
+  return rejectionTroubles(source).map(({ brief, text }) => ({ brief, text: text + hint }));
 }
 
 function rejectionTroubles(source: SourceState): SourceTrouble[] {

@@ -10,6 +10,7 @@ import { Ago } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { Checks } from './checks.tsx';
+import { hasKept, KeptCard } from './kept.tsx';
 import { RejectionRow } from './rejections.tsx';
 import { addressOf, lastHourPath, SourceTable } from './source-table.tsx';
 import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
@@ -41,6 +42,9 @@ export function SourcesView() {
           <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
         )}
       </Loaded>
+      {data.value?.filter(hasKept).map(({ name, kept }) => (
+        <KeptCard key={name} name={name} kept={kept} title={`Kept by ${name}`} />
+      ))}
       {rejecting.map(({ name }) => (
         <Rejections key={name} name={name} title={`Rejected by ${name}`} limit={5} />
       ))}
@@ -86,6 +90,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
             </div>
           ) : (
             <>
+              {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Kept webhooks" />}
               <Figures {...source} />
               <TrafficCard
                 title="Webhooks"

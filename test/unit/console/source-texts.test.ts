@@ -6,6 +6,7 @@ import { checkText, troublesOf } from '../../../console/src/sources/source-texts
 const hoursAgo = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
 const rejection = (hours: number, reason = 'signature-wrong') => ({ at: hoursAgo(hours), reason }) as Rejection;
 const rejected = (count: number) => ({ saved: 0, duplicate: 0, rejected: count });
+const kept = (count: number, valid: number | null) => ({ count, valid, expiresAt: null, notKept: [] });
 const SHOP: SourceState = {
   name: 'shop',
   path: '/v1/sources/shop',
@@ -18,6 +19,7 @@ const SHOP: SourceState = {
   savedLateLastHour: 0,
   savedPerMinute: { now: 0, peak: 0 },
   lastRejection: null,
+  kept: kept(0, 0),
 };
 
 test.each<[Partial<SourceState>, string]>([
@@ -47,6 +49,17 @@ test.each<[string, Partial<SourceState>, string[]]>([
     { lastRejection: rejection(5), lastEventAt: hoursAgo(6) },
     ['shop rejected its last request 5 h ago, and has accepted none since. The last reason: Wrong signature.'],
   ],
+  [
+    'kept webhooks and a wrong secret',
+    { lastHour: rejected(30), kept: kept(214, 0) },
+    ['shop has rejected 30 requests in the last hour. Kept until you correct the secret: 214.'],
+  ],
+  [
+    'kept webhooks that are valid now, days later',
+    { lastEventAt: hoursAgo(0), kept: kept(214, 212) },
+    ['shop: 212 of 214 rejected webhooks are valid now. Accept them before the seven days are over.'],
+  ],
+  ['kept forgeries among its events', { lastRejection: rejection(5), lastEventAt: hoursAgo(4), kept: kept(2, 0) }, []],
   ['an event since then', { lastRejection: rejection(5), lastEventAt: hoursAgo(4) }, []],
   ['a rejection of last week', { lastRejection: rejection(170) }, []],
   ['a long pause', { lastEventAt: hoursAgo(2), expectEverySeconds: 60 }, ['No webhook has come to shop for 2 h.']],

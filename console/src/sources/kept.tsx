@@ -1,0 +1,123 @@
+// Rejected webhooks that a source has kept, and the button that accepts them once the secret is right.
+import { useState } from 'preact/hooks';
+import type { Acceptance, KeptWebhooks, SourceState } from '../../../client/index.ts';
+import { notKeptText } from '../../../client/not-kept.ts';
+import { counted, number } from '../format.ts';
+import { useSession } from '../session.ts';
+import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
+import { Card, Notice } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { validText } from './source-texts.ts';
+
+type Props = { readonly name: string; readonly kept: KeptWebhooks };
+
+/** Requests without a signature alone are no news: every public address gets them. */
+export const hasKept = (source: SourceState): source is SourceState & Props =>
+  source.kept != null && (source.kept.count > 0 || source.kept.notKept.some(({ reason }) => reason !== 'no-signature'));
+
+export function KeptCard({ name, kept, title }: Props & { readonly title: string }) {
+  const { client, access } = useSession();
+  const [isDiscarding, setDiscarding] = useState(false);
+  const { count, valid, expiresAt, notKept } = kept;
+  const mayAccept = access.may.manage && access.subscriptions === null;
+  const actions = (mayAccept || access.may.erase) && (
+    <>
+      <button class="button" onClick={() => setDiscarding(true)}>
+        {count === 0 ? 'Dismiss' : 'Discard'}…
+      </button>
+      {mayAccept && valid !== null && valid > 0 && (
+        <Action icon="check" kind="primary" run={async () => messageFor(await client.source(name).acceptKept())}>
+          Accept {counted(valid, 'webhook')}
+        </Action>
+      )}
+    </>
+  );
+  const note = expiresAt !== null && (
+    <>
+      for seven days; the oldest until <Clock at={expiresAt} />
+    </>
+  );
+  return (
+    <Card title={title} note={note} actions={actions}>
+      {count > 0 && <Verdict {...kept} mayAccept={mayAccept} />}
+      {notKept.length > 0 && (
+        <Notice tone={notKept.every(({ reason }) => reason === 'no-signature') ? 'plain' : 'warn'}>
+          <strong>Not kept. Only their sender can send them again:</strong>
+          {notKept.map(({ reason, count: lost, firstAt }) => (
+            <p key={reason}>
+              {counted(lost, 'request')} since <Clock at={firstAt} /> {notKeptText(reason)}.
+            </p>
+          ))}
+        </Notice>
+      )}
+      {isDiscarding && <DiscardDialog name={name} kept={kept} onClose={() => setDiscarding(false)} />}
+    </Card>
+  );
+}
+
+function Verdict({ count, valid, mayAccept }: KeptWebhooks & { readonly mayAccept: boolean }) {
+  const all = counted(count, 'rejected webhook');
+  if (valid === null) return <Notice tone="info">Verifying {all} with the present secret…</Notice>;
+  if (valid === 0) {
+    return (
+      <Notice tone="plain">
+        <strong>
+          {all} {count === 1 ? 'is kept, and is not' : 'are kept, and none is'} valid with the present secret.
+        </strong>
+        <p>
+          If the secret is wrong, correct it: you can then accept them here. If it is right, they are not the sender's.
+        </p>
+      </Notice>
+    );
+  }
+  return (
+    <Notice tone="good">
+      <strong>{validText(valid, count)}.</strong>
+      <p>
+        Accepting saves and delivers each valid one like any webhook.
+        {valid < count && ' Those with a wrong signature are never saved.'}
+        {!mayAccept && ' It needs an API key that may manage all subscriptions.'}
+      </p>
+    </Notice>
+  );
+}
+
+function messageFor({ valid, saved, duplicate, erased, checks }: Acceptance): Message {
+  if (valid === 0) return bad('None was accepted: no valid one is left.');
+  const details = [
+    [saved, 'saved'],
+    [duplicate, 'saved before'],
+    [erased, 'erased meanwhile'],
+    [checks, 'only checked the address'],
+  ] as const;
+  const texts = details.filter(([count]) => count > 0).map(([count, text]) => `${number(count)} ${text}`);
+  return good(`Accepted ${counted(valid, 'webhook')}${saved === valid ? '' : `: ${texts.join(', ')}`}.`);
+}
+
+function DiscardDialog({ name, kept: { count, valid }, onClose }: Props & { readonly onClose: () => void }) {
+  const { client } = useSession();
+  async function discard(): Promise<Message> {
+    const discarded = await client.source(name).discardKept().finally(onClose);
+    return good(discarded === 0 ? 'The counts are reset.' : `Discarded ${counted(discarded, 'rejected webhook')}.`);
+  }
+  return (
+    <Dialog
+      title={count === 0 ? 'Dismiss these counts?' : `Discard ${counted(count, 'rejected webhook')}?`}
+      onClose={onClose}
+    >
+      <p>
+        {count > 0 && 'They are deleted for good, and cannot be accepted afterwards. '}
+        The counts of those that were not kept start again.
+      </p>
+      {valid !== null && valid > 0 && <Notice tone="warn">{validText(valid, count)}, and would be lost.</Notice>}
+      <div class="row end">
+        <button class="button" onClick={onClose}>
+          Cancel
+        </button>
+        <Action kind="danger" run={discard}>
+          {count === 0 ? 'Dismiss' : 'Discard'}
+        </Action>
+      </div>
+    </Dialog>
+  );
+}
