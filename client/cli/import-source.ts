@@ -1,6 +1,4 @@
 // The bytes of an import as UTF-8 text: decompressed, decoded, without a byte order mark.
-import { pipeline, Readable } from 'node:stream';
-import { createGunzip } from 'node:zlib';
 import { UsageError } from './command.ts';
 import type { CsvRow } from './csv-rows.ts';
 import {
@@ -11,6 +9,7 @@ import {
   sampleOf,
   type TextSample,
 } from './text-encoding.ts';
+import { packingOf, unpack } from './unpack.ts';
 import type { SheetTable, WorkbookOptions } from './workbook/workbook.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
@@ -118,39 +117,6 @@ async function* decode(chunks: Bytes, name: string): AsyncGenerator<Uint8Array, 
 
 async function* withLineFeeds(chunks: Bytes): AsyncGenerator<Uint8Array, void, undefined> {
   for await (const chunk of chunks) yield chunk.map((byte) => (byte === 13 ? 10 : byte));
-}
-
-type Packing = 'gzip' | 'zstd' | '';
-
-function packingOf(head: Buffer): Packing {
-  const magic = head.toString('hex');
-  return magic.startsWith('1f8b') ? 'gzip' : magic.startsWith('28b52ffd') ? 'zstd' : '';
-}
-
-async function* unpack(chunks: Bytes, packing: Packing): AsyncGenerator<Uint8Array, void, undefined> {
-  if (packing === '') return yield* chunks;
-  try {
-    if (packing === 'gzip') yield* pipeline(Readable.from(chunks), createGunzip(), () => {}) as Bytes;
-    else yield* unzstd(chunks);
-  } catch (error) {
-    // A file that has changed, or a disk that cannot be read.
-    if (error instanceof UsageError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-    throw new UsageError(`The ${packing} data is damaged or incomplete: ${(error as Error).message}.`);
-  }
-}
-
-/** Node's own zstd stream ends after the first frame without an error, and Node 20 has none. */
-async function* unzstd(chunks: Bytes): AsyncGenerator<Uint8Array, void, undefined> {
-  const { Decompress } = await import('fzstd');
-  let unpacked: Uint8Array[] = [];
-  const decompress = new Decompress((chunk) => unpacked.push(chunk));
-  for await (const chunk of chunks) {
-    decompress.push(chunk);
-    yield* unpacked;
-    unpacked = [];
-  }
-  decompress.push(new Uint8Array(0), true);
-  yield* unpacked;
 }
 
 type Peeked = { readonly head: Buffer; readonly isWhole: boolean; readonly all: Bytes };

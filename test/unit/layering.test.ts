@@ -27,11 +27,14 @@ test('tests from outside do not import its code', () => {
   expect(knowing.toSorted()).toEqual(['controls/instance.ts', 'system/archiver/main.ts']);
 });
 
-/** What `items listen` shares with the push workers. */
-const OF_PUSH = ['connection', 'outgoing-request', 'pulled-items', 'result'].map((name) => `../../src/push/${name}.ts`);
+/** What `items listen` shares with the push workers, and `items import` with the instances. */
+const SHARED = [
+  ...['connection', 'outgoing-request', 'pulled-items', 'result'].map((name) => `../../src/push/${name}.ts`),
+  '../../src/http/request/zstd-frames.ts',
+];
 
-test('what the command line shares with the push brings no package with it', () => {
-  const reached = new Set(OF_PUSH.map((name) => join(import.meta.dirname, name)));
+test('what the command line shares with the service brings no package with it', () => {
+  const reached = new Set(SHARED.map((name) => join(import.meta.dirname, name)));
   const packages: string[] = [];
   for (const path of reached) {
     for (const [, name = ''] of readFileSync(path, 'utf8').matchAll(/^import (?!type )[^']*'([^']+)'/gm)) {
@@ -39,7 +42,7 @@ test('what the command line shares with the push brings no package with it', () 
       else if (!name.startsWith('node:')) packages.push(name);
     }
   }
-  expect(reached.size).toBeGreaterThan(OF_PUSH.length);
+  expect(reached.size).toBeGreaterThan(SHARED.length);
   expect(packages).toEqual([]);
 });
 
@@ -52,7 +55,7 @@ test('the client imports nothing else of the service, and only its command line 
   const ours = /^\.\/[a-z-]+\.ts$/;
   const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|fflate|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));
-  expect(foreign.filter(({ path, name }) => !(path.startsWith('cli') && OF_PUSH.includes(name)))).toEqual([]);
+  expect(foreign.filter(({ path, name }) => !(path.startsWith('cli') && SHARED.includes(name)))).toEqual([]);
 });
 
 describe('the checker finds', () => {

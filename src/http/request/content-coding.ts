@@ -3,6 +3,7 @@ import { finished, type Readable } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
 import { ProblemError } from '../response/problems.ts';
+import { ZstdFrames } from './zstd-frames.ts';
 
 type Decoder = Readable & NodeJS.WritableStream & { readonly bytesWritten: number };
 
@@ -47,7 +48,11 @@ export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>): s
 export async function* unpack(packed: Readable, coding: string, head?: Buffer): AsyncGenerator<Buffer, void> {
   const decoder = (DECODERS[coding] as (typeof DECODERS)[string])(head);
   let arrived = 0;
-  packed.on('data', (piece: Buffer) => (arrived += piece.length));
+  const frames = coding === 'zstd' ? new ZstdFrames() : null;
+  packed.on('data', (piece: Buffer) => {
+    arrived += piece.length;
+    frames?.add(piece);
+  });
   let cut: Error | null | undefined;
   finished(packed, { writable: false }, (error) => {
     cut = error;
@@ -66,6 +71,7 @@ export async function* unpack(packed: Readable, coding: string, head?: Buffer): 
   if (decoder.bytesWritten < arrived) {
     throw new ProblemError('bad-request', `the body continues after the end of its ${coding} data`);
   }
+  if (frames?.isWhole === false) throw new ProblemError('bad-request', 'the body is not valid zstd: it is cut off');
 }
 
 /** Some clients send `deflate` without its zlib header. */
