@@ -1,13 +1,15 @@
 // What all sheets of a workbook share: their list, texts, number formats and the date system.
 import { UsageError } from '../command.ts';
 import { builtInPattern, NumberFormat } from './number-format.ts';
-import { isOn, Parts } from './parts.ts';
+import { isOn, Parts, wordOf } from './parts.ts';
 
 export type SheetEntry = {
   readonly name: string;
   /** Null for a tab without cells, such as a chart. */
   readonly path: string | null;
   readonly isHidden: boolean;
+  /** The workbook names it, but does not say where it is. */
+  readonly isLost: boolean;
 };
 
 /** `1900`: Excel's, with a 29 February 1900. `1899`: the same from March 1900 on, without that day. */
@@ -41,12 +43,18 @@ export function openBook(file: Uint8Array): Book {
       if (tag === 'fileVersion') isOfLibreOffice = attributes()['appName'] === 'Calc';
       if (tag === 'calcPr') needsCalculation = isOn(attributes()['fullCalcOnLoad']);
       if (tag !== 'sheet') return;
-      const { name = '', id, state = 'visible' } = attributes();
-      const link = links.find((one) => one.id === id && one.type === 'worksheet');
-      sheets.push({ name: unescaped(name), path: link?.path ?? null, isHidden: state !== 'visible' });
+      const { name = '', id, state } = attributes();
+      const link = links.find((one) => one.id === id);
+      sheets.push({
+        name: unescaped(name),
+        path: link?.type === 'worksheet' ? link.path : null,
+        // Writers have many words for the ordinary state, such as `show`.
+        isHidden: ['hidden', 'veryhidden'].includes(wordOf(state)),
+        isLost: link === undefined,
+      });
     },
   });
-  const pathOf = (type: string): string => links.find((link) => link.type === type)?.path ?? `xl/${type}.xml`;
+  const pathOf = (type: string): string => links.find((link) => link.type === wordOf(type))?.path ?? `xl/${type}.xml`;
   return {
     parts,
     sheets,
@@ -54,12 +62,12 @@ export function openBook(file: Uint8Array): Book {
     formats: cellFormats(parts, pathOf('styles')),
     dateSystem: isOn(date1904) ? '1904' : isOfLibreOffice ? '1899' : '1900',
     needsCalculation,
-    wasShifted: date1904 === 'true',
+    wasShifted: isOn(date1904) && date1904 !== '1',
   };
 }
 
 function workbookPath(parts: Parts): string {
-  const path = parts.linksOf('').find(({ type }) => type === 'officeDocument')?.path ?? 'xl/workbook.xml';
+  const path = parts.linksOf('').find(({ type }) => type === 'officedocument')?.path ?? 'xl/workbook.xml';
   const cure = 'Save it as .xlsx, or as "CSV UTF-8".';
   if (path.endsWith('.bin')) throw new UsageError(`This is a binary Excel workbook (.xlsb). ${cure}`);
   if (parts.has(path) && !/^(word|ppt)\//.test(path)) return path;

@@ -1,5 +1,6 @@
 // A workbook is a ZIP archive of XML files, its parts.
 import { posix } from 'node:path';
+import zlib from 'node:zlib';
 import { unzipSync } from 'fflate';
 import { Parser } from 'saxen';
 import { UsageError } from '../command.ts';
@@ -16,7 +17,7 @@ export type XmlListener = {
   readonly hasEnough?: () => boolean;
 };
 
-/** A link to another part. `type` is such as `worksheet`. */
+/** A link to another part. `type` is in lower case, such as `worksheet`. */
 export type Link = { readonly id: string; readonly type: string; readonly path: string };
 
 const MAX_PART_BYTES = 2_000_000_000;
@@ -28,7 +29,11 @@ export const damaged = (why: string): UsageError =>
 export const tooLarge = (what: string): UsageError =>
   new UsageError(`The workbook has more than ${what}. Save the sheet as "CSV UTF-8", which can have any size.`);
 
-export const isOn = (attribute: string | undefined): boolean => attribute === '1' || attribute === 'true';
+/** A value from a fixed list, such as a state or a type. Writers differ in case and spaces. */
+export const wordOf = (attribute = ''): string => attribute.trim().toLowerCase();
+
+/** Some writers have the `True` of their language, the -1 of Visual Basic, or the `on` of Word. */
+export const isOn = (attribute: string | undefined): boolean => ['1', '-1', 'true', 'on'].includes(wordOf(attribute));
 
 export class Parts {
   readonly #file: Uint8Array;
@@ -51,7 +56,10 @@ export class Parts {
   read(path: string, listener: XmlListener): void {
     const wanted = this.#names.get(keyOf(path));
     const [bytes] = this.#unzip((name) => name === wanted);
-    if (bytes === undefined) throw damaged(`${path} is missing`);
+    if (wanted === undefined || bytes === undefined) throw damaged(`${path} is missing`);
+    // fflate checks none, and Node has `crc32` since 20.15.
+    const checksum = 'crc32' in zlib ? checksumOf(this.#file, wanted) : null;
+    if (checksum !== null && checksum !== zlib.crc32(bytes)) throw damaged(`${path} has a wrong checksum`);
     const parser = parserFor(listener, path);
     const decoder = new TextDecoder(encodingOf(Buffer.from(bytes.subarray(0, 100)), undefined).name);
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
@@ -71,7 +79,7 @@ export class Parts {
       open(name, attributes) {
         if (name !== 'Relationship') return;
         const { Id: id = '', Type: type = '', Target: target = '' } = attributes();
-        links.push({ id, type: posix.basename(type), path: posix.resolve('/', folder, target).slice(1) });
+        links.push({ id, type: wordOf(posix.basename(type)), path: posix.resolve('/', folder, target).slice(1) });
       },
     });
     return links;
@@ -89,6 +97,20 @@ export class Parts {
       throw error instanceof UsageError ? error : damaged((error as Error).message);
     }
   }
+}
+
+/** An entry in the directory at the end of a ZIP archive: its signature, and where its fields are. */
+const ENTRY = { signature: 0x02014b50, checksumAt: 16, nameLengthAt: 28, nameAt: 46 } as const;
+
+/** The CRC-32 that the archive has for a part; null if its name is written in another encoding. */
+function checksumOf(file: Uint8Array, name: string): number | null {
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
+  for (let at = bytes.lastIndexOf(name); at >= ENTRY.nameAt; at = bytes.lastIndexOf(name, at - 1)) {
+    const entry = bytes.subarray(at - ENTRY.nameAt);
+    if (entry.readUInt32LE() === ENTRY.signature && entry.readUInt16LE(ENTRY.nameLengthAt) === Buffer.byteLength(name))
+      return entry.readUInt32LE(ENTRY.checksumAt);
+  }
+  return null;
 }
 
 /** Names of parts are not case-sensitive, and some Windows programs write backslashes. */

@@ -2,7 +2,7 @@
 import { type Book, RichText, unescaped } from './book.ts';
 import { type Cell, isoCell, numberCell, textCell, textOf } from './cell-value.ts';
 import { NumberFormat } from './number-format.ts';
-import { type Attributes, damaged, isOn, tooLarge } from './parts.ts';
+import { type Attributes, damaged, isOn, tooLarge, wordOf } from './parts.ts';
 import { nameOf, type Place, type Range, type Rows, type Sheet } from './sheet.ts';
 
 /** All cells are in memory, because a sheet says only at its end which are merged. */
@@ -74,15 +74,16 @@ class SheetReader {
     if (tag === 'v') cell.value = '';
     if (tag !== 'f') return;
     const { t: type, ref } = attributes();
-    cell.formula = type === 'array' && ref !== undefined ? rangeOf(ref) : { first: cell.place, last: cell.place };
+    cell.formula =
+      wordOf(type) === 'array' && ref !== undefined ? rangeOf(ref) : { first: cell.place, last: cell.place };
   }
 
   #openOutsideCell(tag: string, attributes: () => Attributes): void {
     if (tag === 'c') {
-      const { r: name, t: type = 'n', s: style = '0' } = attributes();
+      const { r: name, t: type, s: style = '0' } = attributes();
       this.#place = name === undefined ? { ...this.#place, column: this.#place.column + 1 } : placeOf(name);
       if (!isOnSheet(this.#place)) throw damaged(`there is no cell "${name ?? nameOf(this.#place)}"`);
-      this.#cell = { place: this.#place, type, style: Number(style), value: undefined };
+      this.#cell = { place: this.#place, type: wordOf(type), style: Number(style), value: undefined };
     } else if (tag === 'row') {
       const { r: number, hidden } = attributes();
       this.#place = { row: number === undefined ? this.#place.row + 1 : Number(number) - 1, column: -1 };
@@ -134,7 +135,7 @@ class SheetReader {
 
   #cellOf({ type, style, value, formula }: Stored): Cell {
     const format = this.#book.formats[style] ?? GENERAL;
-    const isText = type === 'str' || type === 'inlineStr';
+    const isText = type === 'str' || type === 'inlinestr';
     if (isText && value !== undefined) return textCell(type === 'str' ? unescaped(value) : value, format);
     const stored = value?.trim() ?? '';
     if (stored === '') return formula === undefined ? '' : { text: '=', fault: NO_RESULT };
@@ -144,7 +145,7 @@ class SheetReader {
         return text === undefined ? { text: '?', fault: 'has a text that the file has lost' } : textCell(text, format);
       }
       case 'b':
-        return isOn(stored.toLowerCase()) ? 'TRUE' : 'FALSE';
+        return isOn(stored) ? 'TRUE' : 'FALSE';
       case 'e':
         return { text: stored, fault: `has the error ${stored}. Correct or clear it` };
       case 'd':

@@ -1,7 +1,7 @@
 // Chooses a sheet of an Excel workbook, and reads its table.
 import { UsageError } from '../command.ts';
 import { type Book, openBook, type SheetEntry } from './book.ts';
-import { tooLarge } from './parts.ts';
+import { damaged, tooLarge } from './parts.ts';
 import { readSheet } from './read-sheet.ts';
 import { type Table, tableOf } from './sheet-table.ts';
 
@@ -63,6 +63,8 @@ function namedSheet(sheets: readonly Glimpse[], wanted: string): Glimpse {
 }
 
 function defaultSheet(sheets: readonly Glimpse[]): Glimpse | undefined {
+  const lost = sheets.find(({ isHidden, isLost, rowCount }) => !isHidden && (isLost || rowCount > 0));
+  if (lost?.isLost === true) throw damaged(`the sheet "${lost.name}" is missing`);
   const used = sheets.filter(({ rowCount }) => rowCount > 0);
   const [first, ...later] = used.filter(({ isHidden }) => !isHidden);
   if (first === undefined && used.length > 0) {

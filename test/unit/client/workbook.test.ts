@@ -236,6 +236,49 @@ test('a sheet is read to its end, and one with a single long column is not taken
   expect(rows).toEqual(mails.map((mail) => ({ mail })));
 });
 
+test.each([
+  ['show', 'Lists'],
+  ['Visible', 'Lists'],
+  ['', 'Lists'],
+  ['Hidden', 'Orders'],
+  [' veryhidden ', 'Orders'],
+])('with the state %j of the first sheet, %s is read', async (state, name) => {
+  const file = workbook([LISTS, ORDERS], { edit: (xml) => xml.replace('"hidden"', `"${state}"`) });
+  expect((await read(file)).form).toContain(`the sheet "${name}"`);
+});
+
+test('a first sheet that the workbook has lost is not passed over, unless it is hidden', async () => {
+  const book: TestBook = { edit: (xml) => xml.replace('r:id="r0"', 'r:id=""') };
+  const file = workbook([{ ...ORDERS, name: 'Returns' }, ORDERS], book);
+  await expect(read(file)).rejects.toThrow('the sheet "Returns" is missing');
+  expect((await readRows(file, { sheet: 'Orders' })).rows).toEqual(ROWS);
+  expect((await readRows(workbook([LISTS, ORDERS], book))).rows).toEqual(ROWS);
+});
+
+test('types of cells and links can be in another case', async () => {
+  const book: TestBook = { edit: (xml) => xml.replaceAll('t="s"', 't="S"').replace('/worksheet"', '/Worksheet"') };
+  expect((await readRows(workbook([ORDERS], book))).rows).toEqual(ROWS);
+});
+
+test.each([
+  ['True', true],
+  [' 1 ', true],
+  ['on', true],
+  ['-1', true],
+  ['False', false],
+  ['off', false],
+  ['', false],
+])('a switch with the value %j is on: %s', async (value, isOn) => {
+  const rows = [
+    ['order', 'day'],
+    ['A-17', { value: 44_919, format: 14 }],
+  ];
+  const edit = (xml: string) => xml.replace('<row r="2"', `$& hidden="${value}"`);
+  const table = await readRows(workbook([{ rows }], { settings: `<workbookPr date1904="${value}"/>`, edit }));
+  expect(table.rows).toEqual([{ order: 'A-17', day: isOn ? '2026-12-25' : '2022-12-24' }]);
+  expect(table.notes.includes('hidden')).toBe(isOn);
+});
+
 test('a sheet that only a macro can show is hidden, too', async () => {
   const file = workbook([LISTS, ORDERS], { edit: (xml) => xml.replace('"hidden"', '"veryHidden"') });
   expect((await readRows(file)).rows).toEqual(ROWS);
