@@ -1,7 +1,7 @@
 // Gives the mistakes of a file their lines, and finds what is valid but may not be what its author meant.
 import { dirname, resolve } from 'node:path';
 import { childrenOf, lineAt, type Node, type Remark, syntaxOf } from './json-syntax.ts';
-import { secretLinesIn } from './secret-file.ts';
+import { headerDoubtsIn, secretLinesIn } from './secret-file.ts';
 
 /** Without a line, it is about the whole file. */
 export type Finding = { readonly path: string; readonly line?: number; readonly message: string };
@@ -58,7 +58,8 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
   const { root } = syntaxOf(text);
   if (root === undefined) return [];
   const doubts: Finding[] = [];
-  const secretPaths = new Set<string>();
+  /** The members that name each file of secrets. */
+  const secretFiles = new Map<string, string[]>();
   const earlier = new Map<string, Node>();
   for (const member of membersIn(root)) {
     const { at, place, value } = member;
@@ -66,11 +67,16 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
     const doubt = doubtAbout(member, earlier.get(key), text);
     earlier.set(key, place);
     if (doubt !== null) doubts.push({ path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${doubt}` });
-    if (at.at(-1) === 'secretFile') secretPaths.add(resolve(dirname(path), String(value.value)));
+    if (['secretFile', 'authorizationFile'].includes(at.at(-1) ?? '') || at.at(-2) === 'headerFiles') {
+      const secretPath = resolve(dirname(path), String(value.value));
+      secretFiles.set(secretPath, [...(secretFiles.get(secretPath) ?? []), at.join('.')]);
+    }
     if (doubts.length === MAX_WARNINGS) break;
   }
-  for (const secretPath of secretPaths) {
-    doubts.push(...secretDoubts(texts.get(secretPath) ?? '').map((doubt) => ({ path: secretPath, ...doubt })));
+  for (const [secretPath, members] of secretFiles) {
+    const doubtsIn = members.some((member) => member.endsWith('.secretFile')) ? secretDoubts : headerDoubtsIn;
+    for (const { line, message } of doubtsIn(texts.get(secretPath) ?? ''))
+      doubts.push({ path: secretPath, line, message: `${message} (${[...new Set(members)].join(', ')})` });
   }
   return doubts;
 }

@@ -43,12 +43,13 @@ export function openFile<T>(
       return text;
     };
     try {
-      const value = load(readFile);
-      for (const doubt of doubtsAbout(filesOf(texts))) logger.warn({ file: setting }, findingText(doubt));
-      return value;
+      return load(readFile);
     } catch (error) {
       if (!(error instanceof FileError) || texts.size === 0) throw error;
       throw new FileError(locate(error.message, filesOf(texts)).map(findingText).join('\n'));
+    } finally {
+      // Also for an invalid file: quotes around a secret can be the cause.
+      for (const doubt of doubtsAbout(filesOf(texts))) logger.warn({ file: setting }, findingText(doubt));
     }
   };
   try {

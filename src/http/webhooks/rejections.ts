@@ -1,9 +1,10 @@
 // Keeps why a webhook was rejected, for those who may read its source. They learn more than the sender.
 import type { FastifyRequest } from 'fastify';
+import { correctionsOf, whyUnusable } from '../../access/secret-file.ts';
 import { cut } from '../../evidence/store.ts';
 import { inSpace } from '../../items/space.ts';
 import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
-import { type Refusal, timeMs } from '../../sources/signing/verify.ts';
+import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
 import { isSignature, timesOf, type Way } from '../../sources/signing/way.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
@@ -15,8 +16,10 @@ const MAX_HEADER_NAMES = 30;
 const MAX_NAME_LENGTH = 40;
 const MAX_VALUE_LENGTH = 120;
 const MAX_DETAIL_LENGTH = 300;
+/** Each costs another check of the signature. */
+const MAX_CORRECTIONS = 4;
 
-type Reason = { readonly reason: string; readonly detail: () => string };
+type Reason = { readonly reason: string; readonly detail: (source: Source) => string };
 
 /** The response can be a 429, and says the same for a missing and a wrong signature. */
 const refusals = new WeakMap<FastifyRequest, Reason>();
@@ -30,7 +33,7 @@ export function recordRejection(error: Error, source: Source, request: FastifyRe
   const { code, message } = toProblem(error);
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
-    detail: cut(detail(), MAX_DETAIL_LENGTH),
+    detail: cut(detail(source), MAX_DETAIL_LENGTH),
     status: PROBLEMS[code].status,
     ...describeRequest(request, source),
   }));
@@ -69,7 +72,22 @@ function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Re
   const cause = isSignature(present)
     ? 'the sender has another secret, or something on the way has changed the request'
     : 'the sender has another secret';
-  return { reason: 'signature-wrong', detail: () => `the ${placeOf(present)} is wrong: ${cause}` };
+  return {
+    reason: 'signature-wrong',
+    detail: (source) => `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}`}`,
+  };
+}
+
+/** A mistake in the secret file that explains the rejection. A secret can really have quotes, so the correction must fit. */
+function slipIn({ signer }: Source, webhook: Webhook): string | undefined {
+  if (signer === null) return undefined;
+  const fitting = signer.secrets
+    .flatMap(correctionsOf)
+    .slice(0, MAX_CORRECTIONS)
+    .find(({ secret }) => verify({ ...signer, secrets: [secret] }, webhook, Date.now()) !== 'wrong');
+  if (fitting !== undefined) return `would be right, but in the secret file ${fitting.cure}`;
+  const unusable = signer.secrets.map(whyUnusable).find((why) => why !== undefined);
+  return unusable && `does not fit the secret file: ${unusable}`;
 }
 
 function placeOf(way: Way): string {

@@ -122,7 +122,18 @@ test('mistakes and warnings have their file and line, also those of a changed fi
     .poll(() => seen, eventually)
     .toEqual([
       `${path}:3: sources.form: is also in line 2, and only this later one counts; rename or remove one of them`,
-      `${join(dir, 'form.secret')}:2: the quotes count as part of the secret; remove them`,
+      `${join(dir, 'form.secret')}:2: the quotes count as part of the secret; remove them (sources.form.verify.secretFile)`,
       `${path}:3: sources.form: has the unknown member "dedupkey"; did you mean "dedupKey"?`,
     ]);
+});
+
+test('quotes are named if they make the file invalid', () => {
+  const path = join(dir, 'sources.json');
+  put('hook.secret', '"whsec_MDEyMzQ1Njc4OWFiY2RlZg=="');
+  put('sources.json', '{"sources":{"hook":{"verify":{"scheme":"standard-webhooks","secretFile":"hook.secret"}}}}');
+  let log = '';
+  const reporting = { metrics, logger: createLogger('warn', { write: (line) => (log += line) }) };
+  const load = (readFile: ReadFile) => readSources(path, false, readFile);
+  expect(() => openFile('SOURCES_FILE', load, () => {}, reporting)).toThrow('base64');
+  expect(log).toContain('the quotes count as part of the secret');
 });
