@@ -1,5 +1,6 @@
 // Each well-known sender, with webhooks that are signed by its published rule.
 import { createHmac } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import {
@@ -264,6 +265,16 @@ test('senders that do not wait five seconds have their own time limit', () => {
     woocommerce: 60,
     zoom: 3,
   });
+});
+
+test('the manual has the time limits and status codes of the presets', async () => {
+  const rows = [...readFileSync('docs/senders.md', 'utf8').matchAll(/^\| ([\w ]+) \| (?:(\d+) s|–) \| (20\d) \|/gm)];
+  expect(rows.length).toBeGreaterThan(10);
+  for (const [, sender = '', seconds = '5', status] of rows) {
+    const name = sender.toLowerCase().replace(' ', '-');
+    const { statusCode } = await post(name, sentBy(name));
+    expect([name, sources.get(name)?.timeoutMs, statusCode]).toEqual([name, Number(seconds) * 1_000, Number(status)]);
+  }
 });
 
 test('Xero gets no 401 for a save that fails, because it would take its key for wrong', async () => {
