@@ -150,7 +150,17 @@ export const IMPORTED = 'import';
 /** An imported event has no query of its own. */
 export function queryDiffers(a: Original | undefined, b: Original | undefined): boolean {
   if (a === undefined || b === undefined) return false;
-  return a.query !== b.query && a.proof?.way !== IMPORTED && b.proof?.way !== IMPORTED;
+  if (a.query === b.query || a.proof?.way === IMPORTED || b.proof?.way === IMPORTED) return false;
+  return queryBeside(a, b) !== queryBeside(b, a);
+}
+
+/** The query without what was withheld of the other request. An earlier release may have stored that. */
+export function queryBeside({ query }: Original, { withheld = [] }: Original): string {
+  if (withheld.length === 0) return query;
+  const others = new Set(withheld);
+  const isKept = (field: string): boolean =>
+    [...new URLSearchParams(field).keys()].every((name) => !others.has(`query:${name}`));
+  return query.split('&').filter(isKept).join('&');
 }
 
 /** What is compared, as text or in UTF-8. */

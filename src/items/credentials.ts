@@ -5,6 +5,15 @@ const WORDS =
 /** Not every name with `key`: `Idempotency-Key` and `X-Event-Key` describe the event. */
 const KEYS =
   /^-(?:x-)?key-$|-(?:api|access|private|functions|subscription|sas|app|application|client|license|shared|webhook)-key-/;
+/** Words that are written together, such as `clientsecret`, and what products have named in their own way. */
+const JOINED =
+  /(?:secret|password|passwd|token|api-?key)\d*-|-(?:bearer|passcode|passkey|psk|jsessionid|phpsessid|oidc-data|verif-hash)-/;
+const MORE_KEYS =
+  /-x?(?:access|auth|private|secret|signing|master|admin|security|encryption|functions?|subscription|app|client|license|shared|webhook)-?key\d*-(?!id-)/;
+/** Azure has its keys in these. With other words they are data, as in `country_code`. */
+const PARAMETERS = /^(?:code|sig)$/i;
+/** Such as a status or a country. */
+const MAX_PLAIN_CODE_LENGTH = 5;
 
 /** Each webhook has about the same twenty names. */
 const known = new Map<string, boolean>();
@@ -17,10 +26,14 @@ export function isCredentialName(name: string): boolean {
   return isCredential;
 }
 
+/** A header with one of the short names is a signature, which the handler may check. */
+export const isCredentialParameter = (name: string, value: string): boolean =>
+  isCredentialName(name) || (value.length > MAX_PLAIN_CODE_LENGTH && PARAMETERS.test(name));
+
 function hasCredentialWord(name: string): boolean {
   const words = name
     .replaceAll(/([a-z])([A-Z])/g, '$1-$2')
     .replaceAll(/[^a-z0-9]/gi, '-')
     .toLowerCase();
-  return WORDS.test(`-${words}-`) || KEYS.test(`-${words}-`);
+  return [WORDS, KEYS, JOINED, MORE_KEYS].some((pattern) => pattern.test(`-${words}-`));
 }

@@ -2,8 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import { unescape } from 'node:querystring';
 import { charsetOf } from '../items/body/media-type.ts';
-import type { Original, Proof } from '../items/content.ts';
-import { isCredentialName } from '../items/credentials.ts';
+import type { NewItem, Original, Proof } from '../items/content.ts';
+import { isCredentialName, isCredentialParameter } from '../items/credentials.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
 
@@ -38,12 +38,16 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
     (value.includes(secret) || (value.includes('%') && unescape(value).includes(secret)));
   // Then the content has all of it anyway.
   const isEventInQuery = webhook.unpacked.length === 0 && webhook.body.utf8.length > 0;
-  const looksSecret = (place: 'header' | 'query', name: string): boolean =>
-    place === 'header' ? isCredentialName(name) || HAS_ADDRESS.test(name) : isCredentialName(name) && !isEventInQuery;
+  const looksSecret = (place: 'header' | 'query', name: string, value: string): boolean =>
+    place === 'header'
+      ? isCredentialName(name) || HAS_ADDRESS.test(name)
+      : isCredentialParameter(name, value) && !isEventInQuery;
   const isKept = (place: 'header' | 'query', name: string, value: string): boolean => {
     const at = `${place}:${name}`;
     const isCredential =
-      source.secretPlaces.has(at) || hasSecret(value) || (looksSecret(place, name) && !source.usedPlaces.has(at));
+      source.secretPlaces.has(at) ||
+      hasSecret(value) ||
+      (looksSecret(place, name, value) && !source.usedPlaces.has(at));
     if (isCredential) withheld.add(at);
     return !isCredential;
   };
@@ -60,6 +64,29 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
     ...(withheld.size > 0 && { withheld: [...withheld] }),
     ...(proof !== undefined && { proof }),
   };
+}
+
+/** The item as it would be stored today: earlier releases knew fewer names of credentials. `source` may be gone. */
+export function withoutCredentials<Stored extends NewItem>(item: Stored, source: Source | undefined): Stored {
+  const { original, details } = item;
+  if (original === undefined) return item;
+  const found = new Set<string>();
+  const isKept = (at: string, looksSecret: boolean): boolean => {
+    if (!looksSecret || source?.usedPlaces.has(at) === true) return true;
+    found.add(at);
+    return false;
+  };
+  const headers = Object.entries(original.headers).filter(([name]) =>
+    isKept(`header:${name}`, isCredentialName(name) && !Object.hasOwn(details.headers ?? {}, name)),
+  );
+  const isEventInQuery = original.body?.length === 0 && item.content.text !== '';
+  const query =
+    original.query === '' || isEventInQuery
+      ? original.query
+      : filteredQuery(original.query, (name, value) => isKept(`query:${name}`, isCredentialParameter(name, value)));
+  if (found.size === 0) return item;
+  const withheld = [...new Set([...(original.withheld ?? []), ...found])];
+  return { ...item, original: { ...original, query, headers: Object.fromEntries(headers), withheld } };
 }
 
 /** Adds only what the content lacks of the body. */

@@ -1,9 +1,9 @@
 // The request that an item came with, for workers that pass it on.
 import type { Item } from '../../items/item.ts';
 import { type OriginalRequest, requestOf } from '../../items/original.ts';
-import { nameIn, spaceOf } from '../../items/space.ts';
 import type { Way } from '../../sources/signing/way.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { shownItem, sourceOfItem } from '../webhooks/shown-item.ts';
 
 export type PulledOriginal = Omit<OriginalRequest, 'body'> & {
   /** How its source checks signatures, so that a worker can sign with a secret of its own. */
@@ -13,8 +13,7 @@ export type PulledOriginal = Omit<OriginalRequest, 'body'> & {
 
 /** It contains no secret. */
 export function pulledOriginalOf(item: Item, sources: AppDeps['sources']): PulledOriginal {
-  const { body, ...head } = requestOf(item);
-  const source = sources.get(nameIn(item.source));
-  const signer = (source?.space ?? '') === spaceOf(item.source) ? source?.signer : null;
+  const { body, ...head } = requestOf(shownItem(item, sources));
+  const signer = sourceOfItem(item, sources)?.signer;
   return { ...head, ways: signer?.ways ?? [], bodyBase64: body.toString('base64') };
 }

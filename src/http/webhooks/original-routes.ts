@@ -7,6 +7,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
+import { shownItem } from './shown-item.ts';
 
 type Params = { readonly id: string };
 
@@ -30,7 +31,7 @@ export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
   app.get<{ Params: Params }>('/v1/items/:id/request', { config }, async (request, reply) => {
     const item = await findItem(request, deps);
     void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);
-    return sendUnlessKnown(request, reply, etagOf(item), JSON.stringify(requestJson(item)));
+    return sendUnlessKnown(request, reply, etagOf(item), JSON.stringify(requestJson(shownItem(item, deps.sources))));
   });
 }
 

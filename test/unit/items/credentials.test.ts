@@ -1,6 +1,6 @@
 // The names of headers and parameters whose values are never stored.
 import { expect, test } from 'vitest';
-import { isCredentialName } from '../../../src/items/credentials.ts';
+import { isCredentialName, isCredentialParameter } from '../../../src/items/credentials.ts';
 
 test.each(['clientSecret', 'client_secret', 'refreshToken', 'X-Functions-Key'])('%s is a credential', (name) => {
   expect(isCredentialName(name)).toBe(true);
@@ -26,4 +26,23 @@ test('a key is a credential if it stands alone, or after a word that says so', (
 
 test.each(['key-id', 'bypass', 'passenger', 'whatsapp-key'])('%s only looks like one', (name) => {
   expect(isCredentialName(name)).toBe(false);
+});
+
+test.each([
+  'secretkey clientsecret X-SecretKey appsecret refreshtoken idtoken hapikey apikey2 XApiKey userpassword',
+  'privatekey signing_key master-key X-Amzn-Oidc-Data Verif-Hash JSESSIONID passcode',
+])('so are words that are written together, and the names of some products: %s', (names) => {
+  expect(names.split(' ').filter((name) => !isCredentialName(name))).toEqual([]);
+});
+
+test('code and sig are credentials in a query, unless they are as short as a status', () => {
+  expect(['code', 'Code', 'sig'].map((name) => isCredentialParameter(name, 'k3Jx9Qp2'))).toEqual([true, true, true]);
+  expect([isCredentialParameter('code', '404'), isCredentialName('sig')]).toEqual([false, false]);
+});
+
+test.each([
+  'country_code zipcode errorCode barcode design signal signature msg_signature secretary tokenized monkey signing-key-id',
+  'paypal-transmission-sig x-hub-signature-256 x-signature-ed25519 x-content-hash session_id',
+])('data and signatures are none: %s', (names) => {
+  expect(names.split(' ').filter((name) => isCredentialParameter(name, 'k3Jx9Qp2'))).toEqual([]);
 });

@@ -4,8 +4,11 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
+import { differences } from '../../../../src/evidence/differences.ts';
 import { urlOf } from '../../../../src/http/app.ts';
-import { identityOfEvent } from '../../../../src/items/content.ts';
+import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-original.ts';
+import { contentDiffers, identityOfEvent, type Original } from '../../../../src/items/content.ts';
+import type { Item } from '../../../../src/items/item.ts';
 import { SourceWatch } from '../../../../src/sources/source-watch.ts';
 import { anyBodies } from '../../../support/bodies.ts';
 import { newItem } from '../../../support/new-item.ts';
@@ -128,6 +131,58 @@ describe('credentials are not stored', () => {
     const saved = await send('signed', '{}', { 'x-proof': signature });
     expect(JSON.stringify(service.items.saves)).not.toContain(signature);
     expect(await requestOf(saved)).toMatchObject({ isVerified: true, withheld: ['header:x-proof'] });
+  });
+});
+
+describe('code, sig and joined names', () => {
+  const QUERY = 'code=k3Jx9Qp2Lm&zipcode=10115-2&sig=c2lnbmVk&secretkey=hunter2&design=classic';
+  const HEADERS = { ...typed('text/plain'), 'verif-hash': 'hunter2', 'x-hub-signature': 'sha1=00' };
+  const SHOWN = {
+    query: 'zipcode=10115-2&design=classic',
+    headers: expect.objectContaining({ 'x-hub-signature': 'sha1=00' }) as object,
+    withheld: ['header:verif-hash', 'query:code', 'query:sig', 'query:secretkey'],
+  };
+  async function savedEarlier(source: string, text: string, original: Partial<Original>): Promise<Item> {
+    const item = { ...newItem(text), original: { method: 'POST', query: QUERY, headers: HEADERS, ...original } };
+    const identity = identityOfEvent(item, source);
+    const saved = await service.items.save({
+      identity,
+      item,
+      source,
+      token: text,
+      tokenKind: 'random',
+      deadlineMs: Infinity,
+    });
+    return (saved as { item: Item }).item;
+  }
+
+  test('are not stored, unless the query is the event', async () => {
+    await send(`open?${QUERY}`, 'new', HEADERS);
+    expect(service.items.saves.at(-1)?.item.original).toMatchObject(SHOWN);
+    expect(await requestOf(await send(`open?${QUERY}`, '', {}, 'GET'))).toMatchObject({ query: QUERY, withheld: [] });
+  });
+
+  test('are neither shown nor pulled if an earlier release has stored them', async () => {
+    const item = await savedEarlier('open', 'earlier', {});
+    for (const request of [await requestOf(item), pulledOriginalOf(item, sources)]) {
+      expect(request).toMatchObject(SHOWN);
+      expect(JSON.stringify(request)).not.toContain('hunter2');
+    }
+  });
+
+  test('stay where the source asks for them', async () => {
+    const item = await savedEarlier('header', 'asked', { query: '', headers: { 'x-sync-token': '17' } });
+    expect(await requestOf(item)).toMatchObject({ headers: { 'x-sync-token': '17' }, withheld: [] });
+  });
+
+  test('make no difference between a stored request and its repeat', async () => {
+    const item = await savedEarlier('open', 'repeated', {});
+    const repeatWith = (query: string) => ({
+      ...item,
+      original: { method: 'POST', query, headers: {}, withheld: SHOWN.withheld },
+    });
+    expect(contentDiffers(repeatWith(SHOWN.query), item)).toBeUndefined();
+    expect(differences(item, repeatWith('zipcode=1&design=classic')).changes).toMatchObject([{ path: 'zipcode' }]);
   });
 });
 
