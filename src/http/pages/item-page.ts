@@ -42,7 +42,7 @@ export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<v
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
     const item = position && (await deps.store.find(position, spaceIn(request)));
     if (position === null || item === null) return notFound(reply);
-    const history = await historyOf(request, deps, position);
+    const history = await historyOf(request, deps, position, item);
     const content = 'contentExpired' in item ? 'Its content has expired.' : itemJson(item);
     const shown = `<h2>Content</h2>\n<pre class="card padded">${escaped(content)}</pre>`;
     return send(reply, `Item ${history.id}`, `${textOf(history)}\n${shown}\n${FORM}`);

@@ -2,8 +2,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Note } from '../../evidence/store.ts';
 import { notesFor } from '../../evidence/timeline.ts';
+import { JsonValue } from '../../items/body/json-value.ts';
 import { eventWith, identityOf, NO_DETAILS, type NewItem } from '../../items/content.ts';
-import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { type ExpiredItem, formatItemId, type Item, type ItemPosition, parseItemId } from '../../items/item.ts';
 import { spaceOf } from '../../items/space.ts';
 import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
@@ -28,26 +29,50 @@ const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/items/:id/deliveries', READ, async (request, reply) => {
     const position = parseItemId((request.params as { readonly id: string }).id);
-    const space = spaceIn(request);
-    if (position === null || (space !== '' && (await deps.store.find(position, space)) === null))
+    const item = position && (await deps.store.find(position, spaceIn(request)));
+    // Without spaces, it also says what became of an erased item.
+    if (position === null || (item === null && hasSpaces(request, deps)))
       throw new ProblemError('item-not-found', 'no item has this id');
-    return reply.headers(NO_STORE).send(JSON.stringify(await historyOf(request, deps, position)));
+    return reply.headers(NO_STORE).send(JSON.stringify(await historyOf(request, deps, position, item)));
   });
 
   app.post('/v1/items/search', SEARCH, async (request, reply) => {
     const { text } = readBody(searchBody, request.body);
     const found = await findItems(request, deps, text);
-    const histories = await Promise.all(found.map((position) => historyOf(request, deps, position)));
+    const histories = await Promise.all(
+      found.map(async (position) =>
+        historyOf(request, deps, position, await deps.store.find(position, spaceIn(request))),
+      ),
+    );
     return reply.headers(NO_STORE).send(JSON.stringify({ items: histories }));
   });
 }
 
 export type ItemHistory = Awaited<ReturnType<typeof historyOf>>;
 
-export async function historyOf(request: FastifyRequest, deps: Deps, position: ItemPosition) {
+const hasSpaces = (request: FastifyRequest, { keys, senders }: AppDeps): boolean =>
+  spaceIn(request) !== '' || keys?.hasSpaces?.() === true || senders().some((sender) => spaceOf(sender) !== '');
+
+/** `item` is what the client's space has at this position. After a content has expired, its space is not known. */
+export async function visibleRepeats(
+  request: FastifyRequest,
+  deps: Deps,
+  position: ItemPosition,
+  item: Item | ExpiredItem | null,
+) {
+  const mayBeOfOthers = item === null || ('contentExpired' in item && hasSpaces(request, deps));
+  return mayBeOfOthers ? [] : deps.deliveries.repeatsOf(position);
+}
+
+export async function historyOf(
+  request: FastifyRequest,
+  deps: Deps,
+  position: ItemPosition,
+  item: Item | ExpiredItem | null,
+) {
   const { deliveries } = deps;
   const [repeats, all, names, kept] = await Promise.all([
-    deliveries.repeatsOf(position),
+    visibleRepeats(request, deps, position, item),
     deliveries.historyOf(position),
     visibleNames(request, deps),
     hasScope(request, 'items:read') ? deps.evidence.store.notesOf(position).catch(() => null) : null,
@@ -108,12 +133,8 @@ export async function findItems(
 /** The text as a string, and as JSON if it is valid. */
 function contentsIn(text: string): NewItem[] {
   const asString: NewItem = { content: { kind: 'string', text }, details: NO_DETAILS };
-  try {
-    if (typeof JSON.parse(text) === 'string') return [asString];
-    return [asString, { content: { kind: 'json', text }, details: NO_DETAILS }];
-  } catch {
-    return [asString];
-  }
+  const isJson = JsonValue.in(Buffer.from(text))?.isString === false;
+  return isJson ? [asString, { content: { kind: 'json', text }, details: NO_DETAILS }] : [asString];
 }
 
 export const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
