@@ -70,7 +70,8 @@ export class Forwarder {
     const answer = await connection.send(request);
     const result = resultOf(answer, []);
     const durationMs = Math.round(performance.now() - startedMs);
-    delivery.measured = measuredOf(answer, result, durationMs, credentialsIn(destination, []));
+    const credentials = credentialsIn(destination, destination.signerOf(item)?.secrets ?? []);
+    delivery.measured = measuredOf(answer, result, durationMs, credentials);
     const error = answer.status === null ? answer.reason : null;
     const isKnown = error !== null && (error === this.#away || signal.aborted);
     this.#away = result.kind === 'unreached' ? result.reason : '';

@@ -71,6 +71,10 @@ export function credentialsIn({ url, headers }: Destination, secrets: readonly s
   const values = Object.values(headers).flatMap((value) => [value, value.split(' ').at(-1) ?? '']);
   const written = url.search.split(/[?&]/).map((field) => field.slice(field.indexOf('=') + 1));
   const inPath = url.pathname.split('/').filter((part) => part.length >= MIN_PATH_SECRET_LENGTH);
-  const all = [...secrets, ...values, url.password, ...url.searchParams.values(), ...written, ...inPath];
+  const logins = values.flatMap((value) =>
+    /^basic /i.test(value) ? Buffer.from(value.slice(6), 'base64').toString() : [],
+  );
+  const passwords = [...secrets, ...logins].flatMap((secret) => [secret, secret.slice(secret.indexOf(':') + 1)]);
+  const all = [...passwords, ...values, url.password, ...url.searchParams.values(), ...written, ...inPath];
   return [...new Set(all)].filter(({ length }) => length >= MIN_SECRET_LENGTH).toSorted((a, b) => b.length - a.length);
 }
