@@ -5,11 +5,13 @@ import { dirname, join, resolve } from 'node:path';
 import { ArchiveError, missing } from './errors.ts';
 import type { FileStore, StoredFile } from './file-store.ts';
 import { UNFINISHED } from './names.ts';
+import { ThreadShare } from './thread-share.ts';
 
 const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
 export class FolderStore implements FileStore {
   readonly place: string;
+  readonly #share = new ThreadShare();
 
   constructor(path: string) {
     this.place = resolve(path);
@@ -18,22 +20,16 @@ export class FolderStore implements FileStore {
   async write(name: string, bytes: Buffer): Promise<void> {
     const path = join(this.place, name);
     const unfinished = join(this.place, UNFINISHED, randomUUID());
-    try {
-      await makeFolder(dirname(unfinished));
-      await makeFolder(dirname(path));
-      await writeToDisk(unfinished, bytes);
-      await rename(unfinished, path);
-      await syncFolder(dirname(path));
-    } catch (error) {
-      // On a full disk, each attempt would otherwise leave a file.
-      await rm(unfinished, { force: true }).catch(() => {});
-      throw unavailable(`write ${name}`, error);
-    }
+    await this.#share
+      .run(() => writeThrough(unfinished, path, bytes))
+      .catch((error: unknown) => {
+        throw unavailable(`write ${name}`, error);
+      });
   }
 
   async read(name: string, at: number, length: number): Promise<Buffer> {
     try {
-      return await readPart(join(this.place, name), at, length);
+      return await this.#share.run(() => readPart(join(this.place, name), at, length));
     } catch (error) {
       throw isAbsent(error) ? missing(name) : unavailable(`read ${name}`, error);
     }
@@ -44,24 +40,28 @@ export class FolderStore implements FileStore {
       if (isAbsent(error)) return null;
       throw unavailable(`list ${folder}`, error);
     };
-    const entries = (await readdir(join(this.place, folder)).catch(unlessAbsent)) ?? [];
+    const entries = (await this.#share.run(() => readdir(join(this.place, folder))).catch(unlessAbsent)) ?? [];
     for (const name of entries.map((entry) => `${folder}/${entry}`).toSorted()) {
       if (name <= after) continue;
-      const found = await stat(join(this.place, name)).catch(unlessAbsent);
+      const found = await this.#share.run(() => stat(join(this.place, name))).catch(unlessAbsent);
       if (found?.isFile() === true) yield { name, size: found.size };
     }
   }
 
   async remove(name: string): Promise<void> {
-    await rm(join(this.place, name), { force: true }).catch((error: unknown) => {
-      throw unavailable(`remove ${name}`, error);
-    });
+    await this.#share
+      .run(() => rm(join(this.place, name), { force: true }))
+      .catch((error: unknown) => {
+        throw unavailable(`remove ${name}`, error);
+      });
   }
 
   async diskSpace(): ReturnType<FileStore['diskSpace']> {
-    const { bavail, blocks, bsize } = await statfs(this.place).catch((error: unknown) => {
-      throw unavailable('measure the disk', error);
-    });
+    const { bavail, blocks, bsize } = await this.#share
+      .run(() => statfs(this.place))
+      .catch((error: unknown) => {
+        throw unavailable('measure the disk', error);
+      });
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
@@ -84,6 +84,20 @@ async function readPart(path: string, at: number, length: number): Promise<Buffe
     return bytes.subarray(0, filled);
   } finally {
     await file.close();
+  }
+}
+
+async function writeThrough(unfinished: string, path: string, bytes: Buffer): Promise<void> {
+  try {
+    await makeFolder(dirname(unfinished));
+    await makeFolder(dirname(path));
+    await writeToDisk(unfinished, bytes);
+    await rename(unfinished, path);
+    await syncFolder(dirname(path));
+  } catch (error) {
+    // On a full disk, each attempt would otherwise leave a file.
+    await rm(unfinished, { force: true }).catch(() => {});
+    throw error;
   }
 }
 

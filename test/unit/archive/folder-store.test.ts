@@ -1,10 +1,16 @@
 // Only a file that does not exist is missing. After any other error it may still be there.
-import { fstatSync, mkdirSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { closeSync, fstatSync, mkdirSync, openSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { explain } from '../../../src/archive/errors.ts';
 import { FolderStore } from '../../../src/archive/folder-store.ts';
 import { UNFINISHED } from '../../../src/archive/names.ts';
+import { HUNG_AFTER_MS, MAX_WAITING } from '../../../src/archive/thread-share.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 test('a file that cannot be read is unavailable, not missing', async () => {
@@ -72,4 +78,57 @@ test('the size of the disk is in bytes', async () => {
   const { blocks, bsize } = statfsSync(files.place);
   const { freeBytes = Number.NaN, totalBytes = 0 } = (await files.diskSpace()) ?? {};
   expect([totalBytes / (blocks * bsize), freeBytes % bsize]).toEqual([expect.closeTo(1, 0), 0]);
+});
+
+/** Opening a named pipe blocks a thread until it has a writer, as a network volume does while its server is away. */
+function hungFolder(reads: number) {
+  const files = new FolderStore(temporaryFolder('archive'));
+  const pipe = join(files.place, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  const ended = Promise.allSettled(Array.from({ length: reads }, () => files.read('pipe', 0, 1)));
+  let resumed: Promise<void> | undefined;
+  const resume = (): Promise<void> =>
+    (resumed ??= Promise.try(async () => {
+      const writer = openSync(pipe, 'r+');
+      rmSync(pipe);
+      await ended;
+      closeSync(writer);
+    }));
+  onTestFinished(resume);
+  return { files, resume };
+}
+
+test('two folders that hang leave threads for zlib and for another folder, and go on afterwards', async () => {
+  const [first, second] = [hungFolder(8), hungFolder(8)];
+  const waiting = first.files.write('later', BYTES);
+  const other = new FolderStore(temporaryFolder('archive'));
+  await other.write('one', await promisify(gzip)(BYTES));
+  await Promise.all([first.resume(), second.resume(), waiting]);
+  expect(await first.files.read('later', 0, 9)).toEqual(BYTES);
+});
+
+test('when a folder has hung for long, all that waits or comes fails with the reason, and never runs', async () => {
+  useFakeTime();
+  const { files, resume } = hungFolder(1);
+  const tryAll = () =>
+    Promise.all(
+      [
+        files.write('one', BYTES),
+        files.read('one', 0, 1),
+        Array.fromAsync(files.list('journal')),
+        files.remove('one'),
+        files.diskSpace(),
+      ].map((operation: Promise<unknown>) => operation.then(() => 'done', explain)),
+    );
+  const waiting = tryAll();
+  await vi.advanceTimersByTimeAsync(HUNG_AFTER_MS);
+  for (const outcome of [...(await waiting), ...(await tryAll())])
+    expect(outcome).toMatch(/has not responded for 30 s$/);
+  await resume();
+  await expect(files.read('one', 0, 1)).rejects.toMatchObject({ code: 'missing' });
+});
+
+test('only so many operations wait for a folder', async () => {
+  const { files } = hungFolder(1 + MAX_WAITING);
+  await expect(files.read('one', 0, 1).catch(explain)).resolves.toMatch(/operations wait for its volume$/);
 });
