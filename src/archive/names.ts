@@ -25,7 +25,8 @@ export type Segment = StoredFile &
   };
 
 const checksumOf = (bytes: Buffer): string => hash('sha256', bytes).slice(0, 16);
-const endingFor = (bytes: Buffer): string => `_${checksumOf(bytes)}_${randomBytes(4).toString('hex')}${EXTENSION}`;
+export const endingFor = (bytes: Buffer): string =>
+  `_${checksumOf(bytes)}_${randomBytes(4).toString('hex')}${EXTENSION}`;
 
 export const hasChecksumOf = (name: string, bytes: Buffer): boolean => ENDING.exec(name)?.[1] === checksumOf(bytes);
 

@@ -20,6 +20,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     ours: ['items', 'search'],
     packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'],
   },
+  holding: { ours: ['archive', 'items'], packages: ['p-limit'] },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['zod'] },
@@ -27,11 +28,11 @@ const RULES: Readonly<Record<string, Rule>> = {
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
   redis: {
-    ours: ['evidence', 'archive', 'items', 'search', 'status', 'subscriptions'],
+    ours: ['evidence', 'archive', 'holding', 'items', 'search', 'status', 'subscriptions'],
     packages: ['ioredis', 'p-limit', 'redlock'],
   },
   http: {
-    ours: ['evidence', 'access', 'items', 'observability', 'search', 'sources', 'status', 'subscriptions'],
+    ours: ['evidence', 'access', 'holding', 'items', 'observability', 'search', 'sources', 'status', 'subscriptions'],
     packages: ['fastify', 'ipaddr.js', 'p-limit', 'zod', '@fastify/cors'],
   },
   process: {
@@ -39,6 +40,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'evidence',
       'access',
       'archive',
+      'holding',
       'http',
       'items',
       'observability',
@@ -72,7 +74,7 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'setup'],
-  ['archive'],
+  ['archive', 'holding'],
   ['topology'],
 ];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));

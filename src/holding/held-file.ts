@@ -1,0 +1,92 @@
+// The files of held webhooks: one zstd frame, with a JSON line for each webhook. docs/holding.md describes them.
+import type { StoredFile } from '../archive/file-store.ts';
+import { endingFor, hasChecksumOf } from '../archive/names.ts';
+import { type Content, EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';
+import type { LateWebhook } from '../items/late-webhook.ts';
+import { originalIn, originalText } from '../items/original.ts';
+import { compress, decompress } from '../zstd.ts';
+
+export const HELD = 'held';
+export const FORMAT = 1;
+const NAME = /^held\/(\d{15})_(\d+)_(\d+)_(\w+)_[0-9a-f]{16}_[0-9a-f]{8}\.ndjson\.zst$/;
+
+/** What the name says, so that a listing is enough to count and order the webhooks. */
+export type HeldFile = StoredFile & {
+  /** When its oldest webhook arrived, in milliseconds since 1970. */
+  readonly sinceMs: number;
+  readonly webhooks: number;
+  readonly plainBytes: number;
+  /** The data that its webhooks belong to, see label.ts. */
+  readonly owner: string;
+};
+
+export type HeldLine = { readonly receivedMs: number; readonly bytes: Buffer };
+
+type WrittenItem = { kind: Content['kind']; content: string; details: ItemDetails; original?: string };
+type WrittenWebhook = Pick<LateWebhook, 'source' | 'request'> & {
+  format: number;
+  receivedAt: string;
+  items: (WrittenItem & { token: string; earlier: WrittenItem[] })[];
+};
+
+const written = ({ content, details, original }: NewItem): WrittenItem => ({
+  kind: content.kind,
+  content: content.text,
+  details,
+  ...(original !== undefined && { original: originalText(original) }),
+});
+
+const itemIn = ({ kind, content, details, original }: WrittenItem): NewItem => ({
+  content: new EncodedContent(kind, Buffer.from(content)),
+  details,
+  ...(original !== undefined && { original: originalIn(original) }),
+});
+
+export function lineOf({ source, receivedMs, request, items }: LateWebhook): HeldLine {
+  const line: WrittenWebhook = {
+    format: FORMAT,
+    receivedAt: new Date(receivedMs).toISOString(),
+    source,
+    request,
+    items: items.map(({ item, token, earlier }) => ({ token, ...written(item), earlier: earlier.map(written) })),
+  };
+  return { receivedMs, bytes: Buffer.from(`${JSON.stringify(line)}\n`) };
+}
+
+export function newHeldFile(lines: readonly HeldLine[], owner: string): { file: HeldFile; bytes: Buffer } {
+  const plain = Buffer.concat(lines.map((line) => line.bytes));
+  const bytes = compress(plain);
+  const sinceMs = lines.reduce((oldest, line) => Math.min(oldest, line.receivedMs), Infinity);
+  const name = `${HELD}/${String(sinceMs).padStart(15, '0')}_${lines.length}_${plain.length}_${owner}${endingFor(bytes)}`;
+  return {
+    file: { name, size: bytes.length, sinceMs, webhooks: lines.length, plainBytes: plain.length, owner },
+    bytes,
+  };
+}
+
+/** Null for a file that another program has left. */
+export function heldFileIn({ name, size }: StoredFile): HeldFile | null {
+  const [, sinceMs, webhooks, plainBytes, owner] = NAME.exec(name) ?? [];
+  if (owner === undefined) return null;
+  return { name, size, sinceMs: Number(sinceMs), webhooks: Number(webhooks), plainBytes: Number(plainBytes), owner };
+}
+
+/** The webhooks of a file, or why they cannot be read. */
+export function webhooksIn(file: HeldFile, bytes: Buffer): LateWebhook[] | 'damaged' | 'newer' {
+  if (!hasChecksumOf(file.name, bytes)) return 'damaged';
+  try {
+    const lines = decompress(bytes, file.plainBytes).toString().split('\n').slice(0, -1);
+    const webhooks = lines.map((line) => JSON.parse(line) as WrittenWebhook);
+    if (webhooks.some(({ format }) => format !== FORMAT)) return 'newer';
+    return webhooks.length === file.webhooks ? webhooks.map(webhookIn) : 'damaged';
+  } catch {
+    return 'damaged';
+  }
+}
+
+const webhookIn = ({ source, receivedAt, request, items }: WrittenWebhook): LateWebhook => ({
+  source,
+  receivedMs: Date.parse(receivedAt),
+  request,
+  items: items.map((one) => ({ item: itemIn(one), token: one.token, earlier: one.earlier.map(itemIn) })),
+});

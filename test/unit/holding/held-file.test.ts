@@ -1,0 +1,66 @@
+// The files of held webhooks give back what was written, or say that they cannot.
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { heldFileIn, lineOf, newHeldFile, webhooksIn } from '../../../src/holding/held-file.ts';
+import { identityOfEvent } from '../../../src/items/content.ts';
+import type { LateWebhook } from '../../../src/items/late-webhook.ts';
+import { requestOf } from '../../../src/items/original.ts';
+import { itemsOf } from '../../../src/sources/webhook-items.ts';
+import { lateWebhook } from '../../support/late-webhook.ts';
+import { sourceWith, webhook } from '../../support/sources.ts';
+
+const comparable = ({ items, ...rest }: LateWebhook) => ({
+  ...rest,
+  items: items.map(({ item, earlier, token }) => ({
+    token,
+    digests: [item, ...earlier].map((form) => identityOfEvent(form, rest.source).hex),
+    details: item.details,
+    request: requestOf(item),
+  })),
+});
+
+test('every body comes back byte for byte, with the same identity', () => {
+  const sources = [
+    sourceWith({ verify: 'none' }),
+    sourceWith({ verify: 'none', items: 'body:/*', dedupKey: 'body:/id' }),
+  ];
+  const body = fc.oneof(
+    fc.uint8Array(),
+    fc.json(),
+    fc.string({ unit: 'binary' }),
+    fc.constant('[{"id":1}, {"id":2.0}]'),
+  );
+  const type = fc.constantFrom(
+    'application/json',
+    'text/plain; charset=latin1',
+    'application/x-www-form-urlencoded',
+    '',
+  );
+  const sent = fc.record({ source: fc.constantFrom(...sources), body, type, receivedMs: fc.nat() });
+  fc.assert(
+    fc.property(fc.array(sent, { minLength: 1, maxLength: 5 }), (all) => {
+      const webhooks = all.map(({ source, body: bytes, type: sentType, receivedMs }) => {
+        const items = itemsOf(source, webhook({ body: Buffer.from(bytes), headers: { 'content-type': sentType } }));
+        return { ...lateWebhook('', receivedMs), items: items.map((one, i) => ({ ...one, token: `token-${i}` })) };
+      });
+      const { file, bytes } = newHeldFile(webhooks.map(lineOf), 'owner');
+      expect(heldFileIn(file)).toEqual({ ...file, sinceMs: Math.min(...all.map(({ receivedMs }) => receivedMs)) });
+      expect((webhooksIn(file, bytes) as LateWebhook[]).map(comparable)).toEqual(webhooks.map(comparable));
+    }),
+  );
+});
+
+test('a file that is cut off or changed anywhere is damaged', () => {
+  const { file, bytes } = newHeldFile([lineOf(lateWebhook('one')), lineOf(lateWebhook('two'))], 'owner');
+  for (let at = 0; at < bytes.length; at++) {
+    const changed = Buffer.from(bytes);
+    changed[at]! ^= 1;
+    expect([webhooksIn(file, bytes.subarray(0, at)), webhooksIn(file, changed)]).toEqual(['damaged', 'damaged']);
+  }
+});
+
+test('a later format is not read', () => {
+  const line = Buffer.from(lineOf(lateWebhook('one')).bytes.toString().replace('"format":1', '"format":2'));
+  const { file, bytes } = newHeldFile([{ receivedMs: 1, bytes: line }], 'owner');
+  expect(webhooksIn(file, bytes)).toBe('newer');
+});
