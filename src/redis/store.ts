@@ -2,6 +2,7 @@
 import type { FileStore } from '../archive/file-store.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
+import type { HoldingStore } from '../holding/ports.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { StoreReports } from '../status/board.ts';
@@ -18,6 +19,7 @@ import { StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
 import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
+import { RedisHoldingStore } from './holding/holding-store.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
@@ -60,6 +62,7 @@ export type RedisStore = OpenStore & {
   readonly evidence: EvidenceStore;
   readonly kept: KeptStore;
   readonly eventLog: EventLog;
+  readonly holding: HoldingStore;
   readonly lastBackup: () => number;
   /** Why Redis would reject the commands of subscriptions, or null. */
   readonly subscriptionProblem: () => Promise<StoreProblem | null>;
@@ -119,6 +122,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     evidence,
     kept: new RedisKeptStore(shards),
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: observers, deadlineMs }),
+    holding: new RedisHoldingStore(shards),
     erasure: {
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);

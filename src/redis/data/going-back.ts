@@ -64,7 +64,8 @@ const OBSTACLES: readonly Obstacle[] = [
   },
 ];
 
-const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
+export const isBefore = (version: string, other: string): boolean =>
+  version.localeCompare(other, 'en', { numeric: true }) < 0;
 
 /** Returns a sentence for each reason against going back. Changes nothing. Throws the errors of ioredis. */
 export async function findObstacles(shards: Shards, release: EarlierRelease): Promise<string[]> {

@@ -1,0 +1,159 @@
+// The folder or bucket: its files, its limits, and whether it can be written.
+import { randomUUID } from 'node:crypto';
+import { explain, isMissing } from '../archive/errors.ts';
+import { type FileStore, writeVerified } from '../archive/file-store.ts';
+import { UNFINISHED } from '../archive/names.ts';
+import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile } from './held-file.ts';
+import { LABEL, readLabel, writeLabel } from './label.ts';
+
+export type PlaceLimits = { readonly maxBytes: number; readonly maxFiles: number; readonly minFreeBytes: number };
+/** Redis may share the disk, and needs room to rewrite its files. */
+export const LIMITS: PlaceLimits = { maxBytes: 2 ** 30, maxFiles: 100_000, minFreeBytes: 2 ** 28 };
+/** A small disk of its own keeps only this share free. */
+const MIN_FREE_SHARE = 0.1;
+
+const NO_LABEL = `it has no ${LABEL}. Mount its volume. If the place is new or lost for good, create an empty file with this name there`;
+
+/** The stores of files speak of the archive. */
+export const reasonOf = (error: unknown): string => explain(error as Error).replaceAll('the archive', 'the place');
+
+export class HoldingPlace {
+  readonly #store: FileStore;
+  readonly #limits: PlaceLimits;
+  /** The last listing, with our own changes since. */
+  #files = new Map<string, HeldFile>();
+  #bytes = 0;
+  /** Those that a listing in progress can miss. */
+  #written: HeldFile[] = [];
+  /** Above the reserve of the disk. */
+  #freeBytes = Infinity;
+  #unfinished: readonly string[] = [];
+  /** Why the last write failed; null if it did not. */
+  failure: string | null = null;
+
+  constructor(store: FileStore, limits: PlaceLimits) {
+    this.#store = store;
+    this.#limits = limits;
+  }
+
+  /** In no order. */
+  get files(): HeldFile[] {
+    return [...this.#files.values()];
+  }
+
+  get isEmpty(): boolean {
+    return this.#files.size === 0;
+  }
+
+  /** Which limit is reached, or null. Instances see each other's files only in listings, so they can pass it a little. */
+  get whyFull(): string | null {
+    const { maxBytes, maxFiles } = this.#limits;
+    if (this.#bytes >= maxBytes) return `it has ${Math.floor(this.#bytes / 2 ** 20)} MiB, which is its limit`;
+    if (this.#files.size >= maxFiles) return `it has ${this.#files.size} files, which is its limit`;
+    return this.#freeBytes > 0 ? null : 'its disk is nearly full';
+  }
+
+  /** Returns whether the lines would survive a power cut. Without `owner`, the label names it. */
+  async write(lines: readonly HeldLine[], owner: string | null): Promise<boolean> {
+    if (this.whyFull !== null) return false;
+    return this.#besideLabel(async (labelled) => {
+      const { file, bytes } = newHeldFile(lines, owner ?? labelled);
+      await writeVerified(this.#store, file.name, bytes);
+      // The volume can go away during the write.
+      if ((await readLabel(this.#store)) === null) {
+        await this.#store.remove(file.name);
+        throw new Error(NO_LABEL);
+      }
+      this.#written.push(file);
+      this.#add(file);
+    });
+  }
+
+  /** Returns whether it was written. */
+  async label(owner: string): Promise<boolean> {
+    return this.#attempt(() => writeLabel(this.#store, owner));
+  }
+
+  /** Tries a write, so that a fault is known before an outage. Also removes what a crash has left since the last call. */
+  async probe(): Promise<void> {
+    await this.#besideLabel(async () => {
+      const names: string[] = [];
+      for await (const { name } of this.#store.list(UNFINISHED)) names.push(name);
+      for (const name of names) if (this.#unfinished.includes(name)) await this.#store.remove(name);
+      this.#unfinished = names;
+      const name = `${UNFINISHED}/probe-${randomUUID()}`;
+      await writeVerified(this.#store, name, Buffer.from('probe\n'));
+      await this.#store.remove(name);
+    });
+  }
+
+  /** Throws `ArchiveError`. */
+  async list(): Promise<void> {
+    this.#written = [];
+    const listed = await listHeld(this.#store);
+    // A folder that does not exist has no disk. Its missing label is reported.
+    const disk = await this.#store.diskSpace().catch(() => null);
+    this.#files = new Map();
+    this.#bytes = 0;
+    for (const file of [...listed, ...this.#written]) this.#add(file);
+    const reserveBytes = Math.min(this.#limits.minFreeBytes, (disk?.totalBytes ?? 0) * MIN_FREE_SHARE);
+    this.#freeBytes = (disk?.freeBytes ?? Infinity) - reserveBytes;
+  }
+
+  /** Null if it is gone: another instance has handed it in. Throws `ArchiveError`. */
+  async read(file: HeldFile): Promise<Buffer | null> {
+    try {
+      return await this.#store.read(file.name, 0, file.size + 1);
+    } catch (error) {
+      if (!isMissing(error)) throw error;
+      this.#forget(file);
+      return null;
+    }
+  }
+
+  /** Throws `ArchiveError`. */
+  async remove(file: HeldFile): Promise<void> {
+    await this.#store.remove(file.name);
+    this.#forget(file);
+  }
+
+  async #besideLabel(work: (owner: string) => Promise<void>): Promise<boolean> {
+    return this.#attempt(async () => {
+      const owner = await readLabel(this.#store);
+      if (owner === null) throw new Error(NO_LABEL);
+      await work(owner);
+    });
+  }
+
+  async #attempt(write: () => Promise<void>): Promise<boolean> {
+    try {
+      await write();
+      this.failure = null;
+      return true;
+    } catch (error) {
+      this.failure = reasonOf(error).replace(/ (held|unfinished)\/[\w.-]+/, ' a file');
+      return false;
+    }
+  }
+
+  #add(file: HeldFile): void {
+    if (this.#files.has(file.name)) return;
+    this.#files.set(file.name, file);
+    this.#bytes += file.size;
+    this.#freeBytes -= file.size;
+  }
+
+  #forget(file: HeldFile): void {
+    if (this.#files.delete(file.name)) this.#bytes -= file.size;
+  }
+}
+
+/** Throws `ArchiveError`. */
+export async function listHeld(store: FileStore): Promise<HeldFile[]> {
+  const files: HeldFile[] = [];
+  for await (const found of store.list(HELD)) {
+    const file = heldFileIn(found);
+    if (file !== null) files.push(file);
+  }
+  return files;
+}

@@ -1,0 +1,179 @@
+// Runs the holding place of one instance: holds webhooks, watches the place, and hands in when Redis can save.
+import type { FileStore } from '../archive/file-store.ts';
+import type { LateWebhook } from '../items/late-webhook.ts';
+import { PollLoop } from '../poll-loop.ts';
+import { HandIn } from './hand-in.ts';
+import type { HeldFile } from './held-file.ts';
+import { Holder } from './holder.ts';
+import { HoldingPlace, type PlaceLimits, reasonOf } from './holding-place.ts';
+import { ANYBODY, LABEL, readLabel } from './label.ts';
+import type { Hold, HoldingState, HoldingStore } from './ports.ts';
+
+const TICK_MS = 500;
+/** How often the place is listed while there is something to see, and otherwise. A bucket charges for each listing. */
+const BUSY_LIST_MS = 1_000;
+const IDLE_LIST_MS = 10_000;
+/** A long listing takes at most this share of the time. */
+const LIST_SHARE = 0.2;
+const PROBE_MS = 300_000;
+const FAILED_PROBE_MS = 2_000;
+const HUNG_AFTER_MS = 20_000;
+
+export type HoldingDeps = {
+  readonly files: FileStore;
+  readonly store: HoldingStore;
+  /** Whether Redis answers, and has data that this instance may save into. */
+  readonly canSave: () => boolean;
+  /** Throws unless all items are confirmed. */
+  readonly save: (webhook: LateWebhook) => Promise<unknown>;
+  /** The most items that the save queue can spare. */
+  readonly maxItems: number;
+  readonly observer: { handedIn(webhooks: number): void; problem(text: string): void };
+  readonly limits: PlaceLimits;
+};
+
+type Label = 'present' | 'lost' | 'unwritable' | 'unknown';
+
+export class Holding {
+  readonly #deps: HoldingDeps;
+  readonly #place: HoldingPlace;
+  readonly #holder: Holder;
+  readonly #handIn: HandIn;
+  readonly #checks: PollLoop;
+  /** Null until Redis has answered. */
+  #owners: readonly [string, ...string[]] | null = null;
+  #isHandingIn = false;
+  #couldSave = false;
+  #listFailure: string | null = null;
+  #reported: readonly string[] = [];
+  /** On the monotonic clock. */
+  #checkBeganMs: number | null = null;
+  #listedMs = -Infinity;
+  #listTookMs = 0;
+  #probedMs = -Infinity;
+
+  constructor(deps: HoldingDeps) {
+    this.#deps = deps;
+    this.#place = new HoldingPlace(deps.files, deps.limits);
+    this.#holder = new Holder((lines) => this.#place.write(lines, this.#owners?.[0] ?? null));
+    const isOurs = async ({ owner }: HeldFile) => owner === ANYBODY || (await deps.store.owners()).includes(owner);
+    this.#handIn = new HandIn({ ...deps, place: this.#place, isOurs });
+    this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);
+  }
+
+  readonly hold: Hold = (webhook, isNeeded) => this.#holder.hold(webhook, isNeeded);
+
+  get state(): HoldingState {
+    const { files } = this.#place;
+    const obstacle = this.#obstacle;
+    return {
+      webhooks: webhooksIn(files),
+      bytes: files.reduce((sum, { size }) => sum + size, 0),
+      sinceMs: files.length === 0 ? null : files.reduce((oldest, file) => Math.min(oldest, file.sinceMs), Infinity),
+      canHold: obstacle === null,
+      problems: this.#problems(files, obstacle),
+    };
+  }
+
+  /** Asks Redis whose files are ours, and labels the place. Null if Redis does not answer. Never rejects. */
+  async pair(): Promise<Label | null> {
+    const owners = await this.#deps.store.owners().catch(() => null);
+    if (owners === null) return null;
+    this.#owners = owners;
+    return this.#label(owners[0]).catch((): Label => 'unknown');
+  }
+
+  /** A hand-in ends with the saves that it has begun. */
+  stop(): void {
+    this.#checks.close();
+  }
+
+  get #obstacle(): string | null {
+    const isHung = this.#checkBeganMs !== null && performance.now() - this.#checkBeganMs > HUNG_AFTER_MS;
+    return isHung ? 'it does not respond' : (this.#place.failure ?? this.#place.whyFull);
+  }
+
+  #problems(files: readonly HeldFile[], obstacle: string | null): string[] {
+    const { place } = this.#deps.files;
+    const foreign = webhooksIn(files.filter((file) => this.#owners !== null && !this.#isOurs(file)));
+    const [fault, ...others] = this.#handIn.faultsOf(files);
+    return [
+      obstacle !== null && `Webhooks cannot be held in ${place}: ${obstacle}.`,
+      this.#listFailure !== null &&
+        obstacle === null &&
+        `Held webhooks in ${place} cannot be found: ${this.#listFailure}.`,
+      foreign > 0 &&
+        `Held webhooks in ${place} wait, because Redis has other data than when they came (${foreign}). Restore or rebuild Redis. To save them into it as it is, make ${LABEL} there an empty file.`,
+      fault !== undefined &&
+        `In ${place}, ${fault}.${others.length > 0 ? ` Further files with a fault: ${others.length}.` : ''}`,
+    ].filter((text) => text !== false);
+  }
+
+  #isOurs = ({ owner }: HeldFile): boolean => owner === ANYBODY || this.#owners?.includes(owner) === true;
+
+  async #tick(nowMs: number): Promise<void> {
+    const canSave = this.#deps.canSave();
+    const isBusy = !canSave || !this.#place.isEmpty || this.#owners === null || this.#obstacle !== null;
+    const pauseMs = Math.max(isBusy ? BUSY_LIST_MS : IDLE_LIST_MS, this.#listTookMs / LIST_SHARE);
+    if (nowMs - this.#listedMs < pauseMs && (this.#couldSave || !canSave)) return;
+    this.#couldSave = canSave;
+    this.#checkBeganMs = nowMs;
+    const isPaired = await this.#check(nowMs, canSave);
+    this.#checkBeganMs = null;
+    this.#report();
+    if (isPaired && !this.#isHandingIn) void this.#handInAll();
+  }
+
+  /** Returns whether the owners are current. */
+  async #check(nowMs: number, canSave: boolean): Promise<boolean> {
+    this.#listFailure = await this.#place.list().then(() => null, reasonOf);
+    [this.#listedMs, this.#listTookMs] = [nowMs, performance.now() - nowMs];
+    const label = canSave ? await this.pair() : null;
+    const isFailing = this.#place.failure !== null || label === 'lost' || label === 'unknown';
+    const isProbeDue = nowMs - this.#probedMs > (isFailing ? FAILED_PROBE_MS : PROBE_MS);
+    // Until Redis has answered, a new place has no label, and that is no fault.
+    if (this.#owners !== null && label !== 'unwritable' && isProbeDue) {
+      this.#probedMs = nowMs;
+      await this.#place.probe();
+    }
+    return label !== null;
+  }
+
+  /** Labels a new place, but none that has lost its label. */
+  async #label(owner: string): Promise<Label> {
+    const { files, store } = this.#deps;
+    // In this order, because another instance writes the label first.
+    const wasUsed = await store.wasUsed(files.place);
+    const labelled = await readLabel(files);
+    if (labelled === null && wasUsed) return 'lost';
+    if (labelled === ANYBODY) {
+      await this.#place.list();
+      await store.takeOver([...new Set(this.#place.files.map((file) => file.owner))]);
+    }
+    if (labelled !== owner && !(await this.#place.label(owner))) return 'unwritable';
+    if (!wasUsed) await store.remember(files.place);
+    return 'present';
+  }
+
+  async #handInAll(): Promise<void> {
+    const { store, canSave, observer } = this.#deps;
+    const files = this.#handIn.due(this.#place.files).filter(this.#isOurs);
+    if (files.length === 0) return;
+    this.#isHandingIn = true;
+    const turn = await store.takeTurn().catch(() => null);
+    if (turn !== null) {
+      const webhooks = await this.#handIn.pass(files, () => canSave() && !turn.isLost && !this.#checks.isClosed);
+      turn.release();
+      if (webhooks > 0) observer.handedIn(webhooks);
+    }
+    this.#isHandingIn = false;
+  }
+
+  #report(): void {
+    const { problems } = this.state;
+    for (const text of problems) if (!this.#reported.includes(text)) this.#deps.observer.problem(text);
+    this.#reported = problems;
+  }
+}
+
+const webhooksIn = (files: readonly HeldFile[]): number => files.reduce((sum, { webhooks }) => sum + webhooks, 0);

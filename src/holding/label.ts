@@ -1,0 +1,26 @@
+// The file that marks a holding place. An unmounted volume leaves an empty, writable folder, whose files would be hidden later.
+//
+// It also names the owner of new files, for instances that have not reached Redis yet. The owner stands for the data in Redis.
+// Files of another owner are not handed in: a Redis that came back empty would lose them again when its backup is restored.
+import { isMissing } from '../archive/errors.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { FORMAT } from './held-file.ts';
+
+export const LABEL = 'holding.json';
+/** The owner in an empty label, with which an operator says: this is the place, and all its files are ours. */
+export const ANYBODY = 'any';
+const MAX_LABEL_BYTES = 4_096;
+
+/** The owner; null without a label. Throws `ArchiveError`. */
+export async function readLabel(files: FileStore): Promise<string | null> {
+  try {
+    const text = (await files.read(LABEL, 0, MAX_LABEL_BYTES)).toString();
+    return /"owner":"(\w+)"/.exec(text)?.[1] ?? ANYBODY;
+  } catch (error) {
+    if (isMissing(error)) return null;
+    throw error;
+  }
+}
+
+export const writeLabel = (files: FileStore, owner: string): Promise<void> =>
+  files.write(LABEL, Buffer.from(`${JSON.stringify({ format: FORMAT, owner })}\n`));

@@ -1,0 +1,31 @@
+// What holding needs of Redis, and what it offers to routes.
+import type { LateWebhook } from '../items/late-webhook.ts';
+
+/** A Redlock lock that is extended until it is released. */
+export type Turn = { readonly isLost: boolean; release(): void };
+
+/** All methods throw if the store does not respond. */
+export interface HoldingStore {
+  /** The owners whose files belong to this data, see label.ts. The first one is for new files. */
+  owners(): Promise<readonly [string, ...string[]]>;
+  takeOver(owners: readonly string[]): Promise<void>;
+  /** Whether this place has had a label. */
+  wasUsed(place: string): Promise<boolean>;
+  remember(place: string): Promise<void>;
+  /** Null while another instance hands in, or Redis is full. It only saves work: two at once would save nothing twice. */
+  takeTurn(): Promise<Turn | null>;
+}
+
+/** Resolves with whether the webhook is on disk. It is left out if `isNeeded` is false when its write begins. Never rejects. */
+export type Hold = (webhook: LateWebhook, isNeeded: () => boolean) => Promise<boolean>;
+
+/** The holding place as this instance last saw it. */
+export type HoldingState = {
+  readonly webhooks: number;
+  readonly bytes: number;
+  /** When the oldest one arrived, in milliseconds since 1970. */
+  readonly sinceMs: number | null;
+  readonly canHold: boolean;
+  /** What needs a person, one sentence each. */
+  readonly problems: readonly string[];
+};

@@ -1,0 +1,83 @@
+// See `HoldingStore`. All of it is in the first partition.
+import { hash, randomUUID } from 'node:crypto';
+import type { Redis } from 'ioredis';
+import type { HoldingStore, Turn } from '../../holding/ports.ts';
+import { countsKey, metaKey, partitionLockKey } from '../data/keys.ts';
+import { addToMeta } from '../data/meta-hash.ts';
+import type { Shards } from '../data/shards.ts';
+import { ContentLocks } from '../save/content-locks.ts';
+
+/** How long a killed instance delays the hand-in. */
+const TURN_TTL_MS = 3_000;
+/** Beginnings of fields in the meta hash. */
+const TAKEN_OVER = 'held for ';
+const USED = 'holds in ';
+
+const ownerOf = (id: string): string => hash('sha256', id).slice(0, 12);
+
+export class RedisHoldingStore implements HoldingStore {
+  readonly #shards: Shards;
+  /** The metrics of locks are about those of contents. */
+  readonly #locks = new ContentLocks({ lockAttempted: () => {} });
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
+  }
+
+  /** The id of the archive comes first, because only that one is the same after a rebuild. */
+  async owners(): Promise<[string, ...string[]]> {
+    const [found, archive] = await Promise.all([
+      this.#redis.hgetall(this.#metaKey),
+      this.#redis.hget(countsKey(this.#shards.keyspace, 0), 'archive'),
+    ]);
+    const meta = 'id' in found ? found : await addToMeta(this.#redis, this.#metaKey, { id: randomUUID() });
+    const data = ownerOf(String(meta['id']));
+    const takenOver = Object.keys(meta).flatMap((field) =>
+      field.startsWith(TAKEN_OVER) ? [field.slice(TAKEN_OVER.length)] : [],
+    );
+    return archive === null ? [data, ...takenOver] : [ownerOf(archive), data, ...takenOver];
+  }
+
+  async takeOver(owners: readonly string[]): Promise<void> {
+    if (owners.length === 0) return;
+    await addToMeta(this.#redis, this.#metaKey, Object.fromEntries(owners.map((owner) => [TAKEN_OVER + owner, '1'])));
+  }
+
+  async wasUsed(place: string): Promise<boolean> {
+    return USED + place in (await this.#redis.hgetall(this.#metaKey));
+  }
+
+  async remember(place: string): Promise<void> {
+    await addToMeta(this.#redis, this.#metaKey, { [USED + place]: '1' });
+  }
+
+  async takeTurn(): Promise<Turn | null> {
+    const key = `${partitionLockKey(this.#shards.keyspace, 0)}:hand-in`;
+    const result = (await this.#locks.acquire(this.#redis, [[key]], TURN_TTL_MS)).get(key);
+    if (result?.outcome !== 'acquired') return null;
+    let { lock } = result;
+    const extending = setInterval(() => {
+      lock.extend(TURN_TTL_MS).then(
+        (extended) => (lock = extended),
+        () => (turn.isLost = true),
+      );
+    }, TURN_TTL_MS / 3).unref();
+    const turn = {
+      isLost: false,
+      release(): void {
+        clearInterval(extending);
+        // One that cannot be released expires.
+        lock.release().catch(() => {});
+      },
+    };
+    return turn;
+  }
+
+  get #redis(): Redis {
+    return this.#shards.shardOf(0).commands;
+  }
+
+  get #metaKey(): string {
+    return metaKey(this.#shards.keyspace, 0);
+  }
+}

@@ -1,0 +1,297 @@
+// Holding and handing in, with files and a store in memory, and a clock that the test moves.
+import fc from 'fast-check';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ArchiveError } from '../../../src/archive/errors.ts';
+import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
+import { Holding } from '../../../src/holding/holding.ts';
+import { LIMITS } from '../../../src/holding/holding-place.ts';
+import { LABEL } from '../../../src/holding/label.ts';
+import { ServiceFailure } from '../../../src/items/errors.ts';
+import type { LateWebhook } from '../../../src/items/late-webhook.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { lateWebhook, textOf } from '../../support/late-webhook.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
+
+beforeEach(useFakeTime);
+const pass = (ms = 2_000) => vi.advanceTimersByTimeAsync(ms);
+const never = () => new Promise<never>(() => {});
+
+/** One Redis and one place, for any number of instances. */
+function world() {
+  const files = new MemoryFiles();
+  const redis = {
+    isUp: true,
+    owners: ['ours'] as [string, ...string[]],
+    used: false,
+    isTaken: false,
+    saved: [] as string[],
+  };
+  const hooks = { save: async (_webhook: LateWebhook): Promise<void> => {} };
+  const answer = async <T>(value: () => T): Promise<T> => (redis.isUp ? value() : Promise.reject(new Error('away')));
+  const takeTurn = () => {
+    if (redis.isTaken) return null;
+    redis.isTaken = true;
+    return { isLost: false, release: () => void (redis.isTaken = false) };
+  };
+  const start = (limits = {}) => {
+    const holding = new Holding({
+      files,
+      store: {
+        owners: () => answer(() => [...redis.owners]),
+        takeOver: (owners) => answer(() => void redis.owners.push(...owners)),
+        wasUsed: () => answer(() => redis.used),
+        remember: () => answer(() => void (redis.used = true)),
+        takeTurn: () => answer(takeTurn),
+      },
+      canSave: () => redis.isUp,
+      async save(webhook) {
+        await hooks.save(webhook);
+        redis.saved.push(textOf(webhook));
+      },
+      maxItems: 4,
+      limits: { ...LIMITS, ...limits },
+      observer: { handedIn() {}, problem() {} },
+    });
+    onTestFinished(() => holding.stop());
+    return holding;
+  };
+  const put = (webhooks: LateWebhook[], owner = 'ours'): string => {
+    const { file, bytes } = newHeldFile(webhooks.map(lineOf), owner);
+    files.bytes.set(file.name, bytes);
+    return file.name;
+  };
+  const held = () => [...files.bytes.keys()].filter((name) => name.startsWith('held/'));
+  return { files, redis, hooks, start, put, held };
+}
+
+/** An instance that has met Redis, which is away now. */
+async function inOutage(limits = {}) {
+  const all = world();
+  const holding = all.start(limits);
+  await pass();
+  all.redis.isUp = false;
+  const hold = async (text: string, by = holding) => {
+    const isHeld = by.hold(lateWebhook(text), () => true);
+    await pass(300);
+    return isHeld;
+  };
+  return { ...all, holding, hold };
+}
+
+describe('holding', () => {
+  test('webhooks wait in files while Redis is away, and are then saved and deleted', async () => {
+    const { holding, hold, redis, held } = await inOutage();
+    const sinceMs = Date.now();
+    expect([await hold('one'), await hold('two')]).toEqual([true, true]);
+    await pass();
+    expect(holding.state).toMatchObject({ webhooks: 2, sinceMs, canHold: true, problems: [] });
+    expect(redis.saved).toEqual([]);
+    redis.isUp = true;
+    await pass(600);
+    expect([redis.saved, held()]).toEqual([['one', 'two'], []]);
+    expect(holding.state).toMatchObject({ webhooks: 0, bytes: 0, sinceMs: null });
+  });
+
+  test('an instance that has never reached Redis holds, and another one hands in', async () => {
+    const { holding, hold, redis, start } = await inOutage();
+    const late = start();
+    expect(await hold('one', late)).toBe(true);
+    late.stop();
+    await pass();
+    expect(holding.state.webhooks).toBe(1);
+    redis.isUp = true;
+    await pass();
+    expect(redis.saved).toEqual(['one']);
+  });
+
+  test('a flood shares files, and leaves out what was saved meanwhile', async () => {
+    const { holding, held } = await inOutage();
+    const results = Promise.all(
+      Array.from({ length: 100 }, (_, n) => holding.hold(lateWebhook(`${n}`), () => n !== 50)),
+    );
+    await pass(300);
+    expect((await results).flatMap((isHeld, n) => (isHeld ? [] : [n]))).toEqual([50]);
+    expect([held().length, holding.state.webhooks]).toEqual([2, 99]);
+  });
+
+  test.each<[string, (files: MemoryFiles) => unknown, RegExp]>([
+    ['has lost its label', (files) => files.bytes.delete(LABEL), /has no holding\.json\. Mount its volume/],
+    [
+      'is unmounted during the write',
+      (files) => (files.write = async (name, bytes) => void files.bytes.set(name, bytes).delete(LABEL)),
+      /has no holding\.json/,
+    ],
+    [
+      'cuts uploads short',
+      (files) => (files.write = async (name, bytes) => void files.bytes.set(name, bytes.subarray(1))),
+      /came back changed/,
+    ],
+    [
+      'rejects writes',
+      (files) =>
+        (files.write = () => Promise.reject(new ArchiveError('unavailable', 'no', { cause: new Error('ENOSPC') }))),
+      /ENOSPC/,
+    ],
+  ])('nothing counts as held in a place that %s', async (_case, damage, problem) => {
+    const { holding, hold, files, held } = await inOutage();
+    damage(files);
+    expect([await hold('one'), held()]).toEqual([false, []]);
+    expect(holding.state).toMatchObject({ canHold: false, problems: [expect.stringMatching(problem)] });
+  });
+
+  test.each([{ maxFiles: 2 }, { maxBytes: 300 }])('the limit %j counts the files of all instances', async (limits) => {
+    const { holding, hold, put, redis } = await inOutage(limits);
+    put([lateWebhook('of another instance')]);
+    await pass();
+    expect([await hold('fits'), await hold('too much')]).toEqual([true, false]);
+    expect(holding.state.problems).toEqual([expect.stringContaining('which is its limit')]);
+    redis.isUp = true;
+    await pass();
+    expect(await hold('room again')).toBe(true);
+  });
+
+  test('it stops before the disk is full', async () => {
+    const { holding, hold, files } = await inOutage();
+    Object.assign(files, { diskSpace: async () => ({ freeBytes: LIMITS.minFreeBytes, totalBytes: 2 ** 40 }) });
+    await pass();
+    expect(await hold('one')).toBe(false);
+    expect(holding.state.problems).toEqual([expect.stringContaining('its disk is nearly full')]);
+  });
+
+  test('a place that hangs is reported, and takes a bounded amount of memory', async () => {
+    const { holding, files } = await inOutage();
+    Object.assign(files, { read: never, diskSpace: never });
+    const large = lateWebhook('x'.repeat(8_000_000));
+    const results: boolean[] = [];
+    for (let n = 0; n < 14; n++) void holding.hold(large, () => true).then((isHeld) => results.push(isHeld));
+    await pass(30_000);
+    expect(results).toEqual([false]);
+    expect(holding.state.problems).toEqual([expect.stringContaining('does not respond')]);
+  });
+
+  test('what a crash has left unfinished is removed, but not while it may still be written', async () => {
+    const { files, start } = world();
+    files.bytes.set('unfinished/left', Buffer.from('a part of a webhook'));
+    start();
+    await pass();
+    expect([...files.bytes.keys()]).toEqual(['unfinished/left', LABEL]);
+    await pass(320_000);
+    expect([...files.bytes.keys()]).toEqual([LABEL]);
+  });
+});
+
+describe('the label', () => {
+  test('is never replaced when it is lost, until an operator creates an empty one', async () => {
+    const { files, start } = world();
+    start().stop();
+    await pass();
+    files.bytes.clear();
+    const holding = start();
+    await pass(20_000);
+    expect([files.bytes.size, holding.state.canHold]).toEqual([0, false]);
+    files.bytes.set(LABEL, Buffer.alloc(0));
+    await pass(5_000);
+    expect(holding.state).toMatchObject({ canHold: true, problems: [] });
+  });
+
+  test('keeps webhooks from a Redis that came back empty, until its data is back', async () => {
+    const { holding, hold, redis } = await inOutage();
+    await hold('one');
+    Object.assign(redis, { isUp: true, owners: ['empty'], used: false });
+    await pass(20_000);
+    expect([redis.saved, holding.state.problems]).toEqual([[], [expect.stringContaining('Redis has other data')]]);
+    redis.owners = ['ours'];
+    await pass();
+    expect([redis.saved, holding.state.problems]).toEqual([['one'], []]);
+  });
+
+  test('gives all files to this Redis when it is emptied', async () => {
+    const { files, redis, put, start } = world();
+    put([lateWebhook('one')], 'lost');
+    start();
+    await pass();
+    expect(redis.saved).toEqual([]);
+    files.bytes.set(LABEL, Buffer.alloc(0));
+    await pass(3_000);
+    expect(redis.saved).toEqual(['one']);
+    expect(files.bytes.get(LABEL)?.toString()).toContain('"owner":"ours"');
+  });
+});
+
+describe('handing in', () => {
+  test('goes by the time of arrival through overlapping files, and saves each webhook once', async () => {
+    const times = fc.array(fc.array(fc.nat(1_000), { minLength: 1, maxLength: 6 }), { maxLength: 25 });
+    await fc.assert(
+      fc.asyncProperty(times, async (ofFiles) => {
+        const { put, start, redis, held } = world();
+        for (const ofFile of ofFiles) put(ofFile.map((ms) => lateWebhook(`${ms}`, ms)));
+        const instances = [start(), start()];
+        await pass();
+        for (const instance of instances) instance.stop();
+        expect(redis.saved.map(Number)).toEqual(ofFiles.flat().toSorted((a, b) => a - b));
+        expect(held()).toEqual([]);
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  test('takes only its share of the save queue', async () => {
+    const { put, start, hooks } = world();
+    put(Array.from({ length: 20 }, (_, n) => lateWebhook(`${n}`)));
+    const save = (hooks.save = vi.fn(never));
+    start();
+    await pass();
+    expect(save).toHaveBeenCalledTimes(4);
+  });
+
+  test('keeps a file until its last webhook is confirmed, and repeats only that one', async () => {
+    const { put, start, redis, hooks, held } = world();
+    const name = put([lateWebhook('one', 1), lateWebhook('stuck', 2), lateWebhook('three', 3)]);
+    put([lateWebhook('four', 4)]);
+    hooks.save = async (webhook) => {
+      if (textOf(webhook) === 'stuck') throw new ServiceFailure('not-replicated', 'busy');
+    };
+    start();
+    await pass(10_000);
+    expect([redis.saved, held()]).toEqual([['one', 'three', 'four'], [name]]);
+    hooks.save = async () => {};
+    await pass();
+    expect([redis.saved, held()]).toEqual([['one', 'three', 'four', 'stuck'], []]);
+  });
+
+  test('stops at once when Redis is full, so that the order is kept', async () => {
+    const { put, start, redis, hooks } = world();
+    put(Array.from({ length: 100 }, (_, n) => lateWebhook(`${n}`, n)));
+    const save = (hooks.save = vi.fn(() => Promise.reject(new ServiceFailure('storage-full', 'full'))));
+    start();
+    await pass(100);
+    expect(save.mock.calls.length).toBeLessThanOrEqual(4);
+    hooks.save = async () => {};
+    await pass();
+    expect(redis.saved).toEqual(Array.from({ length: 100 }, (_, n) => `${n}`));
+  });
+
+  test('keeps a file whose webhooks went into a Redis that had just come back empty', async () => {
+    const { put, start, redis, hooks, held } = world();
+    const name = put([lateWebhook('one')]);
+    hooks.save = async () => void (redis.owners = ['empty']);
+    start();
+    await pass();
+    expect(held()).toEqual([name]);
+    hooks.save = async () => {};
+    redis.owners = ['ours'];
+    await pass();
+    expect([redis.saved, held()]).toEqual([['one', 'one'], []]);
+  });
+
+  test('reports a damaged file, keeps it, and goes on with the others', async () => {
+    const { files, put, start, redis, held } = world();
+    const damaged = put([lateWebhook('one', 1)]);
+    files.bytes.get(damaged)!.fill(0);
+    put([lateWebhook('two', 2)]);
+    const holding = start();
+    await pass();
+    expect([redis.saved, held()]).toEqual([['two'], [damaged]]);
+    expect(holding.state.problems).toEqual([expect.stringContaining(`${damaged} is damaged`)]);
+  });
+});
