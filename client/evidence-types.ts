@@ -52,7 +52,12 @@ export type Change = {
   readonly repeated: string | null;
 };
 
-export type ReceivedEntry = { readonly kind: 'received'; readonly at: string };
+export type ReceivedEntry = {
+  readonly kind: 'received';
+  readonly at: string;
+  /** Only if it was saved later: it was held, or accepted after a rejection. */
+  readonly savedAt?: string;
+};
 
 /** The sender sent the item again, and nothing was saved. */
 export type RepeatedEntry = {

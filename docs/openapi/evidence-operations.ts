@@ -34,7 +34,13 @@ const change = z.strictObject({
 });
 
 const entry = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('received'), at: time }),
+  z.strictObject({
+    kind: z.literal('received'),
+    at: time,
+    savedAt: time
+      .optional()
+      .meta({ description: 'Only if it was saved later: it was held, or accepted after a rejection.' }),
+  }),
   z.strictObject({
     kind: z.literal('repeated'),
     at: time,

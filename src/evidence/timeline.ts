@@ -19,10 +19,14 @@ type Repeated = {
   readonly changes: readonly Change[] | null;
   readonly hasMoreChanges: boolean;
 };
-export type Entry = { readonly kind: 'received'; readonly atMs: number } | Repeated | Attempt | ActionNote;
+/** `savedAt` only if the webhook was saved late. */
+type Received = { readonly kind: 'received'; readonly atMs: number; readonly savedAt?: string };
+export type Entry = Received | Repeated | Attempt | ActionNote;
 
 type Known = {
   readonly createdMs: number;
+  /** See `Original`. */
+  readonly receivedMs?: number | undefined;
   readonly nowMs: number;
   readonly hasExpired: boolean;
   /** Only those that the reader may see. */
@@ -52,8 +56,13 @@ export function timelineOf(known: Known): { entries: Entry[]; gap: string | null
     ...repeatsIn(known.repeats, repeatNotes),
     ...known.deliveries.flatMap((delivery) => entriesIn(delivery, notes)),
   ].toSorted((a, b) => a.atMs - b.atMs);
-  return { entries: [{ kind: 'received', atMs: known.createdMs }, ...later], gap: gapIn(known, later) };
+  return { entries: [receivedIn(known), ...later], gap: gapIn(known, later) };
 }
+
+const receivedIn = ({ createdMs, receivedMs }: Known): Received =>
+  receivedMs === undefined
+    ? { kind: 'received', atMs: createdMs }
+    : { kind: 'received', atMs: receivedMs, savedAt: new Date(createdMs).toISOString() };
 
 function gapIn({ kept, hasExpired, createdMs, nowMs, deliveries }: Known, entries: readonly Entry[]): string | null {
   if (hasExpired) return GAPS.expired;

@@ -1,7 +1,14 @@
 // All that happened to an event, oldest first.
 import type { ComponentChildren } from 'preact';
-import type { AttemptEntry, Change, RepeatedEntry, Timeline, TimelineEntry } from '../../../client/index.ts';
-import { number, shortDuration } from '../format.ts';
+import type {
+  AttemptEntry,
+  Change,
+  ReceivedEntry,
+  RepeatedEntry,
+  Timeline,
+  TimelineEntry,
+} from '../../../client/index.ts';
+import { duration, number, shortDuration } from '../format.ts';
 import { Answer } from '../ui/answer.tsx';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { Card, type Tone } from '../ui/parts.tsx';
@@ -61,7 +68,7 @@ const ACTIONS = {
 function stepOf(entry: TimelineEntry, source: string | undefined): Step | null {
   switch (entry.kind) {
     case 'received':
-      return { icon: 'inbox', tone: 'info', title: source === undefined ? 'Received' : `Received from ${source}` };
+      return receivedStep(entry, source);
     case 'repeated':
       return repeatStep(entry);
     case 'attempt':
@@ -73,6 +80,16 @@ function stepOf(entry: TimelineEntry, source: string | undefined): Step | null {
     default:
       return null;
   }
+}
+
+function receivedStep({ at, savedAt }: ReceivedEntry, source: string | undefined): Step {
+  const title = source === undefined ? 'Received' : `Received from ${source}`;
+  const detail = savedAt !== undefined && (
+    <p class="muted">
+      Saved {duration(Math.max(0, Date.parse(savedAt) - Date.parse(at)))} later, at <Clock at={savedAt} />
+    </p>
+  );
+  return { icon: 'inbox', tone: 'info', title, detail };
 }
 
 function attemptStep(entry: AttemptEntry): Step {

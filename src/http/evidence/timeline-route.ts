@@ -30,6 +30,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     ]);
     const { entries, gap } = timelineOf({
       createdMs: position.ms,
+      receivedMs: 'contentExpired' in item ? undefined : item.original?.receivedMs,
       nowMs: Date.now(),
       hasExpired: 'contentExpired' in item,
       deliveries: histories.filter(({ subscription }) => names.has(subscription)),
