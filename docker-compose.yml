@@ -137,6 +137,10 @@ services:
     <<: [*service, *data-hosts, *image]
     environment:
       <<: *archive
+      HOLD_URL: ${HOLD_URL:-}
+      HOLD_REGION: ${HOLD_REGION:-}
+      HOLD_ACCESS_KEY_ID: ${HOLD_ACCESS_KEY_ID:-}
+      HOLD_SECRET_ACCESS_KEY: ${HOLD_SECRET_ACCESS_KEY:-}
       HOST: 0.0.0.0
       PORT: 3000
       STREAM_PORT: 3001

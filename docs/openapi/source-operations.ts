@@ -23,6 +23,10 @@ const deliveredItems = z
   .strictObject({ items: z.array(delivered) })
   .meta({ description: 'If the source saves several items of one delivery.' });
 
+const held = z
+  .strictObject({ isHeld: z.literal(true) })
+  .meta({ description: 'Redis could not save it in time. It is on disk and will be saved, so it has no id yet.' });
+
 const forZoom = z
   .strictObject({ plainToken: z.string(), encryptedToken: z.string() })
   .meta({ description: 'What Zoom expects when it checks the address.' });
@@ -46,11 +50,12 @@ const responses = {
     content: jsonOf(z.union([delivered, deliveredItems]), { delivered: { id: ITEM.id, isDuplicate: false } }),
   },
   200: {
-    description: 'Saved earlier. Or the response that the sender expects.',
+    description: 'Saved earlier, or held. Or the response that the sender expects.',
     headers: headersOf([], ['Location']),
     content: {
-      ...jsonOf(z.union([delivered, deliveredItems, forZoom, forEventGrid, forOthers]), {
+      ...jsonOf(z.union([delivered, deliveredItems, held, forZoom, forEventGrid, forOthers]), {
         delivered: { id: ITEM.id, isDuplicate: true },
+        held: { isHeld: true },
       }),
       ...ownText,
     },

@@ -4,6 +4,7 @@ import type { KeptQueue } from '../evidence/kept-queue.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import type { Recorder } from '../evidence/recorder.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
+import type { Hold } from '../holding/ports.ts';
 import type { SaveRequest, Waiter } from '../items/save.ts';
 import type { ItemErasure, ItemFeed, ItemStore } from '../items/ports.ts';
 import type { AuditLog } from '../observability/audit-log.ts';
@@ -55,6 +56,8 @@ export type AppDeps = OpsDeps &
     readonly metrics: Metrics;
     /** See `SaveQueue`. */
     readonly submit: (request: SaveRequest, waiter: Waiter) => void;
+    /** Null without a holding place. */
+    readonly hold: Hold | null;
     readonly store: ItemStore;
     readonly erasure: ItemErasure;
     readonly feed: ItemFeed;

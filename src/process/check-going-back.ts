@@ -1,11 +1,14 @@
 // Process entry: `node src/process/check-going-back.ts VERSION`, with the settings of an instance. Ends with 1, and says why,
 // if that earlier release would expose or misread the stored data. `update.sh --back` runs it.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { listHeld, reasonOf } from '../holding/holding-place.ts';
 import { createLogger } from '../observability/logger.ts';
 import { createMetrics, observeStore } from '../observability/metrics.ts';
+import { isBefore } from '../redis/data/going-back.ts';
 import { openStore, type RedisStore } from '../redis/store.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
+import { openHoldingFiles } from './open-holding.ts';
 import { storeSettings } from './runtime.ts';
 
 /** Longer than a failover. */
@@ -13,7 +16,8 @@ const CONNECT_TIMEOUT_MS = 60_000;
 
 const [version = ''] = process.argv.slice(2);
 if (/^\d+\.\d+\.\d+$/.test(version)) {
-  const reasons = await reasonsAgainst(readProcessConfig(loadConfig));
+  const config = readProcessConfig(loadConfig);
+  const reasons = [...(await reasonsAgainst(config)), ...(await heldWebhooksIn(config))];
   if (reasons.length === 0) console.log(`${version} can use the stored data.`);
   else console.error([`Do not go back to ${version}:`, ...reasons].join('\n- '));
   process.exitCode = reasons.length === 0 ? 0 : 1;
@@ -35,6 +39,21 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
     return [`The data could not be checked: ${causes.join('; ')}`];
   } finally {
     await store.close(0);
+  }
+}
+
+/** Releases up to 0.4.0 would never save them. */
+async function heldWebhooksIn(config: Config): Promise<string[]> {
+  if (config.HOLD_URL === undefined || isBefore('0.4.0', version)) return [];
+  const files = await openHoldingFiles(config.HOLD_URL, config);
+  try {
+    const count = (await listHeld(files)).reduce((sum, { webhooks }) => sum + webhooks, 0);
+    if (count === 0) return [];
+    return [`It would never save the webhooks that are held in ${files.place} (${count}). Wait until they are saved.`];
+  } catch (error) {
+    return [`Held webhooks could not be looked for: ${reasonOf(error)}`];
+  } finally {
+    files.close();
   }
 }
 

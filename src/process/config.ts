@@ -1,4 +1,5 @@
 // Reads the settings from an environment, and checks what the schema cannot express.
+import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { noFile } from '../access/json-file.ts';
 import { trustedProxies } from '../http/access/trusted-proxy.ts';
@@ -82,6 +83,12 @@ function findContradiction(config: Config): string | null {
   }
   if (config.REDIS_SENTINELS !== undefined && config.ACKS === 0) {
     return 'ACKS=0 needs REDIS_URL: with Sentinels an unreplicated save is lost in the next failover';
+  }
+  if ((config.HOLD_ACCESS_KEY_ID === undefined) !== (config.HOLD_SECRET_ACCESS_KEY === undefined)) {
+    return 'HOLD_ACCESS_KEY_ID and HOLD_SECRET_ACCESS_KEY belong together: set both or neither';
+  }
+  if (config.HOLD_URL !== undefined && isDeepStrictEqual(config.HOLD_URL, config.ARCHIVE_URL)) {
+    return 'HOLD_URL and ARCHIVE_URL are the same: choose another folder or prefix for HOLD_URL';
   }
   const attemptMs = config.ACK_TIMEOUT_MS + COMMIT_MARGIN_MS;
   if (config.SAVE_DEADLINE_MS <= config.LOCK_WAIT_MS + attemptMs) {

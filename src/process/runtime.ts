@@ -22,6 +22,7 @@ import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
 import { openArchiveFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
+import { openHolding } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
 import { openKeys } from './open-keys.ts';
 import { openRecorder } from './open-recorder.ts';
@@ -119,6 +120,13 @@ export async function start(
     { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
     { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
   );
+  const admission = new BatchAdmission(config.MAX_PENDING_SAVES);
+  const holding = await openHolding(
+    config,
+    { store: store.holding, readiness, admission, metrics, logger },
+    () => deps,
+  );
+  undo.defer(() => holding?.close());
   // The host name identifies containers, the port identifies processes on one machine.
   const self = { id: randomUUID(), name: `${hostname()}:${config.PORT}`, version, startedAt: Date.now() };
   const status = new StatusBoard({
@@ -129,7 +137,12 @@ export async function start(
       totals: await saveTotals(metrics),
       waiting: queue.pending,
       sources: await sourceTotals(metrics),
-      problems: [...(await fileProblems(metrics)), ...setupProblems().map(({ text }) => text), ...sourceWatch.problems],
+      problems: [
+        ...(await fileProblems(metrics)),
+        ...setupProblems().map(({ text }) => text),
+        ...(holding?.state().problems ?? []),
+        ...sourceWatch.problems,
+      ],
     }),
     subscriptions: subscriptions.counts,
     intervalMs: STATUS_INTERVAL_MS,
@@ -148,13 +161,14 @@ export async function start(
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
     submit: (request, waiter) => queue.submit(request, waiter),
+    hold: holding?.hold ?? null,
     partitions: () => store.partitions(),
     cursorSecret: () => store.deliveries.receiptSecret(),
     saveDeadlineMs: config.SAVE_DEADLINE_MS,
     maxContentBytes: config.MAX_CONTENT_BYTES,
     maxContentLevels: config.MAX_CONTENT_LEVELS,
     hasFormerLabels: config.FORMER_METRICS === 'on',
-    admission: new BatchAdmission(config.MAX_PENDING_SAVES),
+    admission,
     servesMetrics: config.METRICS_PORT === undefined,
     corsOrigins: config.CORS_ORIGINS ?? null,
     allowedHosts: config.ALLOWED_HOSTS ?? [],
@@ -185,6 +199,7 @@ export async function start(
   await ops?.listen({ host: config.HOST, port: config.METRICS_PORT ?? 0 });
   const beforeReady = async (): Promise<string | null> => {
     const lost = await checkFiles();
+    await holding?.prepare();
     const options = { host: config.HOST, port: config.STREAM_PORT ?? 0, backlog: LISTEN_BACKLOG };
     if (lost === null && !readiness.isDraining) await streams?.listen(options).catch(onFatal);
     return lost;

@@ -151,6 +151,16 @@ export const settingsSchema = z.object({
   ARCHIVE_REGION: nonEmpty.max(64).default('us-east-1').describe('Region of the bucket.'),
   ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
   ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
+  HOLD_URL: place
+    .optional()
+    .describe(
+      'Where webhooks wait while Redis cannot save them: a folder or bucket as for the archive, see docs/holding.md.',
+    ),
+  HOLD_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
+  HOLD_ACCESS_KEY_ID: nonEmpty
+    .optional()
+    .describe('Access key of that bucket. Unset: the same access as for the archive.'),
+  HOLD_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
     'Most open feeds at one instance. One client can have them all, but loses up to a quarter when other clients connect.',
   ),
@@ -242,6 +252,8 @@ export const SECRET_SETTINGS = [
   'PUSH_KEY',
   'ARCHIVE_ACCESS_KEY_ID',
   'ARCHIVE_SECRET_ACCESS_KEY',
+  'HOLD_ACCESS_KEY_ID',
+  'HOLD_SECRET_ACCESS_KEY',
 ] as const;
 
 function isOneNode(text: string): boolean {

@@ -92,6 +92,7 @@ const source = z.strictObject({
     (text) => (text.startsWith('body:') ? pathOf(text.slice(5)) : null),
     'like body:/* or body:/events',
   ).optional(),
+  hold: z.boolean().optional(),
   keepRejected: z.boolean().optional(),
   response: z.string().max(1_000).optional(),
   timeout: readBy(durationMs, 'a duration like 10s').optional(),

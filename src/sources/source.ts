@@ -47,6 +47,8 @@ export type Source = Comparison & {
   readonly signer: Verifier | null;
   /** Whether webhooks with a wrong signature are kept, so that they can be accepted later. */
   readonly keepsRejected: boolean;
+  /** Whether its webhooks may be held while Redis cannot save them. Not by default where a program may expect an id. */
+  readonly holds: boolean;
   /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
   readonly secretPlaces: ReadonlySet<string>;
   /** The places that its rules read. They are stored even if their names look like credentials. */
@@ -97,6 +99,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     headers,
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     signer,
+    holds: entry.hold ?? (entry.preset !== undefined || entry.response !== undefined),
     keepsRejected: entry.keepRejected ?? true,
     secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
     usedPlaces: usedPlacesOf(headers, comparison.key ?? [], ways),

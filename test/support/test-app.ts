@@ -225,6 +225,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     maxContentBytes: MAX_CONTENT_BYTES,
     maxContentLevels: 96,
     admission: new BatchAdmission(MAX_PENDING_SAVES),
+    hold: null,
     sourceWatch: watchSources(metrics, logger),
     evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
     kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },

@@ -78,6 +78,8 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
   submit({ identity, item, source, token, tokenKind, formerToken, deadlineMs, isWithdrawn, trace }, (result) => {
+    // Whoever has taken the item over records it.
+    if (isWithdrawn?.() === true) return waiter(result);
     const outcome = outcomeOf(result);
     if (auditLog !== null) {
       const itemId = 'item' in result ? result.item.id : undefined;
@@ -85,7 +87,7 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
     }
     metrics.itemSaves.inc({ outcome, mode });
     metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
-    if (outcome === 'duplicate' && isWithdrawn?.() !== true) noteDifferences(result, item, deps);
+    if (outcome === 'duplicate') noteDifferences(result, item, deps);
     waiter(result);
   });
 }

@@ -1,8 +1,21 @@
 // Makes nginx send requests to another instance while this one is not ready.
+import type { FastifyRequest } from 'fastify';
 import type { AppDeps } from '../app-deps.ts';
 import type { Check } from './checks.ts';
 import { ProblemError } from '../response/problems.ts';
 import { attemptIdOf } from '../request/request-headers.ts';
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Whether the request is a webhook that can be held, so that it needs no Redis. */
+    mayBeHeld?: (request: FastifyRequest) => boolean;
+  }
+}
+
+function needsStore(request: FastifyRequest): boolean {
+  const { scope, mayBeHeld } = request.routeOptions.config;
+  return scope !== undefined && mayBeHeld?.(request) !== true;
+}
 
 /**
  * nginx tries the next instance if a connection breaks, but not after a 503: an overloaded service would then get every
@@ -21,7 +34,7 @@ export function leaveToNextInstance({
     if (headers['x-last-attempt'] === undefined) {
       reply.hijack();
       socket.destroy();
-    } else if (readiness.cannotStart && request.routeOptions.config.scope !== undefined) {
+    } else if (readiness.cannotStart && needsStore(request)) {
       throw new ProblemError('store-unavailable', 'no instance is ready; repeat the request');
     }
     // After the loss of Redis, the last attempt waits for it as long as usual.

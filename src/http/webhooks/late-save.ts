@@ -8,7 +8,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../save/save-request.ts';
 import { formToSave } from './earlier-items.ts';
 import { saveEach } from './save-each.ts';
-import type { StoredOutcome } from './webhook-records.ts';
+import { countStored, type StoredOutcome } from './webhook-records.ts';
 
 /**
  * Returns the outcomes in the order of the items, and counts the webhook for its source. An item that was erased since the
@@ -18,10 +18,7 @@ export async function saveLater(webhook: LateWebhook, deps: AppDeps): Promise<re
   const stored = await saveEach(webhook.items, deps.admission.batchWindow, (item) => saveOne(item, webhook, deps));
   const source = deps.sources.get(nameIn(webhook.source));
   // A source that was removed has no metrics.
-  if (source !== undefined && inSpace(source.space, source.name) === webhook.source) {
-    const outcome = stored.every(({ kind }) => kind === 'duplicate') ? 'duplicate' : 'saved';
-    deps.metrics.sourceWebhooks.inc({ source: source.name, outcome });
-  }
+  if (source !== undefined && inSpace(source.space, source.name) === webhook.source) countStored(stored, source, deps);
   return stored;
 }
 

@@ -13,7 +13,7 @@ export function recordStored(
   stored: readonly StoredOutcome[],
   source: Source,
   request: FastifyRequest,
-  { metrics, sourceWatch }: AppDeps,
+  { sourceWatch }: AppDeps,
 ): void {
   const found = stored.map((one) => ({
     id: one.item.id,
@@ -23,9 +23,19 @@ export function recordStored(
   }));
   const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
   const saved = stored.length - duplicates;
-  metrics.sourceWebhooks.inc({ source: source.name, outcome: saved === 0 ? 'duplicate' : 'saved' });
   sourceWatch.accepted(source, request, found);
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
+}
+
+export function countStored(stored: readonly StoredOutcome[], { name }: Source, { metrics }: AppDeps): void {
+  const isDuplicate = stored.every(({ kind }) => kind === 'duplicate');
+  metrics.sourceWebhooks.inc({ source: name, outcome: isDuplicate ? 'duplicate' : 'saved' });
+}
+
+/** It is counted for its source when it is handed in. */
+export function recordHeld(source: Source, request: FastifyRequest, { sourceWatch }: AppDeps): void {
+  sourceWatch.accepted(source, request, []);
+  request.saveLog = { outcome: 'held', source: source.name };
 }
 
 /** Without a key, equal contents make a duplicate, so only the query can differ. */

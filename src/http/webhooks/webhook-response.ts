@@ -22,9 +22,26 @@ export function sendSaved(
   const items = stored.map(({ kind, item }) => ({ id: item.id, isDuplicate: kind === 'duplicate' }));
   const [first] = stored;
   const isList = source.items !== null && !(source.keepsEnvelope && stored.length === 1);
-  void reply.headers(NO_STORE);
   if (!isList && first !== undefined) void reply.header('location', pathOf(first.item));
+  // Some senders accept only 200, and send the event again. If each webhook is an event, it would be saved each time.
+  const wants200 = source.sender.wants200 === true || isAlwaysNew(source);
+  const status = wants200 || items.every(({ isDuplicate }) => isDuplicate) ? 200 : 201;
+  return acknowledge(reply, source, webhook, status, isList ? { items } : items[0]);
+}
 
+/** With 200, which every sender accepts. A 202 would first be tried in an outage. */
+export const sendHeld = (reply: FastifyReply, source: Source, webhook: Webhook): FastifyReply =>
+  acknowledge(reply, source, webhook, 200, { isHeld: true });
+
+/** Sends what the sender expects, or else our own response. */
+function acknowledge(
+  reply: FastifyReply,
+  source: Source,
+  webhook: Webhook,
+  status: number,
+  own: unknown,
+): FastifyReply {
+  void reply.headers(NO_STORE);
   const echo = answerToEvent(source, webhook, Date.now());
   if (echo !== undefined && echo.body !== '') return sendEcho(reply, echo);
   void reply.headers(echo?.headers ?? {});
@@ -33,10 +50,7 @@ export function sendSaved(
   const text = source.response ?? (isShown ? '' : null);
   // Twilio sends any text that is not declared as XML to the person who wrote the SMS.
   if (text !== null) return sendText(reply, text, /^\s*</.test(text) ? 'xml' : 'plain');
-  // Some senders accept only 200, and send the event again. If each webhook is an event, it would be saved each time.
-  const wants200 = source.sender.wants200 === true || echo !== undefined || isAlwaysNew(source);
-  void reply.code(wants200 || items.every(({ isDuplicate }) => isDuplicate) ? 200 : 201);
-  return reply.send(isList ? { items } : items[0]);
+  return reply.code(echo === undefined ? status : 200).send(own);
 }
 
 export function sendEcho(reply: FastifyReply, { headers, body }: Echo): FastifyReply {

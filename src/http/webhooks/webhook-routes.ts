@@ -19,7 +19,7 @@ import {
   webhookOf,
   withEventInQuery,
 } from './webhook-request.ts';
-import { NO_EVENT, sendConsent, sendEcho, sendSaved, sendText } from './webhook-response.ts';
+import { NO_EVENT, sendConsent, sendEcho, sendHeld, sendSaved, sendText } from './webhook-response.ts';
 import { saveWebhook } from './webhook-save.ts';
 
 const PATH = '/v1/sources/:source';
@@ -40,6 +40,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     config: {
       scope: (request) => (needsApiKey(request, findSource(request, deps)) ? 'items:write' : null),
       isSigned,
+      mayBeHeld: (request) => deps.hold !== null && findSource(request, deps)?.holds === true,
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
     errorHandler(error, request, reply) {
@@ -87,5 +88,5 @@ async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDe
   const event = withEventInQuery(webhook, source);
   const items = itemsOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));
   const stored = await saveWebhook(items, source, request, deps);
-  return sendSaved(reply, stored, source, webhook);
+  return stored === 'held' ? sendHeld(reply, source, webhook) : sendSaved(reply, stored, source, webhook);
 }

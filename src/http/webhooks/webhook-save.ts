@@ -1,41 +1,71 @@
-// Saves the items of one webhook: all of them are acknowledged, or none.
+// Saves the items of one webhook, or holds them on disk: all of them are acknowledged, or none.
 import type { FastifyRequest } from 'fastify';
+import type { Hold } from '../../holding/ports.ts';
 import { identityOfEvent } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { requestToken } from '../../items/request-token.ts';
+import { type RequestToken, requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
 import { formToSave } from './earlier-items.ts';
-import { recordFailed, recordSavedLate, recordStored, type StoredOutcome } from './webhook-records.ts';
+import { saveEach } from './save-each.ts';
+import {
+  countStored,
+  recordFailed,
+  recordHeld,
+  recordSavedLate,
+  recordStored,
+  type StoredOutcome,
+} from './webhook-records.ts';
+
+/** Leaves another second for the write, so that no sender waits more than two. */
+const HOLD_AFTER_MS = 1_000;
 
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some((place) => 'isWebhookId' in place) === true;
 
+type Stored = readonly StoredOutcome[];
+
+/** The save of one webhook. */
+type Saving = {
+  readonly events: readonly (WebhookItem & { readonly token: RequestToken })[];
+  readonly source: Source;
+  readonly request: FastifyRequest;
+  readonly deps: AppDeps;
+  /** Then the save stops, so that held webhooks are saved in the order of their arrival. */
+  isHeld: boolean;
+};
+
 /**
- * Returns the outcomes in the order of the items. Throws if one of them is not confirmed before the sender disconnects. The
- * others may be saved by then, and are duplicates when the sender repeats the webhook.
+ * Returns the outcomes in the order of the items. Throws if the webhook is neither confirmed nor held before the sender
+ * disconnects. Some items may be saved by then, and are duplicates when the sender repeats the webhook.
  */
 export async function saveWebhook(
   items: readonly WebhookItem[],
   source: Source,
   request: FastifyRequest,
   deps: AppDeps,
-): Promise<readonly StoredOutcome[]> {
+): Promise<Stored | 'held'> {
   const timeMs = source.timeoutMs - Math.min(source.timeoutMs / 5, 1_000);
   // Saves go on after a 503, because some senders never send again. Not if each webhook is an event: one that is repeated
   // would be saved twice.
   const saveDeps = isAlwaysNew(source) ? { ...deps, saveDeadlineMs: Math.min(deps.saveDeadlineMs, timeMs) } : deps;
-  const saving = saveAll(items, source, request, saveDeps);
+  const saving: Saving = {
+    events: withTokens(items, source, request, deps),
+    source,
+    request,
+    deps: saveDeps,
+    isHeld: false,
+  };
+  const saved = saveEach(saving.events, deps.admission.batchWindow, (event, index) => saveEvent(event, index, saving));
   try {
-    const stored = await within(timeMs, saving);
-    recordStored(stored, source, request, deps);
-    return stored;
+    if (source.holds && deps.hold !== null) return await saveOrHold(saved, saving, deps.hold, timeMs);
+    return acknowledged(await within(timeMs, saved), saving);
   } catch (error) {
     recordFailed(source, request, deps);
-    saving.then(
+    saved.then(
       (stored) => recordSavedLate(stored, source, deps),
       () => {},
     );
@@ -43,9 +73,57 @@ export async function saveWebhook(
   }
 }
 
+/** The save goes on during the write, and whichever succeeds first decides. So a slow holding place delays no save. */
+async function saveOrHold(
+  saved: Promise<Stored>,
+  saving: Saving,
+  hold: Hold,
+  timeMs: number,
+): Promise<Stored | 'held'> {
+  const { events, source, request, deps } = saving;
+  const [receivedMs, startedMs] = [Date.now(), deps.nowMs()];
+  const waitMs = deps.readiness.canServe ? Math.min(HOLD_AFTER_MS, timeMs / 2) : 0;
+  const early = await within(waitMs, saved).catch(() => null);
+  if (early !== null) return acknowledged(early, saving);
+
+  let isAnswered = false;
+  const { id: requestId, ip: address, caller } = request;
+  const held = hold(
+    {
+      source: inSpace(source.space, source.name),
+      receivedMs,
+      request: { requestId, address, client: caller?.client, keyId: caller?.keyId },
+      items: events.map(({ item, earlier, token: { token } }) => ({ item, earlier, token })),
+    },
+    () => !isAnswered,
+  ).then((isHeld) => (saving.isHeld = isHeld));
+  const first = Promise.race([
+    held.then<Stored | 'held'>((isHeld) => (isHeld ? 'held' : saved)),
+    saved.catch(async (error: unknown) => ((await held) ? ('held' as const) : Promise.reject(error))),
+  ]);
+  const result = await within(timeMs - (deps.nowMs() - startedMs), first).finally(() => (isAnswered = true));
+  if (result === 'held') {
+    recordHeld(source, request, deps);
+    return result;
+  }
+  recordStored(result, source, request, deps);
+  // A webhook that reached the holding place is counted when it is handed in.
+  void held.then((isHeld) => isHeld || countStored(result, source, deps));
+  return result;
+}
+
+function acknowledged(stored: Stored, { source, request, deps }: Saving): Stored {
+  recordStored(stored, source, request, deps);
+  countStored(stored, source, deps);
+  return stored;
+}
+
 async function within<T>(timeMs: number, saving: Promise<T>): Promise<T> {
   const late = Promise.withResolvers<never>();
-  const timer = setTimeout(() => late.reject(new ServiceFailure('not-replicated', 'not confirmed in time')), timeMs);
+  const timer = setTimeout(
+    () => late.reject(new ServiceFailure('not-replicated', 'not confirmed in time')),
+    Math.max(0, timeMs),
+  );
   try {
     return await Promise.race([saving, late.promise]);
   } finally {
@@ -53,50 +131,30 @@ async function within<T>(timeMs: number, saving: Promise<T>): Promise<T> {
   }
 }
 
-/** Saves as many items at a time as a batch may, and begins no further one after a failure. */
-async function saveAll(
-  items: readonly WebhookItem[],
-  source: Source,
-  request: FastifyRequest,
-  deps: AppDeps,
-): Promise<StoredOutcome[]> {
-  const [first] = items;
-  if (first !== undefined && items.length === 1) return [await saveEvent(first, 0, source, request, deps)];
-
-  const stored: StoredOutcome[] = [];
-  const waiting = items.entries();
-  let hasFailed = false;
-  const saveWaiting = async (): Promise<void> => {
-    for (const [index, item] of waiting) {
-      if (hasFailed) return;
-      stored[index] = await saveEvent(item, index, source, request, deps);
-    }
-  };
-  try {
-    await Promise.all(Array.from({ length: Math.min(items.length, deps.admission.batchWindow) }, saveWaiting));
-    return stored;
-  } catch (error) {
-    hasFailed = true;
-    throw error;
-  }
+function withTokens(items: readonly WebhookItem[], { space, name }: Source, request: FastifyRequest, deps: AppDeps) {
+  const source = inSpace(space, name);
+  const attemptId = proxyAttemptOf(request, deps);
+  return items.map(({ item, earlier, lacksKey }, index) => {
+    const token = requestToken({ source, attemptId: attemptId && (index === 0 ? attemptId : `${attemptId} ${index}`) });
+    return { item, earlier, lacksKey, token };
+  });
 }
 
-async function saveEvent(
-  event: WebhookItem,
-  index: number,
-  { name, space }: Source,
-  request: FastifyRequest,
-  deps: AppDeps,
-): Promise<StoredOutcome> {
-  const { lacksKey } = event;
+async function saveEvent(event: Saving['events'][number], index: number, saving: Saving): Promise<StoredOutcome> {
+  const { request, deps } = saving;
+  const { name, space } = saving.source;
+  const { lacksKey, token } = event;
   if (index > 0) deps.rateLimit?.charge(request);
   if (lacksKey) deps.metrics.sourceKeysMissing.inc({ source: name });
   const source = inSpace(space, name);
-  const attemptId = proxyAttemptOf(request, deps);
-  const token = requestToken({ source, attemptId: attemptId && (index === 0 ? attemptId : `${attemptId} ${index}`) });
   const item = await formToSave(event, source, deps);
   const identity = identityOfEvent(item, source);
-  const outcome = await saveItem({ identity, item, source, token, mode: 'source', client: name }, request, deps);
+  const isWithdrawn = (): boolean => saving.isHeld;
+  const outcome = await saveItem(
+    { identity, item, source, token, isWithdrawn, mode: 'source', client: name },
+    request,
+    deps,
+  );
   if (lacksKey) request.saveLog = { outcome: outcome.kind, digest: identity.hex, source: name, lacksKey };
   if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this item');
   return outcome;

@@ -238,7 +238,7 @@ describe('handing in', () => {
   test('takes only its share of the save queue', async () => {
     const { put, start, hooks } = world();
     put(Array.from({ length: 20 }, (_, n) => lateWebhook(`${n}`)));
-    const save = (hooks.save = vi.fn(never));
+    const save = (hooks.save = vi.fn<typeof hooks.save>(never));
     start();
     await pass();
     expect(save).toHaveBeenCalledTimes(4);
@@ -262,7 +262,9 @@ describe('handing in', () => {
   test('stops at once when Redis is full, so that the order is kept', async () => {
     const { put, start, redis, hooks } = world();
     put(Array.from({ length: 100 }, (_, n) => lateWebhook(`${n}`, n)));
-    const save = (hooks.save = vi.fn(() => Promise.reject(new ServiceFailure('storage-full', 'full'))));
+    const save = (hooks.save = vi.fn<typeof hooks.save>(() =>
+      Promise.reject(new ServiceFailure('storage-full', 'full')),
+    ));
     start();
     await pass(100);
     expect(save.mock.calls.length).toBeLessThanOrEqual(4);

@@ -1,0 +1,86 @@
+// Opens the holding place, and reports it in the metrics and the log.
+import { setTimeout } from 'node:timers/promises';
+import type { FileStore } from '../archive/file-store.ts';
+import { openFileStore, type Place } from '../archive/place.ts';
+import { Holding } from '../holding/holding.ts';
+import { LIMITS } from '../holding/holding-place.ts';
+import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
+import type { AppDeps } from '../http/app-deps.ts';
+import { saveLater } from '../http/webhooks/late-save.ts';
+import type { MetricSet } from '../observability/metric-set.ts';
+import type { Config } from './config.ts';
+
+/** A place that hangs delays the start no longer. */
+const PREPARE_MS = 2_000;
+
+type Needs = Pick<AppDeps, 'readiness' | 'admission' | 'metrics' | 'logger'> & { readonly store: HoldingStore };
+
+export type OpenHolding = {
+  readonly hold: Hold;
+  state(): HoldingState;
+  /** Labels a new place before the instance is ready, so that it can hold from its first webhook on. */
+  prepare(): Promise<void>;
+  close(): void;
+};
+
+export function openHoldingFiles(place: Place, config: Config): Promise<FileStore> {
+  const accessKeyId = config.HOLD_ACCESS_KEY_ID ?? config.ARCHIVE_ACCESS_KEY_ID;
+  const secretAccessKey = config.HOLD_SECRET_ACCESS_KEY ?? config.ARCHIVE_SECRET_ACCESS_KEY;
+  const hasKey = accessKeyId !== undefined && secretAccessKey !== undefined;
+  const region = config.HOLD_REGION ?? config.ARCHIVE_REGION;
+  return openFileStore(place, { region, credentials: hasKey ? { accessKeyId, secretAccessKey } : undefined });
+}
+
+/** Null without HOLD_URL. `appDeps` is first called once the instance is ready. */
+export async function openHolding(config: Config, needs: Needs, appDeps: () => AppDeps): Promise<OpenHolding | null> {
+  const { store, readiness, admission, metrics, logger } = needs;
+  const outcomes = metrics.set.counter(
+    'webhook_holds_total',
+    'Webhooks that Redis did not confirm in time: held on disk, or failed because that was impossible, too.',
+    { outcome: ['held', 'failed'] },
+  );
+  const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
+  addGauges(metrics.set, () => (files === undefined ? null : holding.state));
+  if (files === undefined) return null;
+  const holding = new Holding({
+    files,
+    store,
+    canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
+    save: (webhook) => saveLater(webhook, appDeps()),
+    maxItems: admission.batchWindow,
+    limits: LIMITS,
+    observer: {
+      handedIn: (webhooks) => logger.info({ webhooks }, 'held webhooks were saved'),
+      problem: (text) => logger.error(text),
+    },
+  });
+  return {
+    async hold(webhook, isNeeded) {
+      const isHeld = await holding.hold(webhook, isNeeded);
+      if (isHeld || isNeeded()) outcomes.inc({ outcome: isHeld ? 'held' : 'failed' });
+      return isHeld;
+    },
+    state: () => holding.state,
+    prepare: async () => void (await Promise.race([holding.pair(), setTimeout(PREPARE_MS, null, { ref: false })])),
+    close() {
+      holding.stop();
+      files.close();
+    },
+  };
+}
+
+/** All instances see the same place, so take the maximum over them, not the sum. */
+function addGauges(set: MetricSet, state: () => HoldingState | null): void {
+  const add = (name: string, help: string, valueIn: (state: HoldingState) => number): void =>
+    void set.gauge(name, help, {}, (gauge) => {
+      const now = state();
+      gauge.set(now === null ? 0 : valueIn(now));
+    });
+  add('holding_in_use', '1 with HOLD_URL.', () => 1);
+  add('holding_problems', 'Problems of the holding place. The log says what to do.', ({ problems }) => problems.length);
+  add('held_webhooks', 'Webhooks in the holding place that wait for Redis.', ({ webhooks }) => webhooks);
+  add('held_bytes', 'Size of the files in the holding place.', ({ bytes }) => bytes);
+  add('held_oldest_age_seconds', 'How long the oldest held webhook has waited.', ({ sinceMs }) =>
+    sinceMs === null ? 0 : Math.max(0, Date.now() - sinceMs) / 1_000,
+  );
+}

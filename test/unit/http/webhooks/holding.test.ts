@@ -1,0 +1,125 @@
+// What a sender gets while its save is not confirmed.
+import { describe, expect, test, vi } from 'vitest';
+import type { Hold } from '../../../../src/holding/ports.ts';
+import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { Readiness } from '../../../../src/observability/readiness.ts';
+import { sourceTotals } from '../../../../src/process/status-totals.ts';
+import { sign } from '../../../support/source-app.ts';
+import { sourcesIn } from '../../../support/sources.ts';
+import { createTestApp, PROXY_ADDRESS } from '../../../support/test-app.ts';
+
+const github = { scheme: 'github', secretFile: 'secret' };
+const sources = sourcesIn(
+  JSON.stringify({
+    sources: {
+      known: { verify: github },
+      unwilling: { verify: github, hold: false },
+      answering: { verify: 'none', response: 'OK' },
+      echoing: { verify: 'none', hold: true, echo: { from: 'header:x-hook-secret', to: 'header:x-hook-secret' } },
+      willing: { verify: 'none', hold: true },
+      hasty: { verify: 'none', hold: true, timeout: '1s' },
+      plain: { verify: 'none' },
+    },
+  }),
+  { '/etc/secret': 'user:pass' },
+);
+const BODY = '{"id":1}';
+const full = () => Promise.reject(new ServiceFailure('storage-full', 'the store is full'));
+
+async function open(write: Hold, overrides = {}) {
+  const hold = vi.fn<Hold>(write);
+  const service = await createTestApp({ sources, hold, ...overrides });
+  const send = (source: string, headers = {}) =>
+    service.post(BODY, { 'x-hub-signature-256': sign(BODY), ...headers }, `/v1/sources/${source}`);
+  const counted = async () => (await sourceTotals(service.metrics)).map(({ saved, failed }) => ({ saved, failed }));
+  return { ...service, hold, send, counted };
+}
+
+test.each([
+  ['known', 200, '{"isHeld":true}'],
+  ['willing', 200, '{"isHeld":true}'],
+  ['answering', 200, 'OK'],
+  ['unwilling', 507, expect.stringContaining('storage-full')],
+  ['plain', 507, expect.stringContaining('storage-full')],
+])('while Redis is full, the source "%s" answers %i', async (source, status, body) => {
+  await using service = await open(async () => true);
+  service.items.onSave = full;
+  const answer = await service.send(source);
+  expect([answer.statusCode, answer.body, answer.headers.location]).toEqual([status, body, undefined]);
+  expect(service.hold).toHaveBeenCalledTimes(status === 200 ? 1 : 0);
+});
+
+test('a held webhook gets the echo that its sender expects', async () => {
+  await using service = await open(async () => true);
+  service.items.onSave = full;
+  const answer = await service.send('echoing', { 'x-hook-secret': 'abc' });
+  expect([answer.statusCode, answer.headers['x-hook-secret']]).toEqual([200, 'abc']);
+  expect(service.hold).toHaveBeenCalledOnce();
+});
+
+test('nothing is held that is confirmed in time, has a wrong signature, or is posted as an item', async () => {
+  await using service = await open(async () => true);
+  expect((await service.send('known')).statusCode).toBe(201);
+  service.items.onSave = full;
+  expect((await service.send('known', { 'x-hub-signature-256': sign('other') })).statusCode).toBe(401);
+  expect((await service.save('an item')).statusCode).toBe(507);
+  expect(service.hold).not.toHaveBeenCalled();
+});
+
+test('a save that hangs is held with its token, and withdrawn only once the file is written', async () => {
+  const written = Promise.withResolvers<boolean>();
+  await using service = await open(() => written.promise);
+  service.items.hold();
+  const answer = service.send('willing');
+  await expect.poll(() => service.hold.mock.calls).toHaveLength(1);
+  const [save] = service.items.saves;
+  expect(service.hold.mock.calls[0]?.[0]).toMatchObject({ source: 'willing', items: [{ token: save?.token }] });
+  expect(save?.isWithdrawn?.()).toBe(false);
+  written.resolve(true);
+  expect((await answer).json()).toEqual({ isHeld: true });
+  expect(save?.isWithdrawn?.()).toBe(true);
+  expect(service.lines().at(-1)).toMatchObject({ outcome: 'held', source: 'willing' });
+});
+
+describe('a holding place that fails', () => {
+  test.each([true, false])('does not delay a save, which is counted once (file written: %s)', async (isWritten) => {
+    const written = Promise.withResolvers<boolean>();
+    await using service = await open(() => written.promise);
+    const confirm = service.items.hold();
+    const answer = service.send('known');
+    await expect.poll(() => service.hold.mock.calls).toHaveLength(1);
+    confirm();
+    expect((await answer).statusCode).toBe(201);
+    expect(service.hold.mock.calls[0]?.[1]()).toBe(false);
+    written.resolve(isWritten);
+    await new Promise(setImmediate);
+    // The hand-in counts what is in a file.
+    expect(await service.counted()).toEqual(isWritten ? [] : [{ saved: 1, failed: 0 }]);
+  });
+
+  test('leaves the answer of the save', async () => {
+    await using service = await open(async () => false);
+    service.items.onSave = full;
+    expect((await service.send('known')).statusCode).toBe(507);
+    expect(await service.counted()).toEqual([{ saved: 0, failed: 1 }]);
+  });
+
+  test('and a Redis that hang give 503 before the sender gives up', async () => {
+    await using service = await open(() => new Promise(() => {}));
+    service.items.hold();
+    expect((await service.send('hasty')).statusCode).toBe(503);
+  });
+});
+
+test.each([
+  ['willing', 200],
+  ['plain', 503],
+])('an instance that cannot start answers nginx\'s last attempt for "%s" with %i', async (source, status) => {
+  const readiness = new Readiness(15_000);
+  readiness.obstructedBy([{ effect: 'prevents', text: 'Redis is older than the archive' }]);
+  await using service = await open(async () => true, { readiness });
+  service.items.hold();
+  const headers = { 'x-attempt-id': 'a'.repeat(32), 'x-last-attempt': '1' };
+  const request = { method: 'POST', url: `/v1/sources/${source}`, payload: BODY, headers } as const;
+  expect((await service.app.inject({ ...request, remoteAddress: PROXY_ADDRESS })).statusCode).toBe(status);
+});
