@@ -70,12 +70,13 @@ export const validText = (valid: number, count: number): string =>
 
 /** Valid webhooks wait for a person until they expire. During an update, an older instance omits `kept`. */
 function keptTroubles(source: SourceState): SourceTrouble[] {
-  const { name, kept } = source;
+  const { name, kept, lastEventAt, lastRejection } = source;
   if (kept?.valid) {
     const brief = `${name}: ${validText(kept.valid, kept.count)}`;
     return [{ brief, text: `${brief}. Accept ${kept.valid === 1 ? 'it' : 'them'} before the seven days are over.` }];
   }
-  const hint = kept?.count > 0 ? ` Kept until you correct the secret: ${number(kept.count)}.` : '';
+  const maySecretBeWrong = kept?.count > 0 && (lastEventAt ?? '') <= (lastRejection?.at ?? '');
+  const hint = maySecretBeWrong ? ` Correct the secret to get up to ${counted(kept.count, 'webhook')} back.` : '';
   return rejectionTroubles(source).map(({ brief, text }) => ({ brief, text: text + hint }));
 }
 

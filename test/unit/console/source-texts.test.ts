@@ -52,12 +52,17 @@ test.each<[string, Partial<SourceState>, string[]]>([
   [
     'kept webhooks and a wrong secret',
     { lastHour: rejected(30), kept: kept(214, 0) },
-    ['shop has rejected 30 requests in the last hour. Kept until you correct the secret: 214.'],
+    ['shop has rejected 30 requests in the last hour. Correct the secret to get up to 214 webhooks back.'],
   ],
   [
     'kept webhooks that are valid now, days later',
     { lastEventAt: hoursAgo(0), kept: kept(214, 212) },
     ['shop: 212 of 214 rejected webhooks are valid now. Accept them before the seven days are over.'],
+  ],
+  [
+    'kept forgeries, and an event since then',
+    { lastHour: rejected(2), lastRejection: rejection(0.5), lastEventAt: hoursAgo(0), kept: kept(2, 0) },
+    ['shop has rejected 2 requests in the last hour. The last reason: Wrong signature.'],
   ],
   ['kept forgeries among its events', { lastRejection: rejection(5), lastEventAt: hoursAgo(4), kept: kept(2, 0) }, []],
   ['an event since then', { lastRejection: rejection(5), lastEventAt: hoursAgo(4) }, []],
