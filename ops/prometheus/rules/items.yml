@@ -174,7 +174,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A source rejects all webhooks. Its sender may stop sending them.
-          description: Compare the secret and `verify` with the settings of the sender. Then let it repeat the webhooks.
+          description: Compare the secret and `verify` with the settings of the sender. Then accept the rejected webhooks in the console, or with `items accept SOURCE`.
           runbook_url: docs/runbook.md#sourcerejected
       # Without expectEvery, the same hour of the week before shows what is usual.
       - alert: SourceQuiet
