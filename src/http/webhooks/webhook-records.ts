@@ -5,6 +5,7 @@ import type { SaveOutcome } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { wasPassedOn } from './passed-on.ts';
 
 /** What became of an item that is stored now. */
 export type StoredOutcome = Extract<SaveOutcome, { item: unknown }>;
@@ -48,7 +49,7 @@ const differsInQuery = (one: StoredOutcome): boolean =>
 /** For a webhook whose items were not all confirmed. */
 export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {
   request.saveLog ??= { outcome: 'failed', source: name };
-  metrics.sourceWebhooks.inc({ source: name, outcome: 'failed' });
+  if (!wasPassedOn(request)) metrics.sourceWebhooks.inc({ source: name, outcome: 'failed' });
 }
 
 /** For a webhook whose items were confirmed after its 503. It also stays among the rejected ones. */

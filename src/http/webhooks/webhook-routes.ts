@@ -7,6 +7,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
 import { recordCheck } from './checks.ts';
+import { wasPassedOn, watchProxy } from './passed-on.ts';
 import { recordRejection } from './rejections.ts';
 import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
@@ -45,7 +46,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     },
     errorHandler(error, request, reply) {
       const source = findSource(request, deps);
-      if (source !== undefined) recordRejection(error, source, request, deps);
+      if (source !== undefined && !wasPassedOn(request)) recordRejection(error, source, request, deps);
       if (request.saveLog === null && source !== undefined) recordRejected(error, source, request, deps);
       if (source?.sender.wantsEmpty401 !== true || !isUnauthorized(error)) throw error;
       void sendText(reply.code(401).header('www-authenticate', 'Bearer realm="items"'), '');
@@ -87,6 +88,7 @@ async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDe
 
   const event = withEventInQuery(webhook, source);
   const items = itemsOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));
+  watchProxy(request, reply, source, deps);
   const stored = await saveWebhook(items, source, request, deps);
   return stored === 'held' ? sendHeld(reply, source, webhook) : sendSaved(reply, stored, source, webhook);
 }

@@ -10,6 +10,7 @@ import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
 import { formToSave } from './earlier-items.ts';
+import { wasPassedOn } from './passed-on.ts';
 import { saveEach } from './save-each.ts';
 import {
   countStored,
@@ -66,7 +67,7 @@ export async function saveWebhook(
   } catch (error) {
     recordFailed(source, request, deps);
     saved.then(
-      (stored) => recordSavedLate(stored, source, deps),
+      (stored) => wasPassedOn(request) || recordSavedLate(stored, source, deps),
       () => {},
     );
     throw error;
@@ -108,13 +109,13 @@ async function saveOrHold(
   }
   recordStored(result, source, request, deps);
   // A webhook that reached the holding place is counted when it is handed in.
-  void held.then((isHeld) => isHeld || countStored(result, source, deps));
+  void held.then((isHeld) => isHeld || wasPassedOn(request) || countStored(result, source, deps));
   return result;
 }
 
 function acknowledged(stored: Stored, { source, request, deps }: Saving): Stored {
   recordStored(stored, source, request, deps);
-  countStored(stored, source, deps);
+  if (!wasPassedOn(request)) countStored(stored, source, deps);
   return stored;
 }
 
