@@ -4,6 +4,7 @@ import { type Item, type ItemPosition, parseItemId } from '../items/item.ts';
 import { differences } from './differences.ts';
 import {
   type Counts,
+  DIFFERING,
   type EvidenceStore,
   type ItemNote,
   type Note,
@@ -24,6 +25,8 @@ const MAX_NOTES = 10_000;
 /** Repeated requests that are compared within a second. The first one is compared whatever its size. */
 const MAX_COMPARED = 50;
 const MAX_COMPARED_BYTES = 1_048_576;
+
+const ONE_DIFFERING: Counts = [...Array<number>(DIFFERING).fill(0), 1];
 
 type Repeat = { readonly position: ItemPosition; readonly atMs: number; readonly saved: Item; readonly sent: NewItem };
 
@@ -62,6 +65,8 @@ export class Recorder {
 
   /** For a duplicate that differs. The comparison runs later, so that the response does not wait for it. */
   repeated(saved: Item, sent: NewItem): void {
+    // A client learns it from its response. The sender of a webhook does not.
+    if (sent.original !== undefined) this.count({ kind: 'source', name: saved.source }, ONE_DIFFERING);
     const position = parseItemId(saved.id);
     const nowMs = performance.now();
     if (nowMs > this.#compared.untilMs) this.#compared = { count: 0, bytes: 0, untilMs: nowMs + 1_000 };

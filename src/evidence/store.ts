@@ -84,8 +84,10 @@ export const COUNTED = {
   subscription: ['delivered', 'failed'],
   source: ['saved', 'duplicate', 'rejected'],
 } as const;
-/** A source has one more count, which is in no plot: rejected webhooks that were saved after their response. */
+/** Further counts of a source, which are in no plot. Rejected webhooks that were saved after their response: */
 export const SAVED_LATE = 3;
+/** Events that came again with another content. */
+export const DIFFERING = 4;
 /** Missing ones at the end are 0. */
 export type Counts = readonly number[];
 
@@ -119,6 +121,10 @@ export interface EvidenceStore {
   notesOf(position: ItemPosition): Promise<KeptNotes>;
   /** For each item, its last attempt in this subscription that did not succeed. */
   lastFailures(subscription: string, positions: readonly ItemPosition[]): Promise<(AttemptNote | null)[]>;
+  /** For each item, whether it was sent again with another content. */
+  haveDifferingRepeat(positions: readonly ItemPosition[]): Promise<boolean[]>;
+  /** All such items of a partition, in any order. */
+  withDifferingRepeat(partition: number): Promise<ItemPosition[]>;
   read(series: Series, range: Range, nowMs: number): Promise<SeriesReading>;
   /** Newest first. */
   rejectionsOf(source: string): Promise<Rejection[]>;

@@ -7,6 +7,8 @@ export const NO_EVIDENCE: EvidenceStore = {
   addTallies: async () => {},
   notesOf: async () => ({ notes: [], mayLackSome: true }),
   lastFailures: async (_subscription, positions) => positions.map(() => null),
+  haveDifferingRepeat: async (positions) => positions.map(() => false),
+  withDifferingRepeat: async () => [],
   read: async () => ({ points: [], lastEventMs: null }),
   rejectionsOf: async () => [],
 };

@@ -16,6 +16,8 @@ export const lineOf = (note: Note): string =>
 /** How the lines of the attempts of a subscription begin. Inside a text, its quotation marks would be escaped. */
 export const beginningOfAttempts = (subscription: string): string => `["attempt",${JSON.stringify(subscription)},`;
 
+export const BEGINNING_OF_REPEATS = '["repeat",';
+
 export function notesIn(text: string): { notes: Note[]; isCut: boolean } {
   const lists = text
     .split('\n')

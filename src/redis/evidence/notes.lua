@@ -94,6 +94,14 @@ if call.kind == 'lastLines' then
   return lines
 end
 
+if call.kind == 'ids' then
+  local ids = {}
+  for i, generation in ipairs(pools[call.pool] or {}) do
+    ids[i] = isShown(generation) and redis.call('HKEYS', keyOf(call.pool, generation)) or {}
+  end
+  return ids
+end
+
 -- Removing ----------------------------------------------------------------------------------------------------------------
 
 local function markLost(untilMs) lostMs, isChanged = math.max(lostMs, untilMs), true end

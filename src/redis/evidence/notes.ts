@@ -5,8 +5,9 @@ import type { ItemPosition } from '../../items/item.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import { countsKey, evidenceKeyStart, itemsKey, partitionLockKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
+import { positionOf } from '../data/stream-entry.ts';
 import type { Budget } from './budget.ts';
-import { beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
+import { BEGINNING_OF_REPEATS, beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
 import { EvidenceScript } from './script.ts';
 
 const SOURCE = readFileSync(new URL('notes.lua', import.meta.url), 'utf8');
@@ -33,6 +34,8 @@ type Calls = {
   };
   read: { args: { id: string }; reply: [lines: string, lostMs: number] };
   lastLines: { args: { pool: Pool; ids: string[]; beginning: string }; reply: string[] };
+  /** Of each generation. The contents of some may have expired. */
+  ids: { args: { pool: Pool }; reply: string[][] };
 };
 
 type Deps = { readonly shards: Shards; readonly budget: Budget; readonly items: Pick<ItemStore, 'find'> };
@@ -82,14 +85,28 @@ export class RedisNotes {
   }
 
   async lastFailures(subscription: string, positions: readonly ItemPosition[]): Promise<(AttemptNote | null)[]> {
-    const found = new Map<ItemPosition, Note | undefined>();
+    const lines = await this.#lastLines('failures', beginningOfAttempts(subscription), positions);
+    return lines.map((line) => (notesIn(line).notes[0] as AttemptNote | undefined) ?? null);
+  }
+
+  async haveDifferingRepeat(positions: readonly ItemPosition[]): Promise<boolean[]> {
+    return (await this.#lastLines('repeats', BEGINNING_OF_REPEATS, positions)).map((line) => line !== '');
+  }
+
+  async withDifferingRepeat(partition: number): Promise<ItemPosition[]> {
+    const ids = await this.#run(partition, 'ids', { pool: 'repeats' });
+    return [...new Set(ids.flat())].map((id) => positionOf(id, partition));
+  }
+
+  /** For each item, its last note that begins so, or an empty text. */
+  async #lastLines(pool: Pool, beginning: string, positions: readonly ItemPosition[]): Promise<string[]> {
+    const found = new Map<ItemPosition, string | undefined>();
     const readIn = async ([partition, some]: [number, ItemPosition[]]): Promise<void> => {
-      const args = { pool: 'failures' as const, ids: some.map(idOf), beginning: beginningOfAttempts(subscription) };
-      const lines = await this.#run(partition, 'lastLines', args);
-      some.forEach((position, i) => found.set(position, notesIn(lines[i] ?? '').notes[0]));
+      const lines = await this.#run(partition, 'lastLines', { pool, ids: some.map(idOf), beginning });
+      some.forEach((position, i) => found.set(position, lines[i]));
     };
     await Promise.all([...Map.groupBy(positions, ({ partition }) => partition)].map(readIn));
-    return positions.map((position) => (found.get(position) as AttemptNote | undefined) ?? null);
+    return positions.map((position) => found.get(position) ?? '');
   }
 
   /** The script cannot tell whether an archived item was erased. */

@@ -29,6 +29,8 @@ export function openEvidence(shards: Shards, items: Pick<ItemStore, 'find'>): Op
     addTallies: (some) => tallies.add(some),
     notesOf: (position) => notes.notesOf(position),
     lastFailures: (subscription, positions) => notes.lastFailures(subscription, positions),
+    haveDifferingRepeat: (positions) => notes.haveDifferingRepeat(positions),
+    withDifferingRepeat: (partition) => notes.withDifferingRepeat(partition),
     read: (series, range, nowMs) => tallies.read(series, range, nowMs),
     rejectionsOf: (source) => tallies.rejectionsOf(source),
     run(hasRetention) {

@@ -228,3 +228,16 @@ test('the totals of sources are not read after the end', async () => {
   await vi.advanceTimersByTimeAsync(3_000);
   expect(totals).not.toHaveBeenCalled();
 });
+
+test('each differing repeat of a webhook counts for its source, also in a flood, and that of a client does not', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const original = { method: 'POST', query: '', headers: {} };
+  for (let n = 0; n < 99; n++)
+    recorder.repeated(itemAt(POSITION, contentOf('[]'), 'acme/shop'), { ...contentOf(`[${n}]`), original });
+  recorder.repeated(itemAt(POSITION, contentOf('[]'), 'till'), contentOf('[1]'));
+  await recorder.flush();
+  expect(addTallies.mock.calls).toMatchObject([
+    [{ counts: [{ series: { name: 'acme/shop' }, counts: [0, 0, 0, 0, 99] }] }],
+  ]);
+});
