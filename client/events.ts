@@ -26,6 +26,10 @@ export type EventSummary = {
   readonly sizeBytes: number;
   /** One line from the content. */
   readonly preview: string;
+  /** It is no text. `original` has its bytes. Services before 0.5.0 omit this member and the next. */
+  readonly isBinary?: boolean;
+  /** It was sent again with another content, which was not saved. Its timeline says what differed. */
+  readonly hasDifferingRepeat?: boolean;
   /** For each subscription that your API key can use. */
   readonly deliveries: readonly EventDelivery[];
 };
@@ -52,6 +56,8 @@ export type EventFilter = {
   readonly state?: EventState | undefined;
   /** Without `state`: the events that this subscription wants. */
   readonly subscription?: string | undefined;
+  /** Only events with `hasDifferingRepeat`. They are found at once. */
+  readonly repeat?: 'differs' | undefined;
 };
 
 type PageCall = EventFilter & {

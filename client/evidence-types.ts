@@ -169,6 +169,11 @@ export type SourceState = {
   readonly lastHour: Readonly<Record<'saved' | 'duplicate' | 'rejected', number>>;
   /** Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate. */
   readonly savedLateLastHour: number;
+  /**
+   * Repeats with another content, which was not saved. Null if the source compares the sender's id of the event: then a repeat is
+   * certainly the same event.
+   */
+  readonly differingLastDay?: number | null;
   /** In about the last 60 seconds, and in the busiest minute of the last hour. */
   readonly savedPerMinute: Readonly<Record<'now' | 'peak', number>>;
   readonly lastRejection: Rejection | null;

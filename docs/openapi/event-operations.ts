@@ -20,6 +20,7 @@ const delivery = z.strictObject({
     'How it finished: `done`, `filtered`, `dropped`, `skipped` or `expired`. Also `filtered` for an unread event that the subscription does not want.',
   ),
   isFailing: described(z.boolean(), 'An attempt has failed, and more will follow.'),
+  isRemoved: described(z.literal(true).optional(), 'The subscription is no longer in the file, and delivers nothing.'),
 });
 
 const eventMembers = {
@@ -30,6 +31,11 @@ const eventMembers = {
   dedupKey: z.string().nullable(),
   sizeBytes: described(z.int(), 'Of the content, in UTF-8.'),
   preview: described(z.string(), 'One line from the content, for people. Its form can change.'),
+  isBinary: described(z.boolean(), 'The body is no text. The original request has its bytes.'),
+  hasDifferingRepeat: described(
+    z.boolean(),
+    'It was sent again with another content, which was not saved. False once the evidence of that is no longer kept.',
+  ),
   deliveries: described(z.array(delivery), 'For each subscription that the API key can use.'),
 };
 const event = z.strictObject(eventMembers).meta({ id: 'Event', description: 'An item as one row of a list.' });
@@ -79,6 +85,8 @@ const EVENT = {
   dedupKey: 'b54557e4-bdd9-4b37-8a5f-bf7d70bcd043',
   sizeBytes: 8_872,
   preview: 'order_number: 4711 · email: jo@example.com · total_price: 59.90',
+  isBinary: false,
+  hasDifferingRepeat: false,
   deliveries: [{ subscription: 'billing', state: 'parked', outcome: null, isFailing: false }],
 };
 const FOUND = { ...EVENT, snippet: { place: 'content', before: '"name":"#', text: '4711', after: '","note":null' } };

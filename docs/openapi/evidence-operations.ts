@@ -234,6 +234,9 @@ const source = z
     savedLateLastHour: count(
       'Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate.',
     ),
+    differingLastDay: count(
+      "Repeats with another content, which was not saved. Null if the source compares the sender's id of the event.",
+    ).nullable(),
     savedPerMinute: z.strictObject({
       now: count('In about the last 60 seconds.'),
       peak: count('In the busiest minute of the last hour.'),
@@ -252,6 +255,7 @@ const SOURCE = {
   expectEverySeconds: null,
   lastHour: WEBHOOKS,
   savedLateLastHour: 0,
+  differingLastDay: null,
   savedPerMinute: { now: 2, peak: 9 },
   lastRejection: REJECTION,
   kept: {

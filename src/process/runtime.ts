@@ -157,7 +157,10 @@ export async function start(
     store: store.items,
     erasure: store.erasure,
     feed: store.feed,
-    events: new EventFinder(store.eventLog, store.items, { isSaving: () => queue.pending > 0 }),
+    events: new EventFinder(store.eventLog, store.items, {
+      isSaving: () => queue.pending > 0,
+      repeats: store.evidence,
+    }),
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
     submit: (request, waiter) => queue.submit(request, waiter),

@@ -1,16 +1,18 @@
 // Reads pages of events for all lists and searches of an instance, in limited time, and only a few at once.
 import pLimit, { type LimitFunction } from 'p-limit';
+import { isBinary } from '../items/body/binary.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import type { Item } from '../items/item.ts';
 import type { ItemStore, StreamPosition } from '../items/ports.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import type { ItemState } from '../subscriptions/deliveries.ts';
+import { type DifferingRepeats, marksOf, NO_REPEATS, scanDiffering } from './differing-repeats.ts';
 import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event-log.ts';
 import { type MergedPage, mergePage } from './event-page.ts';
 import { type EventState, scanInState, scanTroubled, statesOf, type VisibleSubscriptions } from './event-states.ts';
 import { eventTypeOf } from './event-type.ts';
 import { createPace, type Pace } from './pace.ts';
-import { previewOf } from './preview.ts';
+import { binaryPreviewOf, previewOf } from './preview.ts';
 import type { Query, Snippet } from './query.ts';
 import { membersOf } from './row-members.ts';
 import { termOfOrigin } from './terms.ts';
@@ -24,6 +26,7 @@ export type EventFilter = {
   readonly untilMs?: number | undefined;
   readonly state?: EventState | undefined;
   readonly subscription?: string | undefined;
+  readonly repeat?: 'differs' | undefined;
 };
 
 export type PageRequest = {
@@ -44,7 +47,11 @@ export type EventSummary = Pick<Item, 'id' | 'createdAt' | 'source'> & {
   readonly dedupKey: string | null;
   readonly sizeBytes: number;
   readonly preview: string;
-  readonly deliveries: readonly Pick<ItemState, 'subscription' | 'state' | 'outcome' | 'isFailing'>[];
+  readonly isBinary: boolean;
+  readonly hasDifferingRepeat: boolean;
+  readonly deliveries: readonly (Pick<ItemState, 'subscription' | 'state' | 'outcome' | 'isFailing'> & {
+    readonly isRemoved?: true;
+  })[];
   readonly snippet?: Snippet | undefined;
 };
 
@@ -62,13 +69,19 @@ const positionBefore = ({ ms, seq }: StreamPosition): StreamPosition =>
 const inOrder = (a: StreamPosition, b: StreamPosition): readonly [StreamPosition, StreamPosition] =>
   compareInPartition(a, b) < 0 ? [a, b] : [b, a];
 
-type Options = { readonly isSaving?: () => boolean; readonly times?: typeof PAGE_TIMES; readonly pace?: Pace };
+type Options = {
+  readonly isSaving?: () => boolean;
+  readonly times?: typeof PAGE_TIMES;
+  readonly pace?: Pace;
+  readonly repeats?: DifferingRepeats;
+};
 
 export class EventFinder {
   readonly log: EventLog;
   readonly #store: Pick<ItemStore, 'find'>;
   readonly #times: typeof PAGE_TIMES;
   readonly #pace: Pace;
+  readonly #repeats: DifferingRepeats;
   readonly #lists = pLimit(LISTS.atOnce);
   readonly #searches = pLimit(SEARCHES.atOnce);
 
@@ -76,9 +89,15 @@ export class EventFinder {
   constructor(
     log: EventLog,
     store: Pick<ItemStore, 'find'>,
-    { isSaving = (): boolean => false, times = PAGE_TIMES, pace = createPace(isSaving) }: Options = {},
+    {
+      isSaving = (): boolean => false,
+      times = PAGE_TIMES,
+      pace = createPace(isSaving),
+      repeats = NO_REPEATS,
+    }: Options = {},
   ) {
     this.#pace = pace;
+    this.#repeats = repeats;
     this.log = log;
     this.#store = store;
     this.#times = times;
@@ -98,13 +117,14 @@ export class EventFinder {
   }
 
   async summariesOf(items: readonly Item[], visible: VisibleSubscriptions | null): Promise<EventSummary[]> {
-    const states = await statesOf(visible, items);
+    const [states, marks] = await Promise.all([statesOf(visible, items), marksOf(this.#repeats, items)]);
     const summaries: EventSummary[] = [];
     for (const [i, item] of items.entries()) {
       const members = await this.run(membersOf(item));
       await this.#pace();
       const type = eventTypeOf(item, members);
       await this.#pace();
+      const isData = members === null && item.content.kind === 'string' && isBinary(item.content.text);
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
@@ -112,12 +132,15 @@ export class EventFinder {
         type,
         dedupKey: item.details.dedupKey ?? null,
         sizeBytes: item.content.bytes?.length ?? (await this.run(bytesIn(item.content.text))),
-        preview: previewOf(item.content.text, members, type),
+        preview: isData ? binaryPreviewOf(item) : previewOf(item.content.text, members, type),
+        isBinary: isData,
+        hasDifferingRepeat: marks[i] ?? false,
         deliveries: (states[i] ?? []).map(({ subscription, state, outcome, isFailing }) => ({
           subscription,
           state,
           outcome,
           isFailing,
+          ...(visible?.inFile.has(subscription) === false && { isRemoved: true as const }),
         })),
       });
     }
@@ -162,13 +185,15 @@ export class EventFinder {
     return { ...page, events, rest: isAbandoned ? before : page.rest };
   }
 
-  #scanFor({ state, subscription }: EventFilter, visible: VisibleSubscriptions | null): Scan {
-    if (state === undefined && subscription === undefined) return this.log.scan;
+  #scanFor({ state, subscription, repeat }: EventFilter, visible: VisibleSubscriptions | null): Scan {
+    const scan = repeat === undefined ? this.log.scan : scanDiffering(this.#store, this.#repeats);
+    if (state === undefined && subscription === undefined) return scan;
     const names = visible?.names.filter((name) => subscription === undefined || name === subscription) ?? [];
     if (visible === null || names.length === 0) return async function* () {};
     const chosen = { ...visible, names };
-    if (state === 'failing' || state === 'parked') return scanTroubled(this.#store, chosen, state);
-    return scanInState(this.log.scan, chosen, state);
+    if (repeat === undefined && (state === 'failing' || state === 'parked'))
+      return scanTroubled(this.#store, chosen, state);
+    return scanInState(scan, chosen, state);
   }
 }
 

@@ -1,9 +1,9 @@
 // What became of events in subscriptions, and the events that are in a state.
-import type { Item } from '../items/item.ts';
+import type { Item, ItemPosition } from '../items/item.ts';
 import type { ItemStore, StreamPosition } from '../items/ports.ts';
 import type { Deliveries, ItemState, Subscription } from '../subscriptions/deliveries.ts';
 import { wants } from '../subscriptions/selection.ts';
-import { compareInPartition, type Scan } from './event-log.ts';
+import { compareInPartition, type Scan, type Slice } from './event-log.ts';
 
 export const EVENT_STATES = [
   'failing',
@@ -25,7 +25,7 @@ export type VisibleSubscriptions = {
   readonly deliveries: Pick<Deliveries, 'statesOf' | 'newestIn'>;
 };
 
-const IDS_PER_READ = 8;
+export const IDS_PER_READ = 8;
 
 /** For each item. An unread one has the outcome `filtered` already if it will never be delivered. */
 export async function statesOf(visible: VisibleSubscriptions | null, items: readonly Item[]): Promise<ItemState[][]> {
@@ -72,12 +72,20 @@ export const scanTroubled = (
         .filter((position) => compareInPartition(position, after) > 0)
         .toSorted((a, b) => compareInPartition(b, a))
         .slice(0, IDS_PER_READ);
-      const items: Item[] = [];
-      for (const found of await Promise.all(positions.map((position) => store.find(position)))) {
-        if (found !== null && !('contentExpired' in found) && (await keeps(found))) items.push(found);
-      }
-      const oldest = positions.at(-1);
-      if (oldest !== undefined) yield { items, before: oldest, covered: positions.length, archiveBytes: 0 };
+      if (positions.length > 0) yield await sliceAt(store, positions, keeps);
       before = positions.at(IDS_PER_READ - 1);
     }
   };
+
+/** `positions` has at least one, the newest first. */
+export async function sliceAt(
+  store: Pick<ItemStore, 'find'>,
+  positions: readonly ItemPosition[],
+  keeps: (item: Item) => Promise<boolean>,
+): Promise<Slice> {
+  const items: Item[] = [];
+  for (const found of await Promise.all(positions.map((position) => store.find(position)))) {
+    if (found !== null && !('contentExpired' in found) && (await keeps(found))) items.push(found);
+  }
+  return { items, before: positions.at(-1)!, covered: positions.length, archiveBytes: 0 };
+}

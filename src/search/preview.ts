@@ -1,5 +1,6 @@
 // One line that tells an event from the others: the members that people look for, or else the first ones.
 import type { JsonValue } from '../items/body/json-value.ts';
+import type { NewItem } from '../items/content.ts';
 
 /** The preview has the first member of each kind. */
 const TELLING = [
@@ -30,6 +31,16 @@ export function previewOf(text: string, members: JsonValue | null, type: string 
   for (const member of scalars) if (shown.size < MIN_MEMBERS && isShown(member)) shown.add(member);
   const parts = [...shown].map(({ name, value }) => `${name}: ${shortened(textOf(value), MAX_VALUE_LENGTH)}`);
   return shortened(parts.length === 0 ? text : parts.join(' · '), MAX_LENGTH);
+}
+
+/** The size is that of the body as it came. As a text, it is larger. */
+export function binaryPreviewOf({ content, original }: NewItem): string {
+  const size = original?.body?.length ?? Buffer.byteLength(content.text);
+  const type = original?.headers['content-type'];
+  return shortened(
+    `Binary data · ${size.toLocaleString('en')} bytes${type === undefined ? '' : ` · ${type}`}`,
+    MAX_LENGTH,
+  );
 }
 
 /** A number as it was written. */

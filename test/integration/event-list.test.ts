@@ -1,5 +1,6 @@
 // The list of events: its live view, and its filter by state.
 import { expect, test } from 'vitest';
+import { type ItemPosition, parseItemId } from '../../src/items/item.ts';
 import type { Subscription } from '../../src/subscriptions/deliveries.ts';
 import { webhook, webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, ofShop, openEvents } from '../support/event-service.ts';
@@ -64,4 +65,27 @@ test('events are listed by their state, and a space sees only its own subscripti
   expect([await statusOf(`/v1/events/${parked}`, ''), await statusOf(`/v1/events/${parked}`, 'acme')]).toEqual([
     200, 404,
   ]);
+});
+
+test('events whose repeat differed are marked and found, also in the archive, and only in their space', async () => {
+  const billing: Subscription = { name: 'billing', from: 'beginning' };
+  const { store, archiver, save, list, search } = await openEvents(NO_TIME, [billing]);
+  await store.deliveries.create(billing);
+  const ids = await save(ofShop(0, 60));
+  const [theirs = ''] = await save([webhook(60, { source: 'acme/shop' })]);
+  const repeated = ids.filter((_id, n) => n % 3 !== 0).toSorted();
+  const note = { kind: 'repeat', atMs: Date.now(), changes: [], hasMoreChanges: false } as const;
+  await store.evidence.addNotes(
+    [...repeated, theirs].map((id) => ({ position: parseItemId(id) as ItemPosition, note })),
+  );
+  await archiver.trimAll();
+
+  const marked = (await list()).pages.flatMap(({ events }) => events).filter((event) => event.hasDifferingRepeat);
+  expect(marked.map(({ id }) => id).toSorted()).toEqual(repeated);
+  expect((await list({ repeat: 'differs', limit: 7 })).ids).toEqual(marked.map(({ id }) => id));
+  expect((await list({ repeat: 'differs', state: 'unread' })).ids.toSorted()).toEqual(repeated);
+  expect((await list({ repeat: 'differs', state: 'parked' })).ids).toEqual([]);
+  expect((await list({ repeat: 'differs' }, 'acme')).ids).toEqual([theirs]);
+  expect((await search({ text: repeated[0], repeat: 'differs' })).ids).toEqual([repeated[0]]);
+  expect((await search({ text: ids[0], repeat: 'differs' })).ids).toEqual([]);
 });

@@ -36,7 +36,7 @@ export async function openEvents(times = NO_TIME, subscriptions: readonly Subscr
   const service = await createTestApp({
     keys: KEYS,
     store: store.items,
-    events: new EventFinder(store.eventLog, store.items, { times }),
+    events: new EventFinder(store.eventLog, store.items, { times, repeats: store.evidence }),
     partitions: () => store.partitions(),
     subscriptions: { consumers: () => consumers, deliveries: store.deliveries, pushMark: null },
   });

@@ -35,6 +35,9 @@ const filters = {
     .max(64, 'is not the name of a subscription')
     .optional()
     .meta({ description: 'The subscription that `state` is about. Without `state`: only events that it wants.' }),
+  repeat: z.literal('differs', 'must be differs').optional().meta({
+    description: 'Only events that were sent again with another content, as long as the evidence of that is kept.',
+  }),
   cursor: cursor.meta({ description: 'The `nextCursor` of the previous page. Repeat all other parameters.' }),
 };
 

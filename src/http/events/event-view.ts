@@ -30,7 +30,7 @@ const msOf = (time: string | undefined) => (time === undefined ? undefined : Mat
 
 /** Throws a problem for a subscription that the client does not have, because no event would be a wrong answer. */
 export function filterOf(request: FastifyRequest, given: Filters, visible: VisibleSubscriptions | null): EventFilter {
-  const { source, since, until, state, subscription } = given;
+  const { source, since, until, state, subscription, repeat } = given;
   if (subscription !== undefined && visible?.names.includes(subscription) !== true) {
     throw new ProblemError('not-found', 'there is no subscription with this name');
   }
@@ -42,6 +42,7 @@ export function filterOf(request: FastifyRequest, given: Filters, visible: Visib
     untilMs: msOf(until),
     state,
     subscription,
+    repeat,
   };
 }
 

@@ -1,7 +1,14 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KEPT_AGE_MS } from '../../evidence/kept-store.ts';
-import { type EvidenceStore, RANGES, SAVED_LATE, type Series, type SeriesReading } from '../../evidence/store.ts';
+import {
+  DIFFERING,
+  type EvidenceStore,
+  RANGES,
+  SAVED_LATE,
+  type Series,
+  type SeriesReading,
+} from '../../evidence/store.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -57,12 +64,13 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
 async function stateOf(store: EvidenceStore, keptStates: KeptStates, source: Source) {
   const series = seriesOf(source);
   const nowMs = Date.now();
-  const [{ points, lastEventMs }, [lastRejection], kept] = await Promise.all([
+  const [{ points, lastEventMs }, [lastRejection], kept, day] = await Promise.all([
     store.read(series, 'hour', nowMs),
     store.rejectionsOf(series.name),
     keptStates.of(source),
+    source.hasEventId ? null : store.read(series, 'day', nowMs),
   ]);
-  const sum = (i: number): number => points.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
+  const sum = (i: number, some = points): number => some.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
   return {
     name: source.name,
     path: `/v1/sources/${source.name}`,
@@ -73,6 +81,7 @@ async function stateOf(store: EvidenceStore, keptStates: KeptStates, source: Sou
     expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
     lastHour: { saved: sum(0), duplicate: sum(1), rejected: sum(2) },
     savedLateLastHour: sum(SAVED_LATE),
+    differingLastDay: day && sum(DIFFERING, day.points),
     savedPerMinute: ratesOf(points, nowMs),
     lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
     kept: keptJson(kept),

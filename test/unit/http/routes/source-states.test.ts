@@ -24,7 +24,7 @@ const rejection = (atMs: number, reason: string): Rejection => ({
 const read = vi.fn<EvidenceStore['read']>(async () => ({
   points: [
     { atMs: NOW_MS - 60_000, counts: [1, 2, 3, 2] },
-    { atMs: NOW_MS, counts: [10, 20] },
+    { atMs: NOW_MS, counts: [10, 20, 0, 0, 4] },
   ],
   lastEventMs: NOW_MS,
 }));
@@ -55,12 +55,13 @@ test('each source is listed once, with what it asks for, its last hour and its n
         lastEventAt: '2026-01-01T10:00:00.000Z',
         lastHour: { saved: 11, duplicate: 22, rejected: 3 },
         savedLateLastHour: 2,
+        differingLastDay: 4,
         lastRejection: { reason: 'signature-wrong', at: '2026-01-01T10:00:00.000Z' },
       },
-      { name: 'till', sender: 'stripe', checks: ['hmac'] },
+      { name: 'till', sender: 'stripe', checks: ['hmac'], differingLastDay: null },
     ],
   });
-  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'hour', 'hour']);
+  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'day', 'hour', 'day', 'hour']);
 });
 
 test.each([
