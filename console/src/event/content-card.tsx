@@ -4,6 +4,8 @@ import { bytes, number } from '../format.ts';
 import { Action, Choice, copy } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Card } from '../ui/parts.tsx';
+import { BinaryBody } from './binary-body.tsx';
+import { withoutFiles } from './binary-text.ts';
 import { textOf } from './curl.ts';
 import { fieldOf } from './form-fields.ts';
 import { JsonTree } from './json-tree.tsx';
@@ -25,6 +27,9 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
   const [isFolded, setFolded] = useState(false);
   const pattern = useMemo(() => patternFor(searched), [searched]);
   const text = useMemo(() => (event.json.startsWith('"') ? (JSON.parse(event.json) as string) : null), [event]);
+  const { isBinary, sizeBytes } = event.summary;
+  // As a text, each byte that is not ASCII counts twice.
+  const isSizeOfBody = isBinary === true || (text !== null && hasFiles(event, text));
   const actions = (
     <>
       {tab === 'content' && text === null && (
@@ -32,7 +37,7 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
           {isFolded ? 'Unfold' : 'Fold'}
         </button>
       )}
-      <Action icon="copy" label="Copy the content" run={() => copy(text ?? event.json, 'the content')} />
+      {!isBinary && <Action icon="copy" label="Copy the content" run={() => copy(text ?? event.json, 'the content')} />}
       <button class="quiet" aria-label="Download the body" title="Download the body" onClick={() => download(event)}>
         <Icon name="download" />
       </button>
@@ -40,7 +45,7 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
     </>
   );
   return (
-    <Card title="Content" note={bytes(event.summary.sizeBytes)} actions={actions}>
+    <Card title="Content" note={bytes(isSizeOfBody ? event.original.body.length : sizeBytes)} actions={actions}>
       <div
         class="content"
         tabIndex={0}
@@ -57,8 +62,12 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
   );
 }
 
+const typeOf = ({ original }: StoredEvent): string => original.headers['content-type'] ?? '';
+const hasFiles = (event: StoredEvent, text: string): boolean => withoutFiles(text, typeOf(event)) !== text;
+
 function Text({ event, text, pattern }: Props & { readonly text: string }) {
-  const type = event.original.headers['content-type'] ?? '';
+  if (event.summary.isBinary) return <BinaryBody {...event} />;
+  const type = typeOf(event);
   // Tools such as curl give any text this type.
   if (/^application\/x-www-form-urlencoded/i.test(type) && /^[^\s={]+=/.test(text)) {
     const fields = text.split('&').filter(Boolean);
@@ -73,7 +82,7 @@ function Text({ event, text, pattern }: Props & { readonly text: string }) {
   }
   return (
     <pre>
-      <LongText text={text} pattern={pattern} firstLength={TEXT_LENGTH} />
+      <LongText text={withoutFiles(text, type)} pattern={pattern} firstLength={TEXT_LENGTH} />
     </pre>
   );
 }
@@ -95,9 +104,9 @@ function Pairs({ pairs, pattern }: { readonly pairs: readonly [string, string][]
   );
 }
 
-function Request({ event: { original, webhookSource }, pattern }: Props) {
+function Request({ event: { summary, original, webhookSource }, pattern }: Props) {
   const { method, query, headers, body, withheld, isReconstructed, isVerified } = original;
-  const text = useMemo(() => textOf(body), [body]);
+  const text = useMemo(() => (summary.isBinary ? null : textOf(body)), [body]);
   return (
     <div class="stack">
       {isReconstructed ? (
@@ -121,7 +130,8 @@ function Request({ event: { original, webhookSource }, pattern }: Props) {
       <h3>Body</h3>
       {text === null ? (
         <p class="muted">
-          These {bytes(body.length)} are compressed or not UTF-8. Download them to see them as they came.
+          These {bytes(body.length)} are {summary.isBinary ? 'binary data' : 'compressed or not UTF-8'}. Download them
+          to see them as they came.
         </p>
       ) : (
         <pre>
@@ -135,7 +145,7 @@ function Request({ event: { original, webhookSource }, pattern }: Props) {
 /** With a type and a name that no program runs or shows as a page. */
 function download({ summary, original }: StoredEvent): void {
   const href = URL.createObjectURL(new Blob([original.body.slice()], { type: 'application/octet-stream' }));
-  const ending = textOf(original.body) === null ? 'bin' : 'txt';
+  const ending = summary.isBinary || textOf(original.body) === null ? 'bin' : 'txt';
   Object.assign(document.createElement('a'), { href, download: `${summary.id}.${ending}` }).click();
   URL.revokeObjectURL(href);
 }

@@ -63,9 +63,16 @@ export function EventTable({ events, searched = '' }: Props) {
             </td>
             <td>{event.source}</td>
             <td>
-              <a href={pathTo('events', event.id, {}, searched)} onClick={rememberRow}>
-                {titleOf(event)}
-              </a>
+              <div class="title">
+                <a href={pathTo('events', event.id, {}, searched)} onClick={rememberRow}>
+                  {titleOf(event)}
+                </a>
+                {event.hasDifferingRepeat && (
+                  <Badge tone="warn" icon="repeat">
+                    Repeat differed
+                  </Badge>
+                )}
+              </div>
               <p class="muted">{event.preview}</p>
               {'snippet' in event && (
                 <p class="muted">

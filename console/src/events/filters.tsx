@@ -6,7 +6,7 @@ import { eventsPath, go } from '../router.ts';
 import { Dialog } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 
-const NAMES = ['source', 'subscription', 'state', 'since', 'until'] as const;
+const NAMES = ['source', 'subscription', 'state', 'repeat', 'since', 'until'] as const;
 const STATES = {
   parked: 'Parked',
   failing: 'Failing',
@@ -77,6 +77,14 @@ export function Filters({ filter, searched, sources, subscriptions }: Props) {
       <button class={`button ${filter.since || filter.until ? 'chosen' : ''}`} onClick={() => setChoosingTime(true)}>
         <Icon name="clock" />
         {timeText(filter)}
+      </button>
+      <button
+        class={`button ${filter.repeat ? 'chosen' : ''}`}
+        aria-pressed={filter.repeat !== undefined}
+        onClick={() => change({ repeat: filter.repeat ? undefined : 'differs' })}
+      >
+        <Icon name="repeat" />
+        Repeat differed
       </button>
       {isFiltered(filter) && <a href={eventsPath({}, searched)}>Clear filters</a>}
       {isChoosingTime && <TimeDialog filter={filter} onChange={change} onClose={() => setChoosingTime(false)} />}

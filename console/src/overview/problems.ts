@@ -2,7 +2,7 @@
 import type { SourceState } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
 import { counted } from '../format.ts';
-import { pathTo } from '../router.ts';
+import { eventsPath, pathTo } from '../router.ts';
 import { quietTrouble, type SourceTrouble, troublesOf } from '../sources/source-texts.ts';
 import { type Backlog, isInFile } from '../subscriptions/backlog.tsx';
 import { errorText } from '../ui/answer.tsx';
@@ -68,7 +68,15 @@ const atSource = (name: string, { text }: SourceTrouble): Problem => ({
   href: pathTo('sources', name),
 });
 
-const ofSource = (source: SourceState): Problem[] => troublesOf(source).map((one) => atSource(source.name, one));
+function ofSource(source: SourceState): Problem[] {
+  const { name, differingLastDay: count } = source;
+  const problems = troublesOf(source).map((one) => atSource(name, one));
+  if (!count) return problems;
+  const doubt =
+    count === 1 ? 'It was not saved, and may be another event' : 'They were not saved, and may be other events';
+  const text = `${name} has sent ${counted(count, 'repeat')} with another content in the last day. ${doubt}.`;
+  return [...problems, { tone: 'warn', text, href: eventsPath({ source: name, repeat: 'differs' }) }];
+}
 
 const ofQuietSources = ({ sources, at }: Snapshot): Problem[] =>
   sources.flatMap(({ name, lastAt = at, expectEveryMs = Infinity }) =>

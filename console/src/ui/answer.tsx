@@ -4,7 +4,7 @@ type Props = { readonly error: string | null; readonly status: number | null; re
 
 /** The service records an ended lease in two words. */
 export const errorText = (error: string): string =>
-  error === 'no response' ? 'no response: the worker did not answer in time, and its lease ended' : error;
+  error === 'no response' ? 'the worker did not answer in time, and its lease ended' : error;
 
 export function Answer({ error, status, answer }: Props) {
   // The error of a push repeats its status.
