@@ -43,11 +43,12 @@ export function openSubscriptions(
     void polls.now();
     reporting.changed?.();
   };
-  const file = openEntries('SUBSCRIPTIONS_FILE', SUBSCRIPTIONS_FILE, read, () => {}, { ...reporting, changed });
+  const replaced = (next: ReadonlyMap<string, Consumer>): void => deliveries.expect([...next.values()]);
+  const file = openEntries('SUBSCRIPTIONS_FILE', SUBSCRIPTIONS_FILE, read, replaced, { ...reporting, changed });
   const entries = (): ReadonlyMap<string, Consumer> =>
     refused.size === 0 ? file.entries() : new Map([...file.entries()].filter(([, consumer]) => !refused.has(consumer)));
 
-  /** Does not wait for the first request of a worker, because `"from": "now"` would then skip the items before it. */
+  /** Does not wait for a save or a worker, because `"from": "now"` would skip what other instances save until then. */
   async function create(consumer: Consumer): Promise<void> {
     if (created.has(consumer)) return;
     if (await deliveries.create(consumer)) {

@@ -93,12 +93,13 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   });
   const archive = openArchive(shards, settings.archive ?? null, observers);
   const { logs, trimmedKeys } = archive;
-  const saves = archive.withOriginals(new RedisSaveStore({ shards, data, observer: observers, ...hooks }));
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, logs, deadlineMs);
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
+  const prepare = deliveries.prepare.bind(deliveries);
+  const saves = archive.withOriginals(new RedisSaveStore({ shards, data, observer: observers, prepare, ...hooks }));
   const evidence = openEvidence(shards, items);
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers) : null;
   const expiry =

@@ -216,6 +216,11 @@ export interface Deliveries {
   /** False in a Redis Cluster, where each master has its own clock. Then `create` and `take` throw a `TypeError` for them. */
   readonly supportsOrderKeys: boolean;
   /**
+   * Names the subscriptions that this instance knows. None of them skips an item that it saves from now on, also if `create`
+   * comes later. Does not wait for the store.
+   */
+  expect(subscriptions: readonly Subscription[]): void;
+  /**
    * Fixes where a new subscription begins. Does nothing if the store knows it. Returns false if the store has it in another
    * space: then `take` returns nothing, because its waiting items belong there.
    */

@@ -43,6 +43,9 @@ test('it is not ready until Redis allows them, and again when one is withdrawn',
 
   await allow('~sub:*');
   await service.ready();
+  // The subscription is created only now, and has the item all the same.
+  const pulled = await fetch(`${url}/v1/subscriptions/billing/pull`, { method: 'POST', headers, body: '{}' });
+  expect(await pulled.json()).toMatchObject({ deliveries: [{ item: { content: 1 } }] });
   await allow('-zadd', '-get', '+get');
   await service.until(async () => (await readyz()).includes('may not send ZADD for'), 'it stayed ready');
 });

@@ -80,6 +80,9 @@ export class MemoryDeliveries implements Deliveries {
     Object.assign(this, { nowMs: START_MS, takes: 0, isDown: false, maxWaiting: MAX_WAITING });
   }
 
+  /** Items are added from outside, so no save can wait here. */
+  expect(): void {}
+
   async create(subscription: Subscription): Promise<boolean> {
     return this.#known(subscription).space === (subscription.space ?? '');
   }

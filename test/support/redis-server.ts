@@ -68,12 +68,17 @@ export class RedisServer implements AsyncDisposable {
     this.#process?.kill('SIGCONT');
   }
 
-  readonly [Symbol.asyncDispose] = atEnd(async () => {
+  /** `start` can run it again. */
+  async kill(): Promise<void> {
     if (this.#process?.exitCode === null && this.#process.signalCode === null) {
       const exited = once(this.#process, 'exit');
       this.#process.kill('SIGKILL');
       await exited;
     }
+  }
+
+  readonly [Symbol.asyncDispose] = atEnd(async () => {
+    await this.kill();
     await this.#ports[Symbol.asyncDispose]();
   });
 }

@@ -20,17 +20,18 @@ import {
   type TakeOptions,
   type Trouble,
 } from '../../subscriptions/deliveries.ts';
-import { reasonOf } from '../connection/faults.ts';
+import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { metaKey, subscriptionsKey } from '../data/keys.ts';
 import { type LogReader, redisLogReader } from '../data/log-reader.ts';
-import type { Shards } from '../data/shards.ts';
+import type { Shard, Shards } from '../data/shards.ts';
 import { positionOf } from '../data/stream-entry.ts';
 import { parseAttempt } from './attempt.ts';
 import type { ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';
 import { startAt } from './delivery-start.ts';
 import { ItemStates } from './item-states.ts';
+import { NewSubscriptions } from './new-subscriptions.ts';
 import { parkedPage, unpark } from './parked-items.ts';
 import { Pulls } from './pulls.ts';
 import { SingleItems, sweep } from './single-items.ts';
@@ -63,6 +64,7 @@ export class RedisDeliveries implements Deliveries {
   readonly #masters: DeliveryMasters;
   readonly #items: SingleItems;
   readonly #states: ItemStates;
+  readonly #new: NewSubscriptions;
   readonly #pulls = new Map<string, Pulls>();
   #secret: Promise<Buffer> | null = null;
 
@@ -71,6 +73,7 @@ export class RedisDeliveries implements Deliveries {
     const deps = { log: redisLogReader(given.shards), maxWaiting: MAX_WAITING, ...given };
     this.#masters = new DeliveryMasters({ ...deps, onNews: (name, news) => this.#pulls.get(name)?.tell(news) });
     this.#deps = { ...deps, masters: this.#masters };
+    this.#new = new NewSubscriptions(deps.shards, deps.observer, deps.maxWaiting);
     this.#items = new SingleItems(this.#deps);
     const makeFindable = (name: string, partition: number) => this.#items.makeFindable(name, partition);
     this.#states = new ItemStates({ masters: this.#masters, makeFindable });
@@ -80,14 +83,30 @@ export class RedisDeliveries implements Deliveries {
     return !this.#deps.shards.isCluster;
   }
 
+  expect(subscriptions: readonly Subscription[]): void {
+    this.#new.expect(subscriptions);
+  }
+
+  /** See `NewSubscriptions.prepare`. */
+  prepare(shard: Shard, partitions: readonly number[]): Promise<ReadonlyMap<number, UnconfirmedReason>> {
+    return this.#new.prepare(shard, partitions);
+  }
+
   async create(subscription: Subscription): Promise<boolean> {
     this.#check(subscription);
-    const { name, from, space = '' } = subscription;
+    const { name, space = '' } = subscription;
     const spaces = (): Promise<(string | undefined)[]> =>
       Promise.all(this.#masters.partitions.map((partition) => this.#spaceOf(name, partition)));
-    if ((await spaces()).includes(undefined)) {
-      await this.#masters.everywhere('create', { name, space, ...(await startAt(this.#deps, from)) });
+    try {
+      if ((await spaces()).includes(undefined)) {
+        const start = await startAt(this.#deps, this.#new.startOf(subscription));
+        await this.#masters.everywhere('create', { name, space, ...start });
+      }
+    } catch (error) {
+      await this.#new.prepareAll();
+      throw error;
     }
+    this.#new.created(name);
     return (await spaces()).every((stored) => stored === space);
   }
 

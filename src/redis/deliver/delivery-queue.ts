@@ -5,7 +5,7 @@ import { retryDelayMs } from '../../items/retry.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
 import type { Shard } from '../data/shards.ts';
 import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
-import type { DeliveryScript } from './delivery-script.ts';
+import { type DeliveryScript, isError } from './delivery-script.ts';
 
 /** The script has a budget of its own. These limits keep it from receiving much more than it can run. */
 const MAX_BATCH = 200;
@@ -136,9 +136,6 @@ export class DeliveryQueue {
     this.#pending = this.#pending.filter(({ deadlineMs }) => deadlineMs > nowMs);
   }
 }
-
-/** No name of a subscription or a space has an exclamation mark. */
-const isError = (reply: unknown): reply is [string, string] => Array.isArray(reply) && reply[0] === '!error';
 
 function errorOf(text: string): Error {
   if (reasonOf(new Error(text)) === 'moved') return new PartitionMoved(text);

@@ -39,6 +39,9 @@ type DeliveryReplies =
       readonly mayHaveRun: number | null;
     };
 
+/** No name of a subscription or a space has an exclamation mark. */
+export const isError = (reply: unknown): reply is [string, string] => Array.isArray(reply) && reply[0] === '!error';
+
 export class DeliveryScript {
   readonly #shards: Shards;
   readonly #script: ConfirmedScript;
@@ -54,7 +57,7 @@ export class DeliveryScript {
   }
 
   /** `calls` are JSON. They run one after the other; the reply of a failed one is `['!error', text]`. */
-  async run(shard: Shard, calls: readonly string[]): Promise<DeliveryReplies> {
+  async run(shard: Shard, calls: readonly string[], at = shard.deliveries): Promise<DeliveryReplies> {
     const batch = ++this.#batches;
     let args: string[];
     try {
@@ -64,7 +67,7 @@ export class DeliveryScript {
       // The layout of the data is not known yet.
       return { kind: 'unknown', reason: reasonOf(error as Error), mayHaveRun: null };
     }
-    const result = await this.#script.run(shard.deliveries, { keys: [], args });
+    const result = await this.#script.run(at, { keys: [], args });
     if (result.kind === 'unknown') return { ...result, mayHaveRun: result.mayHaveRun ? batch : null };
     const [nowMs, replies, news] = result.reply as [number, unknown[], [string, News][]];
     return { kind: 'confirmed', nowMs, replies, news };

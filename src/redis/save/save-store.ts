@@ -50,6 +50,8 @@ type SaveStoreDeps = StoreHooks & {
   readonly shards: Shards;
   readonly data: Pick<StoredData, 'isCheckedAt' | 'problemAt' | 'mayCompress'>;
   readonly observer: AckObserver & LockObserver;
+  /** Does what must come before a save in these partitions. Returns those in which it could not, with the reason. */
+  readonly prepare?: (shard: Shard, partitions: readonly number[]) => Promise<ReadonlyMap<number, UnconfirmedReason>>;
 };
 
 export class RedisSaveStore implements SaveStore {
@@ -80,6 +82,13 @@ export class RedisSaveStore implements SaveStore {
     if (first === undefined) return [];
     const shard = await this.#checkedShard(first.identity);
     if (typeof shard === 'string') return commands.map(() => unknownVerdict(shard));
+    const partitions = commands.map(({ identity }) => this.#partitionOf(identity));
+    const obstacles = await this.#deps.prepare?.(shard, partitions);
+    if (obstacles !== undefined && obstacles.size > 0) {
+      const reasons = partitions.map((partition) => obstacles.get(partition));
+      const others = [...(await this.commit(commands.filter((_, i) => reasons[i] === undefined)))];
+      return reasons.map((reason) => (reason === undefined ? (others.shift() as Verdict) : unknownVerdict(reason)));
+    }
     const at = shard.commits;
 
     await this.#deps.probe?.('before-lock');
