@@ -14,7 +14,7 @@ const MIN_SECRET_BYTES = 24;
 /** A `push` of the file, with what its files contain. */
 export type Receiver = PushTarget & {
   readonly url: URL;
-  /** One or two, while the secret is changed. */
+  /** Two while the secret is changed. Original requests can have none. */
   readonly secrets: readonly string[];
   /** By names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
@@ -22,6 +22,8 @@ export type Receiver = PushTarget & {
   /** For original requests: those of the sources in its space, by name. */
   readonly signers: readonly (readonly [source: string, signer: Signer])[];
   readonly allowsLoopback: boolean;
+  /** Of its subscription. */
+  readonly retryAfterMs: readonly number[];
 };
 
 type ReceiverFiles = {
@@ -40,11 +42,11 @@ export type Mistake = { readonly mistake: string };
 export function readReceivers(files: ReceiverFiles, readFile: ReadFile): ReadonlyMap<string, Receiver | Mistake> {
   const receivers = new Map<string, Receiver | Mistake>();
   const owners = secretsOfSources(files.sources, readFile);
-  for (const [name, { push, space = '' }] of readSubscriptions(readFile(files.subscriptions))) {
+  for (const [name, { push, space = '', retryAfterMs }] of readSubscriptions(readFile(files.subscriptions))) {
     if (push === undefined) continue;
     try {
       const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
-      const receiver = { ...receiverFrom(push, files, readFile), signers };
+      const receiver = { ...receiverFrom(push, files, readFile), signers, retryAfterMs };
       for (const secret of receiver.secrets) {
         const owner = owners.get(secret);
         if (owner !== undefined)
@@ -64,7 +66,7 @@ function receiverFrom(
   push: PushTarget,
   { subscriptions, allowsLoopback }: ReceiverFiles,
   readFile: ReadFile,
-): Omit<Receiver, 'signers'> {
+): Omit<Receiver, 'signers' | 'retryAfterMs'> {
   /** A mistake names the file, and never its text. */
   const read = <T>(file: string, parse: (text: string) => T): T => {
     try {
@@ -76,7 +78,7 @@ function receiverFrom(
   };
   const { urlFile = '', secretFile, authorizationFile, headerFiles } = push;
   const { url, login } = push.url === undefined ? read(urlFile, addressWithLoginIn) : { url: push.url, login: {} };
-  const secrets = read(secretFile, signingSecretsIn);
+  const secrets = secretFile === undefined ? [] : read(secretFile, signingSecretsIn);
   const files = { ...headerFiles, ...(authorizationFile !== undefined && { authorization: authorizationFile }) };
   const headers = Object.entries(files).map(([name, file]) => [name.toLowerCase(), read(file, headerIn)] as const);
   return {

@@ -47,8 +47,8 @@ export const pushTarget = z
     urlFile: file.optional(),
     /** The item as JSON, or the request that it came with. */
     as: z.enum(['item', 'original']).default('item'),
-    /** Signs the requests (Standard Webhooks). */
-    secretFile: file,
+    /** Signs the requests (Standard Webhooks). Original requests have the signature of their sender, and need none. */
+    secretFile: file.optional(),
     /** The text of the header Authorization. */
     authorizationFile: file.optional(),
     /** The text of further headers, by their names. */
@@ -70,6 +70,10 @@ export const pushTarget = z
     perSecond: z.int().min(1).max(10_000).optional(),
     /** Private networks that the receiver may be in. */
     allow: z.array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16')).max(16).default([]),
+  })
+  .refine(({ as, secretFile }) => as === 'original' || secretFile !== undefined, {
+    path: ['secretFile'],
+    message: 'is missing; only "as": "original" needs none',
   })
   .refine(({ url, urlFile }) => (url === undefined) !== (urlFile === undefined), 'needs either url or urlFile')
   .refine(
