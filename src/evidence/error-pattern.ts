@@ -46,8 +46,15 @@ function patternOf(text: string): string {
 
 type Failure = { readonly error: string; readonly status: number | null; readonly answer: string | null };
 
-/** The same for failures of the same kind. Statuses stay apart, also where only the error of a push names them. */
-export function groupIdOf({ error, status, answer }: Failure): string {
-  const named = status ?? /^status (\d{3})\b/.exec(error)?.[1] ?? '';
+/** The status of the receiver, also where only the error of a push names it. */
+export function statusIn({ error, status }: Failure): number | null {
+  const named = status ?? /^status (\d{3})\b/.exec(error)?.[1];
+  return named === undefined ? null : Number(named);
+}
+
+/** The same for failures of the same kind. Statuses stay apart. */
+export function groupIdOf(failure: Failure): string {
+  const { error, answer } = failure;
+  const named = statusIn(failure) ?? '';
   return hash('sha256', `${named}\n${patternOf(error)}\n${patternOf(answer ?? '')}`).slice(0, 16);
 }

@@ -41,6 +41,9 @@ function unwrapped(address: Address): Address {
   return new ipaddr.IPv4(six.toByteArray().slice(12));
 }
 
+/** Without the brackets of an IPv6 address. */
+export const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
+
 /** A signature does not hide the content, so plain HTTP is only for listed networks. */
 export function mayConnect(address: string, { protocol }: URL, rules: AddressRules): boolean {
   const reach = reachOf(address, rules);

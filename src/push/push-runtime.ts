@@ -1,5 +1,6 @@
 // Composition root of the push workers: one for each subscription with a receiver.
 import { lookup } from 'node:dns';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadFile } from '../access/json-file.ts';
 import { pushMarkOf } from '../access/keyring.ts';
 import { buildOpsApp, urlOf } from '../http/app.ts';
@@ -8,6 +9,7 @@ import { Readiness } from '../observability/readiness.ts';
 import { isLoopback } from '../process/config.ts';
 import type { Running } from '../process/entry.ts';
 import { openEntries } from '../process/open-file.ts';
+import { curableStatuses } from './curable-statuses.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics } from './push-metrics.ts';
 import { PushWorker } from './push-worker.ts';
@@ -15,6 +17,9 @@ import { type Mistake, readReceivers, type Receiver } from './read-receivers.ts'
 import { ReceiverReports } from './receiver-reports.ts';
 import { ServiceChannels } from './service-channel.ts';
 import { readSigners, type Signers } from './signers.ts';
+
+/** Until the instances have noticed that the pulls of a replaced worker are over. An item for those would wait for its lease. */
+const HANDOVER_MS = 250;
 
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(config: PushConfig, version: string, logger: Logger): Promise<Running> {
@@ -26,18 +31,30 @@ export async function startPush(config: PushConfig, version: string, logger: Log
   const reports = new ReceiverReports(baseUrl, key);
   const deps = { channels, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
   const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();
+  /** Also while a file has a mistake. */
+  const lastUsable = new Map<string, Receiver>();
+  const startWorker = (name: string, receiver: Receiver): PushWorker => {
+    const before = lastUsable.get(name);
+    lastUsable.set(name, receiver);
+    // Before its first request, so that no item is resent that has failed with the new entry.
+    const resent = sleep(before === undefined ? 0 : HANDOVER_MS).then(() =>
+      reports.resend(name, curableStatuses(receiver, before)),
+    );
+    return new PushWorker(name, receiver, deps, resent);
+  };
   const replaced = (next: ReadonlyMap<string, Receiver | Mistake>): void => {
     for (const [name, { worker, receiver }] of workers) {
       if (JSON.stringify(next.get(name)) === receiver) continue;
       workers.delete(name);
       reports.forget(name);
+      if (!next.has(name)) lastUsable.delete(name);
       void worker?.close(config.SHUTDOWN_GRACE_MS);
     }
     for (const [name, receiver] of next) {
       if (workers.has(name)) continue;
       const isUsable = !('mistake' in receiver);
       workers.set(name, {
-        worker: isUsable ? new PushWorker(name, receiver, deps) : null,
+        worker: isUsable ? startWorker(name, receiver) : null,
         receiver: JSON.stringify(receiver),
       });
       if (isUsable) continue;

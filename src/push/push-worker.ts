@@ -1,10 +1,12 @@
 // Takes the items of one subscription like any other worker, and posts them to its receiver.
+import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import type { Delivery } from '../../client/delivery.ts';
 import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Connection } from './connection.ts';
+import { MissedItems, type Next } from './missed-items.ts';
 import { credentialsIn, type Destination, keyIn, requestFor } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
@@ -46,6 +48,7 @@ export class PushWorker {
   readonly #connection: Connection;
   readonly #credentials: readonly string[];
   readonly #health: ReceiverHealth;
+  readonly #missed: MissedItems;
   /** How often each item got 429, by id. */
   readonly #limited = new Map<string, number>();
   readonly #stop = new AbortController();
@@ -54,8 +57,8 @@ export class PushWorker {
   #problem = '';
   readonly #running: Promise<void>;
 
-  /** Starts at once. */
-  constructor(name: string, receiver: Receiver, deps: Deps) {
+  /** Takes items as soon as `ready` resolves. */
+  constructor(name: string, receiver: Receiver, deps: Deps, ready: Promise<void> = Promise.resolve()) {
     const { url, secrets, headers, timeoutSeconds, concurrency } = receiver;
     this.#name = name;
     this.#receiver = receiver;
@@ -70,8 +73,9 @@ export class PushWorker {
       ...[...signers.values()].flatMap((signer) => signer.secrets),
     ]);
     this.#health = new ReceiverHealth(concurrency, () => performance.now());
+    this.#missed = new MissedItems(receiver.retryAfterMs);
     deps.reports.set(name, '');
-    this.#running = this.#run();
+    this.#running = Promise.race([ready, once(this.#stop.signal, 'abort')]).then(() => this.#run());
   }
 
   /** Finishes the running requests within this time. */
@@ -120,18 +124,32 @@ export class PushWorker {
     if (this.#isCut && answer.status === null) return delivery.release();
     const result = resultOf(answer, this.#receiver.accept);
     delivery.measured = measuredOf(answer, result, performance.now() - startedMs, this.#credentials);
-    this.#health.record(result, delivery.redelivered);
+    const next = this.#nextAfter(result, delivery, startedMs);
+    this.#health.record(result, delivery.redelivered, next?.isSuspect);
     this.#report(result);
     if (result.kind === 'limited') return this.#slowDown(delivery, result.reason);
     this.#limited.delete(delivery.item.id);
     if (result.kind === 'delivered') return;
-    const after = result.retryAfterMs === null ? {} : { afterSeconds: result.retryAfterMs / 1_000 };
+    const { isDown } = this.#health;
+    // While the receiver is down, no item is to blame, and `pace` spaces the attempts.
+    const afterMs = result.retryAfterMs ?? (isDown ? 0 : (next?.afterMs ?? null));
+    const after = afterMs === null ? {} : { afterSeconds: afterMs / 1_000 };
     const remark = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
     const error = result.reason + remark;
-    if (!this.#health.isDown) return delivery.retry({ error, ...after });
-    // While the receiver is down, no item is to blame.
-    delivery.release({ afterSeconds: 0, ...after });
+    if (!isDown && next?.counts !== false) return delivery.retry({ error, ...after });
+    delivery.release(after);
     delivery.report = { ...delivery.report, postponedBy: error };
+  }
+
+  /** Null if the receiver has answered, or has said when it will. */
+  #nextAfter(result: Result, { item, attempt }: Pushed, startedMs: number): Next | null {
+    if (result.kind !== 'unreached' && result.kind !== 'unanswered') {
+      this.#missed.answered(item.id, startedMs);
+      return null;
+    }
+    if (result.retryAfterMs !== null) return null;
+    const request = { attempt, wasReached: result.kind === 'unanswered', startedMs };
+    return this.#missed.missed(item.id, request, performance.now());
   }
 
   /** Pauses the subscription in all processes. The attempt does not count. */

@@ -5,7 +5,7 @@ import { isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
-import { type AddressRules, checkedLookup, checkIfKnown, mayConnect, refusal } from './address-check.ts';
+import { type AddressRules, checkedLookup, checkIfKnown, hostOf, mayConnect, refusal } from './address-check.ts';
 import type { Certificates } from './certificates.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { openTunnel, type Proxy, proxyFor } from './proxy.ts';
@@ -21,7 +21,7 @@ export type Network = { readonly lookup: LookupFunction; readonly proxy: Proxy |
 
 export function agentFor(target: Target, network: Network): HttpAgent {
   const { url, certificates, timeoutSeconds } = target;
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const host = hostOf(url);
   const isAllowed = (address: string): boolean => mayConnect(address, url, target);
   const options = { ...AGENT_OPTIONS, lookup: checkedLookup(network.lookup, isAllowed) };
   const agent =

@@ -37,13 +37,15 @@ export class ReceiverHealth {
     return Math.max(0, this.#pausedUntilMs - this.#nowMs());
   }
 
-  record(result: Result, isRetry: boolean): void {
+  /** `isSuspect`: the item may be the cause. */
+  record(result: Result, isRetry: boolean, isSuspect = isRetry): void {
     if (result.kind === 'limited') this.#pause(result.retryAfterMs);
     if (result.kind === 'delivered') this.#nextPauseMs = FIRST_PAUSE_MS;
     this.#wasReached = result.kind !== 'unreached';
-    // An item that has failed before says nothing about the receiver, unless it did not even get there.
-    if (result.kind === 'unreached' || (result.kind === 'failed' && !isRetry)) this.#failures++;
-    else if (result.kind !== 'failed') this.#failures = 0;
+    const hasFailed = result.kind === 'failed' || result.kind === 'unanswered';
+    // A suspect item says nothing about the receiver, unless it did not even get there.
+    if (result.kind === 'unreached' || (hasFailed && !isSuspect)) this.#failures++;
+    else if (!hasFailed) this.#failures = 0;
     if (isRetry || !this.#wasReached) this.#nextProbeMs = this.#nowMs() + PROBE_PAUSE_MS;
   }
 

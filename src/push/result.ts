@@ -11,17 +11,20 @@ export type Result =
       /**
        * - `rejected`: the receiver is up, and does not take this item.
        * - `failed`: the item or the receiver is at fault.
+       * - `unanswered`: the same, but the receiver itself gave no status: none came, or that of a proxy.
        * - `unreached`: the receiver did not get the request.
        * - `limited`: it wants fewer requests (429).
        * - `gone`: it wants no more items (410).
        */
-      readonly kind: 'rejected' | 'failed' | 'unreached' | 'limited' | 'gone';
+      readonly kind: 'rejected' | 'failed' | 'unanswered' | 'unreached' | 'limited' | 'gone';
       readonly reason: string;
       readonly retryAfterMs: number | null;
     };
 
 /** Statuses about the request itself. */
 const REJECTIONS: ReadonlySet<number> = new Set([400, 406, 409, 412, 413, 414, 415, 422, 431]);
+/** What a proxy answers while its server is away. Cloudflare has 520 to 526, and 530 for a tunnel. */
+const OF_PROXIES: ReadonlySet<number> = new Set([502, 503, 504, 520, 521, 522, 523, 524, 525, 526, 530]);
 /** With 0, an item would be repeated without a pause. */
 const MIN_RETRY_AFTER_MS = 1_000;
 /** A receiver could otherwise stop its subscription for ever. */
@@ -30,7 +33,7 @@ export const MAX_RETRY_AFTER_MS = 86_400_000;
 /** `accept` lists the statuses besides 2xx that mean done. */
 export function resultOf(answer: Answer, accept: readonly number[]): Result {
   if (answer.status === null)
-    return { kind: answer.wasReached ? 'failed' : 'unreached', reason: answer.reason, retryAfterMs: null };
+    return { kind: answer.wasReached ? 'unanswered' : 'unreached', reason: answer.reason, retryAfterMs: null };
   const { status, retryAfter } = answer;
   if ((status >= 200 && status < 300) || accept.includes(status)) return { kind: 'delivered' };
   const askedMs = readRetryAfterMs(retryAfter ?? null, Date.now());
@@ -38,9 +41,10 @@ export function resultOf(answer: Answer, accept: readonly number[]): Result {
   return { kind: kindOf(status), reason: `status ${status}`, retryAfterMs };
 }
 
-function kindOf(status: number): 'rejected' | 'failed' | 'limited' | 'gone' {
+function kindOf(status: number): 'rejected' | 'failed' | 'unanswered' | 'limited' | 'gone' {
   if (status === 429) return 'limited';
   if (status === 410) return 'gone';
+  if (OF_PROXIES.has(status)) return 'unanswered';
   return REJECTIONS.has(status) ? 'rejected' : 'failed';
 }
 

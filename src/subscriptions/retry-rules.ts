@@ -9,7 +9,11 @@ type Attempt = Pick<Delivery, 'attemptNumber' | 'failingSinceMs'>;
 const JITTER = 0.1;
 
 /** The pause after this attempt. `random` is from 0 to 1. */
-export function pauseAfter({ retryAfterMs }: Rules, attemptNumber: number, random: number): number {
+export function pauseAfter(
+  { retryAfterMs }: Pick<Rules, 'retryAfterMs'>,
+  attemptNumber: number,
+  random: number,
+): number {
   const pauseMs = retryAfterMs[Math.min(attemptNumber, retryAfterMs.length) - 1] ?? 0;
   return Math.round(pauseMs * (1 + JITTER * random));
 }

@@ -2,12 +2,14 @@
 import type { FastifyInstance } from 'fastify';
 import { PUSH_CALLER } from '../../access/keyring.ts';
 import { failuresOf } from '../../evidence/error-groups.ts';
+import { statusIn } from '../../evidence/error-pattern.ts';
 import { formatItemId, itemJson, withMember } from '../../items/item.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
 import { matchesQuery, parkedQuery } from '../request/queries.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { parseQuery } from '../request/validation.ts';
 import { hasScope } from '../evidence/access-routes.ts';
+import { groupsOf } from '../evidence/error-routes.ts';
 import { countMatches } from './count-matches.ts';
 import { timeOf } from './item-history.ts';
 import { consumerOf, knownName, noSubscription } from './subscription-access.ts';
@@ -58,11 +60,20 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   // The push workers have no access to the store.
   app.put('/v1/subscriptions/:name/receiver', REPORT, async (request, reply) => {
-    const { problem } = readBody(receiverBody, request.body);
+    const { problem, resendStatuses } = readBody(receiverBody, request.body);
     if (request.caller !== null && request.caller !== PUSH_CALLER) throw noSubscription();
-    await deliveries.reportReceiver(consumerOf(request, deps).name, problem);
+    const { name } = consumerOf(request, deps);
+    await deliveries.reportReceiver(name, problem);
+    if (resendStatuses !== undefined) await resendFailed(name, resendStatuses, deps);
     return reply.code(204).send();
   });
+}
+
+async function resendFailed(name: string, statuses: readonly number[], deps: StateDeps): Promise<void> {
+  const positions = (await groupsOf(deps, name)).groups
+    .filter(({ latest }) => statuses.some((status) => status === statusIn(latest)))
+    .flatMap(({ members }) => members.flatMap(({ state, position }) => (state === 'failing' ? [position] : [])));
+  await deps.deliveries.resendUnfinished(name, positions);
 }
 
 async function answersTo(

@@ -147,6 +147,9 @@ export const receiverBody = z
   .strictObject(
     {
       problem: z.string().max(MAX_REASON_LENGTH).meta({ description: 'One sentence; empty if there is none.' }),
+      resendStatuses: z.array(z.int().min(100).max(599)).max(500).optional().meta({
+        description: 'Waiting items whose last attempt got one of these statuses are due at once. Parked ones stay.',
+      }),
     },
     OBJECT,
   )

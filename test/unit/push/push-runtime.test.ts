@@ -40,6 +40,8 @@ const names = [
   'public',
   'unsigned',
   'changed',
+  'corrected',
+  'restarted',
 ];
 // Leases never end here, so that of a replaced worker must not use up the places.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
@@ -127,6 +129,40 @@ test('a request that runs while its receiver moves can end, so that its item doe
   const history = () => deliveries.historyOf(parseItemId(id)!);
   await expect.poll(history).toContainEqual(expect.objectContaining({ subscription: 'changed', outcome: 'done' }));
   expect(after.received.map(idOf)).not.toContain(id);
+});
+
+/** Answers each item with the status that is its content, until the test accepts all. */
+async function failOnce(name: string, statuses: readonly number[]) {
+  let isAccepting = false;
+  const accepted: number[] = [];
+  const receiver = await startReceiver((response, { body }) => {
+    const { content } = JSON.parse(String(body)) as { content: number };
+    if (isAccepting) accepted.push(content);
+    response.writeHead(isAccepting ? 204 : content).end();
+  });
+  atEnd(() => receiver[Symbol.dispose]());
+  for (const status of statuses) deliveries.save(`${status}`);
+  const { close } = await start({ [name]: to(receiver.url) });
+  const waiting = async () => (await deliveries.state(name))?.waiting;
+  // The clock of the store stands still, so no pause ends.
+  await expect.poll(waiting).toBe(statuses.length);
+  isAccepting = true;
+  return { url: receiver.url, close, seen: async () => [accepted.toSorted((a, b) => a - b), await waiting()] };
+}
+
+test('a corrected entry ends the pauses that it can have caused, and no others', async () => {
+  const { url, seen } = await failOnce('corrected', [301, 400, 404, 422, 500]);
+  subscribe({ corrected: to(`${url}/new`) });
+  await expect.poll(seen).toEqual([[301, 404], 3]);
+  write('a.secret', secretOf(3));
+  await expect.poll(seen).toEqual([[301, 400, 404, 500], 1]);
+});
+
+test('so does an entry that was corrected while no worker ran', async () => {
+  const { url, close, seen } = await failOnce('restarted', [302, 401, 409, 422, 500]);
+  await close();
+  await start({ restarted: to(`${url}/new`, 'a.secret', { accept: [409] }) });
+  await expect.poll(seen).toEqual([[302, 401, 409], 2]);
 });
 
 test('a mistake in a secret is reported, and the push begins when it is corrected', async () => {

@@ -39,7 +39,10 @@ const state = () => deliveries.state(name);
 const done = async () => (await state())?.done;
 const problem = async () => (await state())?.receiver?.problem ?? '';
 const start = (given: object, files = {}) =>
-  startWorker(urlOf(service.app), name, receiverOf({ timeoutSeconds: 300, ...given }, files));
+  startWorker(urlOf(service.app), name, {
+    ...receiverOf({ timeoutSeconds: 300, ...given }, files),
+    retryAfterMs: [1_000],
+  });
 const idOf = ({ headers }: Received): string => String(headers['webhook-id']);
 
 describe('a receiver', () => {

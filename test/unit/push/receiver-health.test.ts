@@ -112,6 +112,24 @@ test('the service hears of each change at once, and again regularly, until the r
   expect(bodies()).toEqual([]);
 });
 
+test('a wish to resend is repeated until an instance takes it, and one of version 0.4.0 still gets the report', async () => {
+  useFakeTime();
+  const statuses = [204, 503, 422, 204];
+  const sent = vi
+    .spyOn(globalThis, 'fetch')
+    .mockImplementation(async () => new Response(null, { status: statuses.shift() ?? 204 }));
+  const reports = new ReceiverReports('http://items.test/', 'key');
+  onTestFinished(() => {
+    reports.close();
+    sent.mockRestore();
+  });
+  reports.set('shop', '');
+  await reports.resend('shop', [404]);
+  await vi.advanceTimersByTimeAsync(35_000);
+  const [plain, wish] = ['{"problem":""}', '{"problem":"","resendStatuses":[404]}'];
+  expect(sent.mock.calls.map(([, init]) => init?.body)).toEqual([plain, wish, wish, plain, wish, plain]);
+});
+
 test.each([
   [200, 1_000],
   [400, 2_000],

@@ -1,0 +1,16 @@
+// Which failures a new `push` entry may have cured, so that their items need not wait for the end of their pauses.
+import type { Receiver } from './read-receivers.ts';
+
+/** A wrong address or wrong credentials. The entry can also change while no worker runs, so each start tries these. */
+const WRONG_ENTRY = [301, 302, 303, 307, 308, 401, 403, 404, 405, 407, 410, 421];
+/** Handlers also answer so if they cannot verify or read a request. Otherwise these are about the item. */
+const WRONG_REQUEST = [400, 415, 500];
+
+const requestOf = ({ as, secrets, signers, headers }: Receiver): string =>
+  JSON.stringify([as, secrets, signers, headers]);
+
+/** `before` is the last receiver of the subscription in this process. */
+export function curableStatuses(receiver: Receiver, before: Receiver | undefined): number[] {
+  const isRequestNew = before !== undefined && requestOf(before) !== requestOf(receiver);
+  return [...new Set([...WRONG_ENTRY, ...(isRequestNew ? WRONG_REQUEST : []), ...receiver.accept])];
+}

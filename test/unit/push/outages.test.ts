@@ -1,0 +1,205 @@
+// When the items come that a receiver has missed. The test moves the clock of the worker and of the store.
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Channel } from '../../../client/leases.ts';
+import { DEFAULT_RETRY } from '../../../client/retry.ts';
+import { createLogger } from '../../../src/observability/logger.ts';
+import { type Answer, Connection } from '../../../src/push/connection.ts';
+import { createPushMetrics } from '../../../src/push/push-metrics.ts';
+import { PushWorker } from '../../../src/push/push-worker.ts';
+import { Dispatcher, type Report } from '../../../src/subscriptions/dispatcher.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { receiversIn } from '../../support/push.ts';
+
+const STEP_MS = 500;
+const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
+const status = (code: number, retryAfter?: string): Answer => ({ status: code, retryAfter, body: Buffer.alloc(0) });
+const REFUSED: Answer = { status: null, reason: 'it refuses connections', wasReached: false };
+const BROKEN: Answer = { status: null, reason: 'the connection broke', wasReached: true };
+
+type Entry = string | { receipt: string; afterSeconds?: number; error?: string };
+type Body = Partial<Record<'done' | 'retry' | 'release', Entry[]>> & { max?: number; maxRetries?: number };
+
+const reportsIn = (body: Body): Report[] =>
+  (['done', 'retry', 'release'] as const).flatMap((verdict) =>
+    (body[verdict] ?? []).map((entry) => {
+      const { receipt, afterSeconds, error = '' } = typeof entry === 'string' ? { receipt: entry } : entry;
+      return {
+        receipt,
+        verdict,
+        reason: error,
+        afterMs: afterSeconds === undefined ? undefined : afterSeconds * 1_000,
+      };
+    }),
+  );
+
+/** A subscription with the default pauses, and a worker. `receiver.answer` gets the content of each item. */
+function start(answer: (content: string) => Answer, more = {}) {
+  useFakeTime();
+  const subscriptions = {
+    shop: { from: 'beginning', push: { url: 'https://shop.test', secretFile: 'a.secret' }, ...more },
+  };
+  const consumer = readSubscriptions(JSON.stringify({ subscriptions })).get('shop')!;
+  const deliveries = new MemoryDeliveries();
+  const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 0 });
+  const receiver = { answer, requests: [] as string[] };
+  const sent = vi.spyOn(Connection.prototype, 'send').mockImplementation(async ({ body }) => {
+    receiver.requests.push(String(body));
+    return receiver.answer(String(body));
+  });
+  onTestFinished(() => sent.mockRestore());
+  const send: Channel['send'] = async (action, body: Body, { signal }) => {
+    await dispatcher.report(consumer, reportsIn(body));
+    if (action === 'settle') return { results: [] };
+    signal?.throwIfAborted();
+    const taken = await dispatcher.take(consumer, {
+      max: body.max ?? 1,
+      maxRetries: body.maxRetries,
+      leaseMs: 30_000,
+      waitMs: 0,
+    });
+    if (taken.length === 0) await new Promise((resolve) => setTimeout(resolve, STEP_MS));
+    const given = taken.map(({ receipt, attemptNumber, isRetry, item: { id, content } }) => ({
+      receipt,
+      attempt: attemptNumber,
+      redelivered: isRetry,
+      item: { id, source: 'shop', json: Buffer.from(content.text) },
+    }));
+    return { deliveries: given, leaseSeconds: 30 };
+  };
+  const problems: string[] = [];
+  const startWorker = () =>
+    new PushWorker('shop', receiversIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
+      channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
+      network: { lookup: () => {}, proxy: null },
+      mark: null,
+      metrics,
+      logger: createLogger('silent'),
+      reports: { set: (_name, problem) => void problems.push(problem) },
+    });
+  const pass = async (seconds: number): Promise<void> => {
+    for (let ms = 0; ms < seconds * 1_000; ms += STEP_MS) {
+      deliveries.nowMs += STEP_MS;
+      await vi.advanceTimersByTimeAsync(STEP_MS);
+    }
+  };
+  let worker = startWorker();
+  const stop = () => Promise.all([worker.close(0), pass(1)]);
+  onTestFinished(async () => void (await stop()));
+  return {
+    receiver,
+    problems,
+    pass,
+    save: (...contents: string[]) => contents.map((content) => deliveries.save(content)),
+    state: () => deliveries.state('shop'),
+    restart: async () => {
+      await stop();
+      worker = startWorker();
+    },
+  };
+}
+
+const AWAY = { refused: REFUSED, broken: BROKEN, 502: status(502), 503: status(503), 504: status(504) };
+const outages = [
+  ...(['refused', 'broken', 502, 503, 504] as const).flatMap((kind) =>
+    [1, 3, 40].map((count) => ({ kind, count, seconds: 10 })),
+  ),
+  // Long enough to count as down.
+  ...(['refused', 502] as const).map((kind) => ({ kind, count: 1, seconds: 110 })),
+];
+
+test.each(outages)(
+  '$count missed items come without a new one after $seconds s of $kind',
+  async ({ kind, count, seconds }) => {
+    const { receiver, save, pass, state, problems } = start(() => AWAY[kind]);
+    save(...Array.from({ length: count }, (_, n) => `${n}`));
+    await pass(seconds);
+    // A small burst, and then about one request a second.
+    expect(receiver.requests.length).toBeLessThan(count + 25 + seconds);
+    receiver.answer = () => status(204);
+    await pass(7);
+    expect([await state(), problems.at(-1)]).toMatchObject([{ done: count, parked: 0 }, '']);
+  },
+);
+
+test.each(['refused', 502] as const)('they also come if the worker restarts during %s', async (kind) => {
+  const { receiver, save, pass, state, restart } = start(() => AWAY[kind], { parkAfter: 3 });
+  save('1', '2', '3');
+  for (let n = 0; n < 4; n++) {
+    await pass(12);
+    await restart();
+  }
+  receiver.answer = () => status(204);
+  await pass(7);
+  expect(await state()).toMatchObject({ done: 3, parked: 0 });
+});
+
+test('an item that was rejected before also comes, if its retry meets the outage', async () => {
+  const { receiver, save, pass, state } = start(() => status(500), { retryAfter: ['5s', '30s', '30m'] });
+  save('1');
+  await pass(30);
+  receiver.answer = () => status(502);
+  await pass(20);
+  receiver.answer = () => status(204);
+  await pass(7);
+  expect(await state()).toMatchObject({ done: 1 });
+});
+
+test.each([400, 404, 422, 500])('an item that got %i keeps its pause through an outage and a restart', async (code) => {
+  const working = (content: string): Answer => status(content === '"bad"' ? code : 204);
+  const { receiver, save, pass, state, restart } = start(working);
+  save('"bad"');
+  await pass(10);
+  receiver.answer = () => REFUSED;
+  save('"missed"');
+  await pass(10);
+  await restart();
+  receiver.answer = working;
+  await pass(30);
+  expect(receiver.requests.filter((content) => content === '"bad"')).toHaveLength(2);
+  expect(await state()).toMatchObject({ done: 1, waiting: 1 });
+});
+
+test.each(['broken', 503] as const)('an item that alone gets %s returns to its pauses, and is parked', async (kind) => {
+  const { receiver, save, pass, state, problems } = start(
+    (content) => (content === '"bad"' ? AWAY[kind] : status(204)),
+    { retryAfter: ['5s', '1m'], parkAfter: 3 },
+  );
+  const attempts = (): number => receiver.requests.filter((content) => content === '"bad"').length;
+  save('"bad"');
+  await pass(1);
+  save('"good"');
+  await pass(55);
+  expect([attempts(), await state()]).toMatchObject([3, { waiting: 1 }]);
+  await pass(20);
+  expect([attempts(), await state(), problems]).toMatchObject([4, { parked: 1 }, ['']]);
+});
+
+test('one more failure while the receiver comes back does not make an item wait', async () => {
+  const { receiver, save, pass, state } = start(() => status(502));
+  save('"missed"');
+  await pass(12);
+  receiver.answer = (content) => status(content === '"new"' ? 204 : 502);
+  save('"new"');
+  await pass(5);
+  receiver.answer = () => status(204);
+  await pass(7);
+  expect(await state()).toMatchObject({ done: 2 });
+});
+
+test('an item is parked during an outage when its pauses say so', async () => {
+  const { save, pass, state } = start(() => REFUSED, { retryAfter: ['20s'], parkAfter: 3 });
+  save('1');
+  await pass(38);
+  expect(await state()).toMatchObject({ parked: 0, lastFailure: { reason: 'it refuses connections' } });
+  await pass(8);
+  expect(await state()).toMatchObject({ parked: 1 });
+});
+
+test('a receiver that says when it is back gets no request before', async () => {
+  const { receiver, save, pass } = start(() => status(503, '60'));
+  save('1');
+  await pass(59);
+  expect(receiver.requests).toHaveLength(1);
+});
