@@ -1,10 +1,12 @@
 // `npm run check-files`: lists every mistake and warning in the files that operators write.
 import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import type { LookupFunction } from 'node:net';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commandName } from '../access/command-name.ts';
 import { findingText, placeOf } from '../access/file-findings.ts';
 import { keysFolder, type Shell, usualKeyPath } from '../access/key-path.ts';
+import { type AddressesOf, lookUp } from './check-addresses.ts';
 import { checkFiles, type FilePaths, type Findings } from './check-files.ts';
 import { jsonSchemas } from './json-schemas.ts';
 
@@ -28,8 +30,32 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
+/** `runCheckCommand` with the addresses of all receivers. A first run finds their names. */
+export async function runWithLookups(
+  args: readonly string[],
+  nowMs: number,
+  shell: Shell,
+  lookup: LookupFunction,
+): Promise<Output> {
+  const addresses = new Map<string, readonly string[]>();
+  const run = (): Output =>
+    runCheckCommand(args, nowMs, shell, (name) => {
+      addresses.set(name, addresses.get(name) ?? []);
+      return addresses.get(name) ?? [];
+    });
+  const first = run();
+  if (addresses.size === 0) return first;
+  await Promise.all([...addresses.keys()].map(async (name) => addresses.set(name, await lookUp(name, lookup))));
+  return run();
+}
+
 /** Throws `FileError` if the folder cannot be found out. */
-export function runCheckCommand(args: readonly string[], nowMs: number, shell: Shell): Output {
+export function runCheckCommand(
+  args: readonly string[],
+  nowMs: number,
+  shell: Shell,
+  addressesOf?: AddressesOf,
+): Output {
   let given;
   try {
     given = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
@@ -45,7 +71,7 @@ export function runCheckCommand(args: readonly string[], nowMs: number, shell: S
   }
   if (values.schemas === true) return { text: writeSchemas(folder), exitCode: 0 };
   const paths = named === undefined ? usualPaths(folder, shell) : pathsIn(folder);
-  const { checked, ...findings } = checkFiles(paths, nowMs);
+  const { checked, ...findings } = checkFiles(paths, nowMs, addressesOf);
   const lines = linesOf(findings);
   if (checked.length === 0) {
     return { text: [...lines, `There is none of ${Object.values(paths).join(', ')}.`].join('\n'), exitCode: 2 };

@@ -10,6 +10,7 @@ import { readReceivers } from '../push/read-receivers.ts';
 import { readSources } from '../sources/source-file.ts';
 import { warningsOf } from '../subscriptions/filter-warnings.ts';
 import { readSubscriptions } from '../subscriptions/subscription-file.ts';
+import { type AddressesOf, addressMistake, addressWarnings } from './check-addresses.ts';
 
 /** A file need not exist. */
 export type FilePaths = { readonly keys: string; readonly sources: string; readonly subscriptions: string };
@@ -27,7 +28,7 @@ type Read = (readFile: ReadFile) => readonly string[];
 /** The entries of a file by name, as they are written. */
 type Entries = Readonly<Record<string, unknown>>;
 
-export function checkFiles(paths: FilePaths, nowMs: number): CheckResult {
+export function checkFiles(paths: FilePaths, nowMs: number, addressesOf: AddressesOf = () => []): CheckResult {
   const hasKeys = existsSync(paths.keys);
   const sources = entriesIn(paths.sources, 'sources');
   const subscriptions = entriesIn(paths.subscriptions, 'subscriptions');
@@ -40,7 +41,7 @@ export function checkFiles(paths: FilePaths, nowMs: number): CheckResult {
     checkFile(
       paths.subscriptions,
       'subscriptions',
-      (readFile) => [...checkReceivers(paths, readFile), ...filterWarnings(readFile(paths.subscriptions))],
+      (readFile) => [...checkReceivers(paths, readFile, addressesOf), ...filterWarnings(readFile(paths.subscriptions))],
       unknownSources(subscriptions, senders),
     ),
   ];
@@ -146,14 +147,19 @@ function sourceWarnings(path: string, hasKeys: boolean, readFile: ReadFile): str
   );
 }
 
-function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFile): string[] {
+function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFile, addressesOf: AddressesOf): string[] {
   // The sources are checked by themselves, and nothing is signed here.
   const files = { subscriptions, sources, signers: new Map(), allowsLoopback: true };
-  const mistakes = [...readReceivers(files, readFile)].flatMap(([name, receiver]) =>
-    'mistake' in receiver ? [`subscriptions.${name}.push: ${receiver.mistake}`] : [],
-  );
+  const mistakes: string[] = [];
+  const warnings: string[] = [];
+  for (const [name, receiver] of readReceivers(files, readFile)) {
+    const placed = (text: string): string => `subscriptions.${name}.push: ${text}`;
+    const mistake = 'mistake' in receiver ? receiver.mistake : addressMistake(receiver);
+    if (mistake !== null) mistakes.push(placed(mistake));
+    else if ('url' in receiver) warnings.push(...addressWarnings(receiver, addressesOf).map(placed));
+  }
   if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
-  return [];
+  return warnings;
 }
 
 /** Those that need no items. Names of sources are checked apart, because that also works in a file with mistakes. */

@@ -1,12 +1,11 @@
 // Process entry of `npm run check-files`.
+import { lookup } from 'node:dns';
 import { FileError } from '../access/json-file.ts';
-import { runCheckCommand } from './check-command.ts';
+import { runWithLookups } from './check-command.ts';
 
 try {
-  const { text, exitCode } = runCheckCommand(process.argv.slice(2), Date.now(), {
-    cwd: process.cwd(),
-    env: process.env,
-  });
+  const shell = { cwd: process.cwd(), env: process.env };
+  const { text, exitCode } = await runWithLookups(process.argv.slice(2), Date.now(), shell, lookup);
   (exitCode === 2 ? console.error : console.log)(text);
   process.exitCode = exitCode;
 } catch (error) {

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runKeyCommand } from '../../../src/access/key-command.ts';
-import { runCheckCommand } from '../../../src/check/check-command.ts';
+import { runCheckCommand, runWithLookups } from '../../../src/check/check-command.ts';
 import { ROOT } from '../../../stack/root.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -282,4 +282,62 @@ test('a space at the end of a prefix gets no warning, also in a list', () => {
   const subscriptions =
     '{ "subscriptions": { "billing": { "where": { "/title": { "prefix": ["Order ", "Re: "] } } } } }';
   expect(project({ 'subscriptions.json': subscriptions }).check('--strict').exitCode).toBe(0);
+});
+
+const pushTo = (push: object) => ({
+  ...billingWith({ push: { secretFile: 'a.secret', ...push } }),
+  'a.secret': SECRET,
+});
+
+test.each([
+  ['http://localhost:3000', [], /add "127.0.0.1" and "::1" to "allow"/],
+  ['https://app.localhost.', ['10.0.0.0/8'], /this machine/],
+  ['http://127.0.0.1:3000', [], /add "127.0.0.1" to "allow"/],
+  ['https://[fd12::1]', ['10.0.0.0/8'], /add "fd12::1" to "allow"/],
+  ['https://10.3.0.1', ['10.2.0.0/16'], /add "10.3.0.1" to "allow"/],
+  ['http://erp.example', [], /use https:/],
+  ['http://93.184.216.34', ['10.0.0.0/8'], /without https:/],
+  ['https://169.254.1.1', ['169.254.0.0/16'], /nothing is ever pushed/],
+  ['http://0.0.0.0:3000', ['0.0.0.0'], /nothing is ever pushed/],
+])('a push to %s that allows %j is a mistake, also from a file', (url, allow, cure) => {
+  for (const address of [{ url }, { urlFile: 'url' }]) {
+    const { lines, exitCode } = project({ ...pushTo({ ...address, allow }), url: `${url}/a-secret-path` }).check();
+    expect([exitCode, lines.length]).toEqual([1, 2]);
+    expect(lines[0]).toMatch(/^subscriptions\.json:1: subscriptions\.billing\.push: /);
+    expect(lines[0]).toMatch(cure);
+    expect(lines[0]).not.toContain('a-secret-path');
+  }
+});
+
+test.each([
+  ['http://localhost:3000', ['127.0.0.1'], ['127.0.0.1'], null],
+  ['http://localhost:3000', ['127.0.0.1'], ['127.0.0.1', '::1'], '::1'],
+  ['https://erp.example', [], ['93.184.216.34'], null],
+  ['https://erp.example', [], ['93.184.216.34', '10.2.0.7'], '10.2.0.7'],
+  ['http://erp.example', ['10.2.0.0/16'], ['10.2.0.7'], null],
+  ['http://erp.example', ['10.2.0.0/16'], ['93.184.216.34'], '93.184.216.34'],
+  ['http://erp', ['10.2.0.0/16'], [], null],
+  ['http://10.2.0.7', ['10.2.0.0/16'], ['10.3.0.1'], null],
+])(
+  'a push to %s that allows %j, with the addresses %j, gets a warning about %s',
+  async (url, allow, found, refused) => {
+    const { shell } = project(pushTo({ url, allow }));
+    const { text, exitCode } = await runWithLookups([], Date.now(), shell, (_name, _options, callback) =>
+      found.length === 0
+        ? callback(new Error('ENOTFOUND'), '')
+        : callback(
+            null,
+            found.map((address) => ({ address, family: 0 })),
+          ),
+    );
+    const warned = [...text.matchAll(/warning: subscriptions\.billing\.push: .* resolves to (\S+) here/g)];
+    expect([exitCode, warned.map(([, address]) => address)]).toEqual([0, refused === null ? [] : [refused]]);
+  },
+);
+
+test.each([
+  ['original', /^0 mistakes and 0 warnings/],
+  ['item', /billing\.push\.secretFile: is missing/],
+])('a push as %s without a secret of its own gives %s', (as, line) => {
+  expect(project(pushTo({ url: PUSH.url, as, secretFile: undefined })).check().lines[0]).toMatch(line);
 });
