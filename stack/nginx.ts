@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Instance } from './instance.ts';
 import type { Launcher } from './launcher.ts';
-import { renderNginxConfig } from './nginx-config.ts';
+import { type NginxPorts, renderNginxConfig } from './nginx-config.ts';
 import { Part } from './part.ts';
 import type { Ports } from './ports.ts';
 
@@ -20,7 +20,8 @@ export type NginxOptions = {
   readonly instances: readonly (Pick<Instance, 'host' | 'port' | 'streamPort'> & { readonly metricsPort?: number })[];
 };
 
-type OtherPorts = { readonly status: number; readonly operators: number; readonly plain: number | null };
+const writeConfig = (dir: string, ports: NginxPorts): void =>
+  writeFileSync(join(dir, 'nginx.conf'), renderNginxConfig(read('nginx.conf'), ports));
 
 export class Nginx extends Part {
   readonly port: number;
@@ -29,8 +30,12 @@ export class Nginx extends Part {
   readonly plainUrl: string | null;
   /** The URL of the status page, without TLS. */
   readonly operatorsUrl: string;
+  readonly #dir: string;
+  readonly #ports: NginxPorts;
 
-  private constructor(launcher: Launcher, dir: string, port: number, { status, operators, plain }: OtherPorts) {
+  private constructor(launcher: Launcher, dir: string, ports: NginxPorts) {
+    const { listen: port, status, operators } = ports;
+    const plain = ports.tls?.plain ?? null;
     // As root, nginx would run its workers as a user without access to our directory.
     const user = process.getuid?.() === 0 ? 'user root; ' : '';
     const globals = `${user}pid "${dir}/nginx.pid"; daemon off;`;
@@ -48,10 +53,18 @@ export class Nginx extends Part {
       },
       stopGraceMs: 5_000,
     });
+    this.#dir = dir;
+    this.#ports = ports;
     this.port = port;
     this.url = `${plain === null ? 'http' : 'https'}://127.0.0.1:${port}`;
     this.plainUrl = plain === null ? null : `http://127.0.0.1:${plain}`;
     this.operatorsUrl = `http://127.0.0.1:${operators}`;
+  }
+
+  /** Forwards the status page to these addresses from now on. */
+  async useMetricsAt(metrics: readonly string[]): Promise<void> {
+    writeConfig(this.#dir, { ...this.#ports, metrics });
+    await this.kill('SIGHUP');
   }
 
   /** Writes the configuration. Call start() and ready() afterwards. */
@@ -62,7 +75,7 @@ export class Nginx extends Part {
     const status = await ports.get('nginx-status');
     const operators = await ports.get('nginx-operators');
     const plain = options.tls === undefined ? null : await ports.get('nginx-plain');
-    const config = renderNginxConfig(read('nginx.conf'), {
+    const all = {
       listen,
       status,
       operators,
@@ -79,8 +92,8 @@ export class Nginx extends Part {
               plain,
             },
           }),
-    });
-    writeFileSync(join(dir, 'nginx.conf'), config);
-    return new Nginx(launcher, dir, listen, { status, operators, plain });
+    };
+    writeConfig(dir, all);
+    return new Nginx(launcher, dir, all);
   }
 }

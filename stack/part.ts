@@ -16,7 +16,7 @@ export class Part implements AsyncDisposable {
   readonly name: string;
   /** Called if it ends without stop(). */
   onDeath: ((exit: Exit) => void) | undefined;
-  readonly #options: PartOptions;
+  #options: PartOptions;
   #running: Running | null = null;
   #wanted = false;
   #logPath = '';
@@ -100,6 +100,16 @@ export class Part implements AsyncDisposable {
     const timer = setTimeout(() => running.kill('SIGKILL'), this.#options.stopGraceMs);
     await running.exited;
     clearTimeout(timer);
+  }
+
+  /** Stops the program, and starts it with these settings besides its own. Waits until it is ready. */
+  async restartWith(env: Command['env'], signal?: AbortSignal): Promise<void> {
+    const { command } = this.#options;
+    this.#options = { ...this.#options, command: { ...command, env: { ...command.env, ...env } } };
+    await this.stop();
+    signal?.throwIfAborted();
+    await this.start();
+    await this.ready(LONGEST_MS, signal);
   }
 
   /** The end of its log. */

@@ -54,6 +54,15 @@ function examplesFor({ sources, subscriptions }: UpFiles, url: string, curl: str
   return `${takesWebhook ? webhook : ''}${takesPull ? pull : ''}`;
 }
 
+/** What is different after a file has appeared. */
+export function whatIsNew(url: string, keys: Keys | null, files: UpFiles): string {
+  const needsKey =
+    keys === null
+      ? ''
+      : `\n\nRequests need one of the API keys in ${keys.keyFile}. The status page is at ${keys.statusUrl}/status`;
+  return `The new files are in use.${needsKey}${ownEntries(files, url)}\n`;
+}
+
 /** The addresses of your own sources and subscriptions, or how to get some. */
 function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string): string {
   const width = Math.max(...[...sources, ...subscriptions].map(({ name }) => name.length));
@@ -66,8 +75,7 @@ function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string
     ({ name, push }) =>
       [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its receiver'] as const,
   );
-  const more =
-    notWritten.length === 0 ? '' : `\n\nTo replace "demo", create ${notWritten.join(' and ')}, and start this again.`;
+  const more = notWritten.length === 0 ? '' : `\n\nTo replace "demo", create ${notWritten.join(' and ')}.`;
   return `${list('Your sources take webhooks at:', webhooks)}${list('Your subscriptions:', pulls)}${more}`;
 }
 

@@ -10,13 +10,27 @@ import { type Consumer, readSubscriptions } from '../src/subscriptions/subscript
 
 export type UpFiles = {
   readonly paths: FilePaths;
+  /** Whether requests need an API key. */
+  readonly hasKeys: boolean;
   /** The files that you could write instead of the examples. */
   readonly notWritten: readonly string[];
+  readonly examples: readonly string[];
   readonly sources: readonly Source[];
   readonly subscriptions: readonly Consumer[];
   /** What the check has found, if the service starts all the same. */
   readonly findings: readonly string[];
 };
+
+/** The settings that name the files. */
+export const settingsFor = ({ paths, hasKeys }: UpFiles): Record<string, string> => ({
+  SOURCES_FILE: paths.sources,
+  SUBSCRIPTIONS_FILE: paths.subscriptions,
+  ...(hasKeys && { API_KEYS_FILE: paths.keys }),
+});
+
+/** The same without the examples. With these settings, a file of your own stays in use while it is missing. */
+export const ownSettingsFor = (files: UpFiles): Record<string, string> =>
+  Object.fromEntries(Object.entries(settingsFor(files)).filter(([, path]) => !files.examples.includes(path)));
 
 /** This source needs no signature, because only this machine can reach it. */
 const EXAMPLES = { sources: { verify: 'none' }, subscriptions: { from: 'beginning' } };
@@ -35,15 +49,18 @@ export function upFiles(
     resolve(settings[`${name.toUpperCase()}_FILE`] ?? join(folder, `${name}.json`));
   const own = { keys, sources: ownPath('sources'), subscriptions: ownPath('subscriptions') };
   const notWritten: string[] = [];
+  const examples: string[] = [];
   const pathOf = (name: keyof typeof EXAMPLES): string => {
     if (existsSync(own[name]) || settings[`${name.toUpperCase()}_FILE`] !== undefined) return own[name];
     notWritten.push(own[name]);
     const path = join(dir, `${name}.json`);
+    examples.push(path);
     mkdirSync(dir, { recursive: true });
     if (!existsSync(path)) writeFileSync(path, `${JSON.stringify({ [name]: { demo: EXAMPLES[name] } }, null, 2)}\n`);
     return path;
   };
   const paths = { keys, sources: pathOf('sources'), subscriptions: pathOf('subscriptions') };
+  const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keys);
   const checked = checkFiles(paths, Date.now());
   // Only the folder of your own files can have one with a wrong name.
   const findings = linesOf({ ...checked, warnings: [...checked.warnings, ...notWritten.flatMap(misnamedFiles)] });
@@ -53,7 +70,7 @@ export function upFiles(
     const subscriptions = existsSync(paths.subscriptions)
       ? [...readSubscriptions(readTextFile(paths.subscriptions)).values()]
       : [];
-    return { paths, notWritten, sources, subscriptions, findings };
+    return { paths, hasKeys, notWritten, examples, sources, subscriptions, findings };
   } catch (error) {
     throw error instanceof FileError ? new Error([...findings, 'Nothing was started.'].join('\n')) : error;
   }

@@ -1,5 +1,5 @@
 // npm run up: the whole system as local processes, from one command until Ctrl-C.
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,12 +9,13 @@ import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { announce } from './demo/running-stack.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
+import { applyNewFiles } from './new-files.ts';
 import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
 import { startClusterStack, startStack } from './stack.ts';
-import { takesDemo, whatToKill, whatToTry } from './story.ts';
-import { upFiles } from './up-files.ts';
+import { takesDemo, whatIsNew, whatToKill, whatToTry } from './story.ts';
+import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
 
 const startedAtMs = performance.now();
@@ -58,16 +59,13 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     if (ignored.length > 0) say(`Not used, because the stack sets it itself: ${ignored.join(', ')}`);
     const folder = keysFolder({ cwd: process.cwd(), env: process.env });
     const keyFile = resolve(settings['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
-    const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keyFile);
-    const keys = hasKeys ? { API_KEYS_FILE: keyFile } : {};
     const files = upFiles(dir, folder, keyFile, settings);
+    const { hasKeys } = files;
     for (const finding of files.findings) console.error(finding);
     const env = {
       SHUTDOWN_GRACE_MS: '5000',
       ...settings,
-      SOURCES_FILE: files.paths.sources,
-      SUBSCRIPTIONS_FILE: files.paths.subscriptions,
-      ...keys,
+      ...settingsFor(files),
       ...archiveFolder(settings),
     };
     if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
@@ -91,10 +89,20 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     using cleanup = new DisposableStack();
     if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);
-    const tryIt = whatToTry(stack.url, hasKeys ? { keyFile, statusUrl: stack.nginx.operatorsUrl } : null, files);
+    const keys = { keyFile, statusUrl: stack.nginx.operatorsUrl };
+    const tryIt = whatToTry(stack.url, hasKeys ? keys : null, files);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
-    if (!hasKeys) void reportNewKeys(keyFile);
-    await reportMasters(stack.redis, masters);
+    const read = (inUse: UpFiles): UpFiles => upFiles(dir, folder, keyFile, { ...settings, ...ownSettingsFor(inUse) });
+    const apply = async (next: UpFiles): Promise<void> => {
+      // The demo needs both examples, and no key.
+      cleanup.dispose();
+      await stack.useFiles(settingsFor(next));
+      say(whatIsNew(stack.url, next.hasKeys ? keys : null, next));
+    };
+    await Promise.all([
+      applyNewFiles(files, { read, apply, say, signal: stop.signal }),
+      reportMasters(stack.redis, masters),
+    ]);
   } finally {
     removeTemporary();
   }
@@ -113,12 +121,6 @@ function saveArchiverSettings(dir: string, settings: Readonly<Record<string, str
     /^(REDIS_|SENTINEL_|ARCHIVE_(URL|REGION)$|DURABILITY$)/.test(name),
   );
   writeFileSync(join(dir, 'archiver.json'), `${JSON.stringify(Object.fromEntries(needed), null, 2)}\n`);
-}
-
-/** The instances were started without a key file, so they do not notice a new one. */
-async function reportNewKeys(keyFile: string): Promise<void> {
-  while (!stop.signal.aborted && !existsSync(keyFile)) await sleep(500, undefined, { ref: false });
-  if (!stop.signal.aborted) say(`${keyFile} is new. Requests need no key until you start this again.`);
 }
 
 /** Reports each new master until the stop. */

@@ -1,38 +1,89 @@
-// `npm run up` uses the API keys of `npm run key`.
+// `npm run up` uses the API keys of `npm run key`, and the files that appear while it runs.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Ports } from '../../stack/ports.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { startReceiver } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const statusOf = async (url: string, headers = {}): Promise<number> => (await fetch(url, { headers })).status;
 
-test('a key is required, works until it is revoked, and the status page has its own port', async () => {
-  const cwd = temporaryFolder('up');
-  const keyCommand = (...args: string[]): string =>
-    execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { cwd, encoding: 'utf8' });
-  const [key = ''] = keyCommand('create', '--client', 'acme').split('\n');
-  await using ports = await Ports.reserve(join(cwd, 'ports.json'));
+const keyCommand = (cwd: string, ...args: string[]): string =>
+  execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { cwd, encoding: 'utf8' });
+const createKey = (cwd: string): string => keyCommand(cwd, 'create', '--client', 'acme').split('\n')[0] ?? '';
+
+async function startUp(cwd: string) {
+  const ports = await Ports.reserve(join(cwd, 'ports.json'));
   const port = await ports.get('up');
   const up = spawn(process.execPath, [join(ROOT, 'stack/up.ts'), '--instances', '1', '--port', `${port}`], { cwd });
   const ended = once(up, 'exit');
   onTestFinished(async () => {
     up.kill();
     await ended;
+    await ports[Symbol.asyncDispose]();
   });
   let output = '';
   for (const stream of [up.stdout, up.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
-  await waitFor(() => output.includes('Ctrl-C') || up.exitCode !== null, { what: 'it did not start' });
+  /** Waits for this text, and returns what is new since the last call. */
+  const said = async (text: string): Promise<string> => {
+    await waitFor(() => output.includes(text) || up.exitCode !== null, { what: `it did not say "${text}"` });
+    const fresh = output;
+    output = '';
+    expect(fresh).toContain(text);
+    return fresh;
+  };
+  return { url: `http://127.0.0.1:${port}`, said };
+}
+
+const statusPageIn = (output: string): string => /http:\S+\/status$/m.exec(output)?.[0] ?? '';
+
+test('a key is required, works until it is revoked, and the status page has its own port', async () => {
+  const cwd = temporaryFolder('up');
+  const key = createKey(cwd);
+  const { url, said } = await startUp(cwd);
+  const output = await said('Ctrl-C');
   expect(output).toContain('keys/api-keys.json');
 
-  const items = `http://127.0.0.1:${port}/v1/items`;
+  const items = `${url}/v1/items`;
   const headers = { authorization: `Bearer ${key}` };
   expect(await statusOf(items)).toBe(401);
   await waitFor(async () => (await statusOf(items, headers)) === 200, { what: 'the key was not accepted' });
-  expect(await statusOf(/http:\S+\/status$/m.exec(output)?.[0] ?? '')).toBe(200);
-  keyCommand('revoke', key.slice(6, 18));
+  expect(await statusOf(statusPageIn(output))).toBe(200);
+  keyCommand(cwd, 'revoke', key.slice(6, 18));
   await waitFor(async () => (await statusOf(items, headers)) === 401, { what: 'the revoked key still works' });
+});
+
+test('sources, subscriptions and a first key are applied when they appear, and not while they have a mistake', async () => {
+  const cwd = temporaryFolder('up');
+  const { url, said } = await startUp(cwd);
+  await said('Ctrl-C');
+  using receiver = await startReceiver();
+  mkdirSync(join(cwd, 'keys'));
+  const write = (name: string, value: object): void => writeFileSync(join(cwd, 'keys', name), JSON.stringify(value));
+  const post = async (source: string, headers = {}): Promise<number> =>
+    (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body: 'order 17' })).status;
+
+  write('subscriptions.json', { subscriptions: { erp: { psuh: {} } } });
+  await said('unknown member "psuh"');
+  expect(await post('demo')).toBe(201);
+
+  writeFileSync(join(cwd, 'keys/shop.secret'), 'the-token-of-the-shop');
+  write('sources.json', {
+    sources: { shop: { verify: { scheme: 'token', in: 'header:x-token', secretFile: 'shop.secret' } } },
+  });
+  const push = { url: receiver.url, as: 'original', allow: ['127.0.0.1'] };
+  write('subscriptions.json', { subscriptions: { erp: { sources: ['shop'], push } } });
+  expect(await said('are in use')).toContain(`${url}/v1/sources/shop`);
+  expect(await post('shop', { 'x-token': 'the-token-of-the-shop', 'webhook-id': 'event-1' })).toBe(201);
+  await expect.poll(() => receiver.received).toMatchObject([{ headers: { 'x-token': 'the-token-of-the-shop' } }]);
+  expect(receiver.received[0]?.headers).not.toHaveProperty('webhook-signature');
+
+  const headers = { authorization: `Bearer ${createKey(cwd)}` };
+  const statusPage = statusPageIn(await said('are in use'));
+  expect([await statusOf(`${url}/v1/items`), await statusOf(`${url}/v1/items`, headers)]).toEqual([401, 200]);
+  await expect.poll(() => statusOf(statusPage)).toBe(200);
 });
