@@ -92,11 +92,6 @@ function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string)
   if (twin !== undefined) {
     return `is also in line ${lineAt(text, twin.offset)}, and only this later one counts; rename or remove one of them`;
   }
-  if (value.type === 'number' && /^-?\d+$/.test(text.slice(value.offset, value.offset + value.length))) {
-    return Number.isSafeInteger(value.value)
-      ? null
-      : 'has too many digits for a number and is rounded; put it in double quotes';
-  }
   const name = at.at(-1) ?? '';
   const words = value.type === 'string' ? [name, String(value.value)] : [name];
   if (words.some((word) => word.includes('\uFFFD'))) return 'has a letter that is not UTF-8; save the file as UTF-8';

@@ -25,6 +25,7 @@ export function syntaxOf(text: string): Syntax {
   if (root === undefined && errors.length <= 1 && (errors[0]?.length ?? 0) === 0) {
     return { mistakes: [{ line: 1, message: 'it is empty; write its entries, or restore it' }] };
   }
+  if (root !== undefined) keepDigits(root, text);
   const mistakes = new Map<number, Remark>();
   let isClear = true;
   for (const error of errors) {
@@ -39,6 +40,27 @@ export function syntaxOf(text: string): Syntax {
     if (code === 'UnexpectedEndOfString') break;
   }
   return { ...(isClear && root !== undefined && { root }), mistakes: [...mistakes.values()] };
+}
+
+/** A double holds every number of this many digits. */
+const EXACT_DIGITS = 15;
+
+/** Whether this number of JSON can change as a double. */
+export function isLongNumber(written: string): boolean {
+  const [, whole, fraction = ''] = /^-?(\d+)(?:\.(\d+))?(?:e[-+]?\d+)?$/i.exec(written) ?? [];
+  if (whole === undefined || String(Number(written)) === written) return false;
+  const digits = `${whole}${fraction}`.replace(/^0+/, '');
+  return /[1-9]/.test(digits.slice(EXACT_DIGITS));
+}
+
+/** Gives each long number its text as its value. */
+function keepDigits(root: Node, text: string): void {
+  const rest = [root];
+  for (let node = rest.pop(); node !== undefined; node = rest.pop()) {
+    const written = node.type === 'number' ? text.slice(node.offset, node.offset + node.length) : '';
+    if (isLongNumber(written)) Object.assign(node, { value: written });
+    for (const child of node.children ?? []) rest.push(child);
+  }
 }
 
 const CURES: Readonly<Record<string, string>> = {
@@ -94,7 +116,10 @@ export function childrenOf(node: Node): { readonly name: string; readonly place:
   });
 }
 
-/** The same as `JSON.parse` gives: of two members with one name, the last one counts. */
+/**
+ * The same as `JSON.parse` gives: of two members with one name, the last one counts. But a number that would lose digits, such
+ * as a 64-bit id, is a text.
+ */
 export function valueOf(node: Node): unknown {
   if (node.type === 'array') return (node.children ?? []).map(valueOf);
   if (node.type !== 'object') return node.value as unknown;

@@ -1,5 +1,6 @@
 // Says what is wrong with a member of a file, and how to correct it.
 import { z } from 'zod';
+import { isLongNumber } from './json-syntax.ts';
 
 const KINDS: Readonly<Record<string, string>> = {
   string: 'a text in double quotes',
@@ -17,6 +18,8 @@ export function messageOf(issue: z.core.$ZodRawIssue): string | undefined {
     case 'unrecognized_keys':
       return issue.keys.map((name) => unknownMember(name, membersOf(issue.inst))).join('\n');
     case 'invalid_type':
+      if (issue.expected === 'number' && typeof issue.input === 'string' && isLongNumber(issue.input))
+        return 'has too many digits';
       return `${issue.input === undefined ? 'is missing; it ' : ''}must be ${KINDS[issue.expected] ?? issue.expected}`;
     case 'invalid_value':
       return `${issue.input === undefined ? 'is missing; it ' : ''}must be ${issue.values.join(' or ')}`;

@@ -2,7 +2,7 @@
 import { isCredentialName } from '../items/credentials.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
-import { type Choice, type Condition, meets, type Operators } from './item-filter.ts';
+import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
 import { type Place, placeIn, valuesAt } from './item-places.ts';
 
 type Selection = {
@@ -74,8 +74,6 @@ function isAlwaysObject(place: Place, items: readonly Item[]): boolean {
 }
 
 function ofChoice(choice: Choice): string[] {
-  if (typeof choice === 'number' && Math.abs(choice) > Number.MAX_SAFE_INTEGER)
-    return ['a number of this length loses digits; write it in quotes'];
   if (typeof choice === 'string' && choice.includes('*'))
     return [`the * in "${choice}" stands only for itself; for the beginning of a text, use {"prefix": "…"}`];
   if (typeof choice !== 'object') return [];
@@ -87,6 +85,6 @@ function ofChoice(choice: Choice): string[] {
 function isImpossible({ exists, not: _not, ...tests }: Operators): boolean {
   if (exists === false) return Object.keys(tests).length > 0;
   // Comparisons with NaN, a missing limit, are false.
-  const [gt, gte, lt, lte] = [Number(tests.gt), Number(tests.gte), Number(tests.lt), Number(tests.lte)];
-  return gt >= lt || gt >= lte || gte >= lt || gte > lte;
+  const { gt, gte, lt, lte } = tests;
+  return difference(gt, lt) >= 0 || difference(gt, lte) >= 0 || difference(gte, lt) >= 0 || difference(gte, lte) > 0;
 }

@@ -2,12 +2,14 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { writtenAs } from '../access/json-file.ts';
+import { isLongNumber } from '../access/json-syntax.ts';
 import { messageOf } from '../access/schema-messages.ts';
+import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
+import { compareNumbers } from '../items/json/canonical-number.ts';
 import { A_PLACE, jsonAt, type Place, placeIn, type Value, valuesAt } from './item-places.ts';
 
 const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
-const WHOLE = /^-?\d{1,400}$/;
 
 const A_VALUE = 'must be a text, a number, true or false';
 const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
@@ -83,7 +85,7 @@ const textsOf = (values: readonly Value[]): string[] => values.flatMap(({ scalar
 
 /** Of several values one is enough, but `not` must hold for all. */
 function holds(wanted: Choice, texts: readonly string[], isPresent: boolean): boolean {
-  if (typeof wanted !== 'object') return texts.includes(String(wanted));
+  if (typeof wanted !== 'object') return texts.includes(String(wanted)) || texts.includes(asInItems(wanted));
   const { exists, not = [], ...tests } = wanted;
   if (exists !== undefined && exists !== isPresent) return false;
   if (not.some((unwanted) => holds(unwanted, texts, isPresent))) return false;
@@ -97,10 +99,16 @@ const passes = (text: string, { prefix, gt, gte, lt, lte }: Operators): boolean 
   (lt === undefined || difference(text, lt) < 0) &&
   (lte === undefined || difference(text, lte) <= 0);
 
-/** NaN unless the text is a number. Whole numbers count with all their digits. */
-function difference(text: string, other: string | number): number {
-  if (WHOLE.test(text) && WHOLE.test(String(other))) return Number(BigInt(text) - BigInt(other));
-  return DECIMAL.test(text) ? Number(text) - Number(other) : Number.NaN;
+/** A long number is a text in the file. In an item, it has its canonical form. */
+function asInItems(given: string | number | boolean): string {
+  const isLong = typeof given === 'string' && isLongNumber(given);
+  return (isLong ? JsonValue.in(Buffer.from(given))?.scalar : undefined) ?? String(given);
+}
+
+/** NaN unless both are numbers. They count with all their digits. */
+export function difference(one: string | number | undefined, other: string | number | undefined): number {
+  const [a = '', b = ''] = [one, other].map((given) => asInItems(given ?? ''));
+  return DECIMAL.test(a) && DECIMAL.test(b) ? compareNumbers(a, b) : Number.NaN;
 }
 
 /** A digest, because a key can be long or personal data. */

@@ -28,6 +28,20 @@ export function canonicalNumber(source: string): string | null {
   return `${source.startsWith('-') ? '-' : ''}${own.digits}e${own.exponent}`;
 }
 
+const signOf = (number: string, { digits }: Decimal): number => (digits === '' ? 0 : number.startsWith('-') ? -1 : 1);
+
+/** Negative, 0 or positive, like `a - b`, but with all digits. Both must be decimal numbers. */
+export function compareNumbers(a: string, b: string): number {
+  const [first, second] = [Number(a), Number(b)];
+  if (first !== second) return first - second;
+  const [x, y] = [decimalOf(a), decimalOf(b)];
+  if (x === null || y === null) return Number.NaN;
+  const sign = signOf(a, x);
+  if (sign !== signOf(b, y)) return sign - signOf(b, y);
+  const longer = x.digits.length + x.exponent - (y.digits.length + y.exponent);
+  return sign * (longer || (x.digits < y.digits ? -1 : Number(x.digits > y.digits)));
+}
+
 /** An unsigned decimal value: its significant digits, times ten to `exponent`. */
 type Decimal = { readonly digits: string; readonly exponent: number };
 

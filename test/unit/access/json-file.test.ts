@@ -201,7 +201,7 @@ test.each([
   ['a space without width', '{"type":"pa\u200bid"}', 1],
   ['a no-break space', '{"type":"not\u00a0paid"}', 1],
   ['a control character', String.raw`{"path":"keys\new"}`, 1],
-  ['a long negative number', '{"id":-12345678901234567891}', 1],
+  ['a long negative number', '{"id":-12345678901234567891}', 0],
   ['a fraction, or the longest exact number', '{"a":1.5,"b":9007199254740991}', 0],
   ['an entry that comes twice, but not each of its members', '{"a":{"b":1},"a":{"b":1}}', 1],
   ['hundreds of doubts', JSON.stringify(Array(300).fill(' ')), 100],

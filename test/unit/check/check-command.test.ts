@@ -77,12 +77,11 @@ test('what is doubtful gets a warning, which fails only a strict check', () => {
       /^sources\.json:3: warning: sources\.open: everybody can post/,
       /^stripe\.secret:2: warning: this line counts as a comment/,
       /^subscriptions\.json:2: warning: .* no source or client "payment"; did you mean "payments"\?/,
-      /^subscriptions\.json:3: warning: .*\/id: has too many digits/,
       /^subscriptions\.json:4: warning: subscriptions\.copied: is also in line 3/,
       /^subscriptions\.json:4: warning: .*\/type: has a space at one end/,
       /^subscriptions\.json:4: warning: .*\/city: has a letter that is not UTF-8/,
       /^api-keys\.json\.txt: warning: this file is not read; the service reads api-keys\.json/,
-      /^0 mistakes and 8 warnings/,
+      /^0 mistakes and 7 warnings/,
     ].map((line): unknown => expect.stringMatching(line)),
   );
   expect([exitCode, check('--strict').exitCode]).toEqual([0, 1]);

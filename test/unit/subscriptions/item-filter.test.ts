@@ -1,6 +1,7 @@
 // Which items `where` selects, their order keys, and the warnings about both.
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { Item } from '../../../src/items/item.ts';
 import type { ItemStore } from '../../../src/items/ports.ts';
@@ -186,14 +187,59 @@ test('"exists": false selects only items without that place', () => {
   expect([meets(where, json('{}')), meets(where, json('{"refund":1}'))]).toEqual([true, false]);
 });
 
+const withCondition = (written: string) =>
+  readSubscriptions(`{"subscriptions":{"one":{"where":{"/n":${written}}}}}`).get('one') ?? expect.fail('missing');
+const selects = (written: string, value: string) => meets(withCondition(written).where, json(`{"n":${value}}`));
+
+describe('a number in the file keeps all its digits', () => {
+  test('every whole number equals only itself, and has its place among its neighbours', () => {
+    fc.assert(
+      fc.property(fc.bigInt(-(2n ** 80n), 2n ** 80n), fc.bigInt(-9n, 9n), (n, step) => {
+        const written = [`${n}`, `{"not":[${n}]}`, `{"gt":${n}}`, `{"gte":${n}}`, `{"lt":${n}}`, `{"lte":${n}}`];
+        expect(written.map((one) => selects(one, `${n + step}`))).toEqual([
+          step === 0n,
+          step !== 0n,
+          step > 0n,
+          step >= 0n,
+          step < 0n,
+          step <= 0n,
+        ]);
+      }),
+    );
+  });
+
+  test.each([
+    ['820982911946154508', '"820982911946154508"', true],
+    ['820982911946154508', '820982911946154500', false],
+    ['{"lt":820982911946154500}', '820982911946154499', true],
+    ['0.123456789012345678', '0.123456789012345678', true],
+    ['0.123456789012345678', '"0.123456789012345678"', true],
+    ['0.123456789012345678', '0.123456789012345679', false],
+    ['{"gt":1.000000000000000001}', '1.000000000000000002', true],
+    ['{"lt":-1.000000000000000001}', '-1', false],
+    ['19.989999999999998', '19.99', true],
+    ['{"lte":19.989999999999998}', '19.989999999999998', true],
+    ['12.50000000000000000', '12.5', true],
+  ])('%s and %s: %s', (written, value, expected) => expect(selects(written, value)).toBe(expected));
+
+  test('also in the stored filter, and without a warning', () => {
+    const one = withCondition('{"gt":820982911946154507,"lt":820982911946154509}');
+    const outcomes = ['508', '509'].map((end) => outcomeUnder(filterText(one), json(`{"n":820982911946154${end}}`)));
+    expect([outcomes, warningsOf(one, [])]).toEqual([['done', 'filtered'], []]);
+  });
+
+  test('and is a mistake where a small one belongs', () => {
+    const file = '{"subscriptions":{"one":{"leaseSeconds":30.000000000000000001}}}';
+    expect(() => readSubscriptions(file)).toThrow('leaseSeconds: has too many digits');
+  });
+});
+
 describe('a warning', () => {
   test.each<[object, string]>([
     [{ sources: ['shop', 'shops'] }, 'no webhook source or API client named "shops"'],
     [{ sources: ['shop'], space: 'acme' }, 'named "shop"'],
     [{ where: { '/type': 'invoice.*' } }, 'where "/type": the * in "invoice.*"'],
     [{ where: { '/type': { not: { prefix: 'a*' } } } }, 'the * in "a*"'],
-    [{ where: { '/id': 2 ** 60 } }, 'write it in quotes'],
-    [{ where: { '/id': { gt: -(2 ** 60) } } }, 'write it in quotes'],
     [{ where: { '/n': { gt: 5, lte: 5 } } }, 'no value can meet'],
     [{ where: { '/n': { gt: 5, lt: 5 } } }, 'no value can meet'],
     [{ where: { '/n': { gte: 5, lt: 5 } } }, 'no value can meet'],
