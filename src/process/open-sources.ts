@@ -1,4 +1,5 @@
 // Loads the webhook sources.
+import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../observability/logger.ts';
 import { type Metrics, SOURCE_OUTCOMES } from '../observability/metrics.ts';
 import { readSources, type Source } from '../sources/source-file.ts';
@@ -10,9 +11,9 @@ import { type FileReporting, openEntries, type OpenEntries } from './open-file.t
 export function openSources(
   { SOURCES_FILE, PUBLISH, HOST }: Config,
   areKeysRequired: () => boolean,
-  reporting: FileReporting & { readonly metrics: Metrics },
+  reporting: FileReporting & { readonly metrics: Metrics; readonly sourceWatch?: SourceWatch },
 ): OpenEntries<Source> {
-  const { metrics, logger } = reporting;
+  const { metrics, logger, sourceWatch } = reporting;
   const { sourceWebhooks, sourceKeysMissing, sourceRepeats, sourceLastWebhook, sourceExpected } = metrics;
   return openEntries(
     'SOURCES_FILE',
@@ -25,7 +26,9 @@ export function openSources(
         for (const metric of [sourceKeysMissing, sourceRepeats, sourceLastWebhook, sourceExpected])
           metric.remove({ source });
       }
-      for (const [source, { warnings, expectEveryMs }] of next) {
+      for (const [source, { warnings, expectEveryMs, signer }] of next) {
+        if (!isDeepStrictEqual(signer?.secrets, previous.get(source)?.signer?.secrets))
+          sourceWatch?.secretsChanged(source);
         for (const outcome of SOURCE_OUTCOMES) sourceWebhooks.inc({ source, outcome }, 0);
         for (const metric of [sourceKeysMissing, sourceRepeats]) metric.inc({ source }, 0);
         if (!previous.has(source)) sourceLastWebhook.set({ source }, Date.now() / 1_000);

@@ -96,9 +96,9 @@ export async function start(
   const reporting = { metrics, logger, changed: () => void checkFiles().catch(() => {}) };
   const keys = openKeys(config, readiness, reporting);
   undo.defer(keys.stop);
-  const sources = openSources(config, () => keys.check.areRequired(), reporting);
-  undo.defer(sources.stop);
   const sourceWatch = watchSources(metrics, logger);
+  const sources = openSources(config, () => keys.check.areRequired(), { ...reporting, sourceWatch });
+  undo.defer(sources.stop);
   if (config.CORS_ORIGINS === '*' && !keys.check.areRequired())
     logger.warn('CORS_ORIGINS is *, and no API key is required: every website can read, save and erase items');
   if (config.CORS_ORIGINS !== '*' && config.CORS_ORIGINS?.some((origin) => origin.includes('*')) === true)

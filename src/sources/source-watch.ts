@@ -77,6 +77,11 @@ export class SourceWatch {
     if (++state.rejected === MAX_REJECTED) this.#deps.warn(source, REJECTED);
   }
 
+  /** Earlier rejections say nothing about the new secrets. */
+  secretsChanged(source: string): void {
+    this.#stateOf(source).rejected = 0;
+  }
+
   /** One sentence for each source with a problem. */
   get problems(): string[] {
     const sinceMs = this.#deps.dateMs() - HOUR_MS;

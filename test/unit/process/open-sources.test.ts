@@ -45,6 +45,18 @@ test('series begin at 0 with their source, and end with it', async () => {
   });
 });
 
+test('a source is no longer named for its rejections when its secret changes, and the others still are', async () => {
+  const secretOf = (name: string): string => join(path, '..', name);
+  for (const name of ['one', 'two']) writeFileSync(secretOf(name), 'a secret of another account');
+  write(Object.fromEntries(['one', 'two'].map((name) => [name, { verify: { scheme: 'github', secretFile: name } }])));
+  const reporting = recordedReporting();
+  const sourceWatch = watchSources(reporting.metrics, reporting.logger);
+  atEnd(openSources(load({ ...SENTINELS, SOURCES_FILE: path }), () => false, { ...reporting, sourceWatch }).stop);
+  for (let n = 0; n < 5; n++) for (const name of ['one', 'two']) sourceWatch.rejected(name);
+  writeFileSync(secretOf('one'), 'the secret of the sender');
+  await expect.poll(() => sourceWatch.problems).toEqual([expect.stringMatching(/^Source two: /)]);
+});
+
 test('the file can appear later, and its sources stay if it disappears', async () => {
   const { names, series } = open();
   expect(names()).toEqual([]);
