@@ -7,7 +7,7 @@ import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
 
 export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed'> &
   Pick<SubscriptionState, 'unread' | 'missed'> &
-  Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'setup' | 'lastFailure'>>;
+  Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'lastFailure'>>;
 
 export function backlogOf(state: SubscriptionState): Backlog {
   const { oldestUnfinishedAt: oldest } = state;
@@ -38,9 +38,8 @@ export function StateBadge({ state, problem }: Pick<Backlog, 'state' | 'problem'
   return <Badge tone={word === 'active' ? 'good' : 'bad'}>{capitalised(word)}</Badge>;
 }
 
-export function aboutText({ kind, sources, setup }: Backlog): string {
-  const host = /\/\/([^/]+)/.exec(setup?.push?.address ?? '')?.[1];
-  const way = kind === 'push' ? `Pushed${host === undefined ? '' : ` to ${host}`}` : kind === 'pull' ? 'Pulled' : null;
+export function aboutText({ kind, sources }: Backlog): string {
+  const way = kind === 'push' ? 'Pushed' : kind === 'pull' ? 'Pulled' : null;
   return way === null ? '' : `${way}, from ${sources?.join(', ') ?? 'all sources'}`;
 }
 
