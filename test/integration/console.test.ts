@@ -169,6 +169,22 @@ test('a request that got a success without an event is shown as a check', async 
   await expectText(cardOf(page, 'Checks of the address'), /GET from [^]*HTTP 200/);
 });
 
+test('the first page names a source that rejects, and the sources name their senders', async () => {
+  const { page } = await openPage(url);
+  await page.getByRole('link', { name: 'shopify has rejected 1 request' }).click();
+  await expectText(page.getByRole('main'), 'Shopify, checked by signature');
+});
+
+test('a repeat that may be another event is among the problems, and marked in the list', async () => {
+  const { page } = await openPage(`${url}/console/overview`);
+  const problems = cardOf(page, 'Problems');
+  await expectText(problems, 'warehouse has sent 1 repeat with another content');
+  // Stripe has an id for each event, so its repeats are the same event.
+  expect(await problems.innerText()).not.toContain('stripe has sent');
+  await problems.getByRole('link', { name: /^warehouse has sent/ }).click();
+  await expect.poll(() => rowsOf(page).allInnerTexts()).toEqual([expect.stringMatching(/Repeat differed[^]*4712/)]);
+});
+
 test('a failing event can be parked, dropped, linked, copied and downloaded', async () => {
   const id = await failingItem({ order: 1 }, 'no such customer');
   const { page } = await openPage(`${url}/console/events/${id}`);
@@ -427,9 +443,61 @@ test('a parked event keeps its reason when its history is gone, as after a rebui
   await expectText(page.getByRole('group', { name: 'mine' }), 'unknown currency');
 });
 
+test('a subscription shows its address, filter and retries', async () => {
+  const { page } = await openPage(`${url}/console/subscriptions/billing`);
+  await expectText(cardOf(page, 'Set-up'), /Address\s+http:\/\/127\.0\.0\.1:\d+\/billing\s/);
+  await page.goto(`${url}/console/subscriptions/mine`);
+  await expectText(
+    cardOf(page, 'Set-up'),
+    /\/for is "mine"[^]*Every 1 h\. An event is parked after failing for 8 days/,
+  );
+});
+
+test('a binary body is shown as that, with its true size', async () => {
+  const body = Buffer.from(Array.from({ length: 20_000 }, (_, n) => n % 256));
+  const headers = { 'content-type': 'image/png', 'x-key': 'photo' };
+  await fetch(`${url}/v1/sources/open`, { method: 'POST', headers, body });
+  const { page } = await openPage(url);
+  await rowsOf(page).filter({ hasText: 'Binary data · 20,000 bytes · image/png' }).getByRole('link').click();
+  await expectText(cardOf(page, 'Content'), /^Content\s+20 kB[^]*Binary data \(image\/png\)[^]*00 01 02 03/);
+});
+
+test('after Back, the keyboard is on the row that it has opened', async () => {
+  const { page } = await openPage(url);
+  await rowsOf(page).first().waitFor();
+  for (const key of ['j', 'j', 'j']) await page.keyboard.press(key);
+  const focused = () => page.evaluate<string | undefined>('document.activeElement.href');
+  const row = await focused();
+  await page.keyboard.press('Enter');
+  await cardOf(page, 'Timeline').waitFor();
+  expect(page.url()).toBe(row);
+  await page.goBack();
+  await expect.poll(focused).toBe(row);
+});
+
+test('an event whose worker is silent says so, and for how long it has waited for the next', async () => {
+  const { id } = (await client.save({ for: 'mine', order: 5 })).item;
+  const pull = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{"max":100,"leaseSeconds":1}',
+  };
+  expect(await (await fetch(`${url}/v1/subscriptions/mine/pull`, pull)).text()).toContain(id);
+  const { page } = await openPage();
+  await page.clock.setFixedTime(Date.now() + 420_000);
+  await page.goto(`${url}/console/events/${id}`);
+  await expectText(
+    page.getByRole('group', { name: 'mine' }),
+    /waiting for a worker for \d min[^]*did not answer in time/,
+  );
+  await expectText(cardOf(page, 'Timeline'), /Failed in mine attempt 1[^]*did not answer in time/);
+  await page.goto(`${url}/console/subscriptions/mine`);
+  await expectText(cardOf(page, 'Errors'), 'did not answer in time');
+});
+
 // The last ones, because they change the files.
-test('an event says why its subscription delivers nothing, and a removed one has no dead buttons', async () => {
-  await failingItem({ order: 2 }, 'no such customer');
+test('an event says why its subscription delivers nothing, and a removed one is no problem and can be deleted', async () => {
+  const failing = await failingItem({ order: 2 }, 'no such customer');
   const { subscriptions } = JSON.parse(readFileSync(files.subscriptions, 'utf8')) as { subscriptions: object };
   const late = {
     from: 'beginning',
@@ -440,11 +508,24 @@ test('an event says why its subscription delivers nothing, and a removed one has
   const { id } = (await client.save({ for: 'mine', order: 3 })).item;
   const { page } = await openPage(`${url}/console/events/${id}`);
   await expectText(page.getByRole('group', { name: 'late' }), /late is stopped\..*missing\.secret/);
-  await expectText(page.getByRole('group', { name: 'mine' }), 'It is not in the subscriptions file');
+  expect(await page.getByRole('group', { name: 'mine' }).count()).toBe(0);
   expect(await cardOf(page, 'Subscriptions').innerText()).not.toContain('in its turn');
-  await page.goto(`${url}/console/subscriptions/mine`);
+  await page.goto(`${url}/console/events/${failing}`);
+  await expectText(page.getByRole('group', { name: 'mine' }), /^mine\s+Removed[^]*no such customer/);
+  await page.goto(url);
+  await expectText(page.locator('.notice'), 'Needs attention');
+  await expectText(rowsOf(page).nth(1), /mine\s+removed/);
+  expect(await rowsOf(page).first().locator('.badges').innerText()).not.toContain('mine');
+  await page.goto(`${url}/console/overview`);
+  await expectText(cardOf(page, 'Problems'), 'late:');
+  expect(await cardOf(page, 'Problems').innerText()).not.toContain('mine');
+  await page.getByRole('link', { name: 'mine', exact: true }).click();
   await expectText(cardOf(page, 'Errors'), 'no such customer');
   expect(await buttonOf(page, /^(Retry|Replay)/).count()).toBe(0);
+  await buttonOf(page, 'Delete…').click();
+  await buttonOf(page.getByRole('dialog'), 'Delete').click();
+  await expectText(messageOf(page), 'Deleted mine');
+  expect((await client.subscriptions()).map(({ name }) => name)).not.toContain('mine');
 });
 
 test('an invalid file is among the problems, until it is mended', async () => {

@@ -17,6 +17,7 @@ const wide = (await client.save({ for: 'mine', type: long, [long]: long }, { ded
 const VIEWS: readonly (readonly [path: string, text: string, button?: string])[] = [
   ['/', 'Older'],
   ['/console/events?source=stripe', 'Received at', 'Any time'],
+  ['/console/events?repeat=differs', 'shipment.'],
   ['/console/events#q=4711', 'complete'],
   ['/console/events#q=nowhere', 'No event contains'],
   [`/console/events/${id}`, 'Failed and parked'],
