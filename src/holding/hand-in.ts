@@ -98,7 +98,17 @@ export class HandIn {
       track(save(line));
     }
     while (work.size > 0) await Promise.all(work);
+    await this.#forgetUnlessOurs(files);
     return state.confirmed;
+  }
+
+  /** Saves count in a later pass only if they went into the right data: Redis may have come back empty during this one. */
+  async #forgetUnlessOurs(files: readonly HeldFile[]): Promise<void> {
+    const begun = files.filter(({ name }) => this.#progress.has(name));
+    for (const ofOwner of Map.groupBy(begun, ({ owner }) => owner).values()) {
+      if (await this.#deps.isOurs(ofOwner[0] as HeldFile).catch(() => false)) continue;
+      for (const { name } of ofOwner) this.#progress.get(name)?.saved.clear();
+    }
   }
 
   /** The files of several instances overlap in time, so a webhook waits until no unread file can have an older one. */
@@ -142,7 +152,7 @@ export class HandIn {
   #finish(file: HeldFile): Promise<void> {
     const { isOurs, place } = this.#deps;
     return this.#removals(async () => {
-      // Redis may have come back empty since the pass began. Without an answer, the next pass asks again.
+      // Redis may have come back empty since the pass began.
       const isSameData = await isOurs(file).catch(() => null);
       if (isSameData === false) this.#progress.delete(file.name);
       if (isSameData !== true) return;

@@ -286,6 +286,25 @@ describe('handing in', () => {
     expect([redis.saved, held()]).toEqual([['one', 'one'], []]);
   });
 
+  test.each([
+    ['ends in the middle of a file', ['one', 'two'], true],
+    ['loses that Redis before it can ask whose data it has', ['one'], false],
+  ])('saves again what went into an empty Redis, if the pass %s', async (_case, texts, staysUp) => {
+    const { put, start, redis, hooks, held } = world();
+    put(texts.map((text, n) => lateWebhook(text, n)));
+    hooks.save = async (webhook) => {
+      Object.assign(redis, { owners: ['empty'], isUp: staysUp });
+      if (textOf(webhook) === 'two') throw new ServiceFailure('not-replicated', 'busy');
+    };
+    start();
+    await pass();
+    expect(redis.saved).toEqual(['one']);
+    hooks.save = async () => {};
+    Object.assign(redis, { owners: ['ours'], isUp: true, saved: [] });
+    await pass();
+    expect([redis.saved, held()]).toEqual([texts, []]);
+  });
+
   test('reports a damaged file, keeps it, and goes on with the others', async () => {
     const { files, put, start, redis, held } = world();
     const damaged = put([lateWebhook('one', 1)]);
