@@ -13,14 +13,17 @@ type Waiting = HeldLine & { readonly isNeeded: () => boolean; readonly resolve: 
 
 export class Holder {
   readonly #write: (lines: readonly HeldLine[]) => Promise<boolean>;
+  readonly #maxWrites: number;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #writes = 0;
   #pause: NodeJS.Timeout | null = null;
 
   /** `write` returns whether the lines are on disk, and never rejects. */
-  constructor(write: (lines: readonly HeldLine[]) => Promise<boolean>) {
+  constructor(write: (lines: readonly HeldLine[]) => Promise<boolean>, isFolder: boolean) {
     this.#write = write;
+    // A folder does one step at a time, so further writes would only delay each other.
+    this.#maxWrites = isFolder ? 1 : MAX_WRITES;
   }
 
   /** See `Hold`. */
@@ -36,7 +39,7 @@ export class Holder {
   }
 
   #writeNext(): void {
-    if (this.#writes === MAX_WRITES || (this.#pause !== null && this.#waitingBytes < MAX_FILE_BYTES)) return;
+    if (this.#writes === this.#maxWrites || (this.#pause !== null && this.#waitingBytes < MAX_FILE_BYTES)) return;
     this.#dropUnneeded();
     if (this.#waiting.length === 0) return;
     clearTimeout(this.#pause ?? undefined);

@@ -1,5 +1,6 @@
 // Runs the holding place of one instance: holds webhooks, watches the place, and hands in when Redis can save.
 import type { FileStore } from '../archive/file-store.ts';
+import { FolderStore } from '../archive/folder-store.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { HandIn } from './hand-in.ts';
@@ -55,7 +56,10 @@ export class Holding {
   constructor(deps: HoldingDeps) {
     this.#deps = deps;
     this.#place = new HoldingPlace(deps.files, deps.limits);
-    this.#holder = new Holder((lines) => this.#place.write(lines, this.#owners?.[0] ?? null));
+    this.#holder = new Holder(
+      (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
+      deps.files instanceof FolderStore,
+    );
     const isOurs = async ({ owner }: HeldFile) => owner === ANYBODY || (await deps.store.owners()).includes(owner);
     this.#handIn = new HandIn({ ...deps, place: this.#place, isOurs });
     this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);

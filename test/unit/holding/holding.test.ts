@@ -2,6 +2,9 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ArchiveError } from '../../../src/archive/errors.ts';
+import type { FileStore } from '../../../src/archive/file-store.ts';
+import { FolderStore } from '../../../src/archive/folder-store.ts';
+import { ThreadShare } from '../../../src/archive/thread-share.ts';
 import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { Holding } from '../../../src/holding/holding.ts';
 import { LIMITS } from '../../../src/holding/holding-place.ts';
@@ -33,9 +36,9 @@ function world() {
     redis.isTaken = true;
     return { isLost: false, release: () => void (redis.isTaken = false) };
   };
-  const start = (limits = {}) => {
+  const start = (limits = {}, place: FileStore = files) => {
     const holding = new Holding({
-      files,
+      files: place,
       store: {
         owners: () => answer(() => [...redis.owners]),
         takeOver: (owners) => answer(() => void redis.owners.push(...owners)),
@@ -112,6 +115,34 @@ describe('holding', () => {
     await pass(300);
     expect((await results).flatMap((isHeld, n) => (isHeld ? [] : [n]))).toEqual([50]);
     expect([held().length, holding.state.webhooks]).toEqual([2, 99]);
+  });
+
+  test('a folder whose steps take 100 ms holds a steady stream within a second', async () => {
+    const { files, redis, start } = world();
+    const share = new ThreadShare();
+    const slowly =
+      <Args extends unknown[], T>(step: (...args: Args) => Promise<T>) =>
+      (...args: Args) =>
+        share.run(() => new Promise((resolve) => setTimeout(resolve, 100)).then(() => step(...args)));
+    const folder = Object.assign(new FolderStore('in memory'), {
+      read: slowly(files.read.bind(files)),
+      write: slowly(files.write.bind(files)),
+      remove: files.remove.bind(files),
+      list: files.list.bind(files),
+      diskSpace: async () => null,
+    });
+    const holding = start({}, folder);
+    await pass();
+    redis.isUp = false;
+    const waitsMs: number[] = [];
+    for (let n = 0; n < 100; n++) {
+      const sentMs = Date.now();
+      void holding.hold(lateWebhook(`${n}`), () => true).then((isHeld) => isHeld && waitsMs.push(Date.now() - sentMs));
+      await pass(50);
+    }
+    await pass(5_000);
+    expect(waitsMs).toHaveLength(100);
+    expect(Math.max(...waitsMs)).toBeLessThanOrEqual(1_000);
   });
 
   test.each<[string, (files: MemoryFiles) => unknown, RegExp]>([
