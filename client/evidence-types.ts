@@ -26,6 +26,8 @@ export type ServiceStatus = {
     /** Of the source or subscription. */
     readonly name: string | null;
   }[];
+  /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding place; 0.4.0 lacks it. */
+  readonly holding?: { readonly webhooks: number; readonly since: string | null } | null;
   readonly [member: string]: unknown;
 };
 

@@ -298,6 +298,14 @@ const status = z
         text: z.string(),
       }),
     ),
+    holding: z
+      .strictObject({
+        webhooks: z.int().nonnegative(),
+        since: time.nullable().meta({ description: 'When the oldest one came.' }),
+      })
+      .nullable()
+      .optional()
+      .meta({ description: 'The webhooks that wait on disk for Redis. Null without a holding place.' }),
   })
   .meta({ id: 'Status' });
 
@@ -441,11 +449,12 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `problems` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `problems` and `holding` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {
           problems: [{ kind: 'parked', name: 'billing', text: 'Subscription billing: 33 items are parked.' }],
+          holding: { webhooks: 0, since: null },
         }),
         ...problemResponses('store-unavailable', 'draining'),
       },

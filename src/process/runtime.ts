@@ -145,6 +145,7 @@ export async function start(
       ],
     }),
     subscriptions: subscriptions.counts,
+    holding: () => holding?.state() ?? null,
     intervalMs: STATUS_INTERVAL_MS,
   });
   undo.defer(() => status.stop());

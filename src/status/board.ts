@@ -3,6 +3,7 @@ import { PollLoop } from '../poll-loop.ts';
 import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
 import { problemsIn } from './problems.ts';
 import {
+  type HoldingReport,
   type InstanceReport,
   MAX_PROBLEM_LENGTH,
   MAX_PROBLEMS,
@@ -29,6 +30,8 @@ export type BoardDeps = StoreReports & {
   /** This instance now. `totals` are the items since its start. */
   readonly measure: () => Promise<Omit<InstanceReport, 'rates' | 'failover' | 'past'> & { totals: PerOutcome }>;
   readonly subscriptions: () => readonly SubscriptionCounts[];
+  /** Null without a holding place. */
+  readonly holding: () => { readonly webhooks: number; readonly sinceMs: number | null } | null;
   readonly intervalMs: number;
 };
 
@@ -142,6 +145,13 @@ export class StatusBoard {
     );
   }
 
+  #holding(): HoldingReport | null {
+    const held = this.#deps.holding();
+    return (
+      held && { webhooks: held.webhooks, since: held.sinceMs === null ? null : new Date(held.sinceMs).toISOString() }
+    );
+  }
+
   #snapshot(reporterId: string): Snapshot {
     const nowMs = performance.now();
     for (const [id, { atMs }] of this.#received) if (nowMs - atMs > PAST_SECONDS * 1_000) this.#received.delete(id);
@@ -172,6 +182,7 @@ export class StatusBoard {
       ...figures,
       reporterId,
       problems: problemsIn(figures),
+      holding: this.#holding(),
       sets: this.#deps.sets(),
       failover: latest(instances.map(({ failover }) => failover)),
       past,

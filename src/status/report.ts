@@ -120,6 +120,13 @@ export type SubscriptionCounts = {
   readonly missed: number;
 };
 
+/** The webhooks that wait in the holding place. All instances see the same ones. */
+export type HoldingReport = {
+  readonly webhooks: number;
+  /** When the oldest one arrived, as in RFC 3339. */
+  readonly since: string | null;
+};
+
 /** Something that needs a person. `name` is that of its source or subscription. */
 export type Problem = {
   readonly kind: 'setup' | 'source' | 'subscription' | 'parked';
@@ -137,6 +144,8 @@ export type Snapshot = {
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];
   readonly subscriptions: readonly SubscriptionCounts[];
+  /** Null without a holding place. Instances of 0.4.0 do not report it. */
+  readonly holding?: HoldingReport | null;
   /** One for each shard; none without Sentinels. */
   readonly sets: readonly SetReport[];
   /** The last failover that any instance observed. */

@@ -14,6 +14,7 @@ export const boardDeps = (name: string, version = '1.2.3'): BoardDeps => ({
     problems: [],
   }),
   subscriptions: () => [],
+  holding: () => null,
   sets: () => [],
   storage: async () => ({ items: 7, usedBytes: 2, dataBytes: 1, limitBytes: 3, expired: 0, retentionMs: null }),
   channel: { publish() {}, listen: () => () => {} },

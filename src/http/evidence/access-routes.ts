@@ -7,7 +7,8 @@ import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { sendFresh } from './responses.ts';
 
-const statusCodes = [200, 401, 403, 429, 500, 503];
+/** The console needs both routes to say that Redis is away. */
+const config = { statusCodes: [200, 401, 403, 429, 500, 503], worksWithoutStore: true };
 
 /** Whether the request has this scope. Without API keys, it has all. */
 export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
@@ -17,7 +18,7 @@ const mayWatch = (request: FastifyRequest): boolean =>
   hasScope(request, 'subscriptions:manage') && spaceIn(request) === '' && request.caller?.subscriptions === undefined;
 
 export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps): void {
-  app.get('/v1/access', { config: { scope: SCOPES, statusCodes } }, async (request, reply) => {
+  app.get('/v1/access', { config: { ...config, scope: SCOPES } }, async (request, reply) => {
     const { caller } = request;
     const has = (scope: Scope): boolean => hasScope(request, scope);
     return sendFresh(reply, {
@@ -38,7 +39,7 @@ export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps):
     });
   });
 
-  app.get('/v1/status', { config: { scope: 'subscriptions:manage', statusCodes } }, async (request, reply) => {
+  app.get('/v1/status', { config: { ...config, scope: 'subscriptions:manage' } }, async (request, reply) => {
     if (!mayWatch(request)) {
       const headers = { 'www-authenticate': 'Bearer realm="items"' };
       throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });

@@ -9,12 +9,14 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** Whether the request is a webhook that can be held, so that it needs no Redis. */
     mayBeHeld?: (request: FastifyRequest) => boolean;
+    /** The route responds from the memory of the instance. */
+    worksWithoutStore?: boolean;
   }
 }
 
 function needsStore(request: FastifyRequest): boolean {
-  const { scope, mayBeHeld } = request.routeOptions.config;
-  return scope !== undefined && mayBeHeld?.(request) !== true;
+  const { scope, mayBeHeld, worksWithoutStore } = request.routeOptions.config;
+  return scope !== undefined && worksWithoutStore !== true && mayBeHeld?.(request) !== true;
 }
 
 /**

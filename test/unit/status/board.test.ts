@@ -238,6 +238,13 @@ test('the others accept the report of a busy instance with the most sources and 
   expect(readReport(published.at(-1) ?? '')).toMatchObject({ sources, problems });
 });
 
+test('it shows held webhooks, but keeps them out of its message, which 0.4.0 would reject', async () => {
+  expect((await view(open('a'))(1)).holding).toBeNull();
+  const after = view(open('b', undefined, { holding: () => ({ webhooks: 3, sinceMs: 1_000 }) }));
+  expect((await after(1)).holding).toEqual({ webhooks: 3, since: '1970-01-01T00:00:01.000Z' });
+  expect(published.filter((text) => readReport(text) === null)).toEqual([]);
+});
+
 test('while draining it accepts no viewers, but still reports to the others', async () => {
   const board = open('a', () => ({ state: 'draining' }));
   await vi.advanceTimersByTimeAsync(0);
