@@ -1,11 +1,12 @@
 // Signs in, and chooses the view for the address.
 import { useErrorBoundary, useState } from 'preact/hooks';
+import { ProblemError } from '../../client/index.ts';
 import { Bar } from './bar.tsx';
 import { EventView } from './event/event-view.tsx';
 import { EventsView } from './events/events-view.tsx';
 import { DetailsView } from './overview/details-view.tsx';
 import { isTopic } from './overview/meanings.tsx';
-import { OverviewView, StatusView } from './overview/overview-view.tsx';
+import { HeldWithoutSession, OverviewView, StatusView } from './overview/overview-view.tsx';
 import { eventsPath, type Place, usePlace } from './router.ts';
 import {
   forgetKey,
@@ -47,6 +48,7 @@ export function App() {
   const [changed, setChanged] = useState<Visit>();
   const visit = changed ?? resumed.value;
   const session = visit?.session ?? null;
+  const lacksRedis = resumed.error instanceof ProblemError && resumed.error.code === 'store-unavailable';
   function signOut(wasRejected: boolean): void {
     forgetKey();
     setChanged({ session: null, wasRejected });
@@ -64,6 +66,7 @@ export function App() {
       <Bar place={place} session={session} onSignOut={() => signOut(false)} />
       <main class="page" tabIndex={-1}>
         {place.isStatusPage ? <StatusView /> : <Loaded data={{ ...resumed, value: visit }}>{signedIn}</Loaded>}
+        {!place.isStatusPage && visit === undefined && lacksRedis && <HeldWithoutSession />}
       </main>
       <Messages />
     </SessionContext.Provider>

@@ -1,12 +1,22 @@
 // The console with API keys: scopes and spaces decide what is seen and which buttons exist.
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { beforeEach, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { ROOT } from '../../stack/root.ts';
-import { buttonOf, clipboardOf, expectText, flawsOf, hasBrowser, openPage, searchFor } from '../support/browser.ts';
+import {
+  buttonOf,
+  cardOf,
+  clipboardOf,
+  expectText,
+  flawsOf,
+  hasBrowser,
+  openPage,
+  rowsOf,
+  searchFor,
+} from '../support/browser.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -20,12 +30,16 @@ const keyCommand = (...args: string[]): string =>
     stdio: 'pipe',
   });
 const keyFor = (client: string, space: string, scopes: string): string =>
-  keyCommand('create', '--client', client, '--space', space, '--scopes', scopes).split('\n', 1)[0] ?? '';
+  keyCommand('create', '--client', client, ...(space ? ['--space', space] : []), '--scopes', scopes).split(
+    '\n',
+    1,
+  )[0] ?? '';
 const keys = {
   program: keyFor('program', 'acme', 'items:write,items:deliver'),
   support: keyFor('support', 'acme', 'items:read,subscriptions:manage'),
   reader: keyFor('reader', 'acme', 'items:read'),
   leaver: keyFor('leaver', 'acme', 'items:read'),
+  operator: keyFor('operator', '', 'items:read,subscriptions:manage'),
   stranger: keyFor('stranger', 'other', 'items:read,subscriptions:manage'),
 };
 writeFileSync(files.SUBSCRIPTIONS_FILE, '{"subscriptions":{"billing":{"space":"acme","from":"beginning"}}}');
@@ -45,8 +59,8 @@ async function enter(page: Page, key: string): Promise<void> {
   await buttonOf(page, 'Sign in').click();
 }
 
-async function signedIn(key: string, path: string) {
-  const opened = await openPage(`${url}${path}`);
+async function signedIn(key: string, path: string, at = url) {
+  const opened = await openPage(`${at}${path}`);
   await enter(opened.page, key);
   await buttonOf(opened.page, 'Sign out').waitFor();
   return { ...opened, main: opened.page.getByRole('main') };
@@ -119,4 +133,39 @@ test('a key of another space sees nothing of this one, nor of the whole service'
 
 test('a key that cannot read is told so', async () => {
   await expectText((await signedIn(keys.program, '/')).main, /cannot read events[^]*items:read/);
+});
+
+test('the overview notes that a set-up without a holding place turns webhooks away, and calls it no problem', async () => {
+  const { main } = await signedIn(keys.operator, '/console/overview');
+  await expectText(main, 'This set-up turns webhooks away while Redis is down or full');
+  expect(await cardOf(main.page(), 'Problems').allInnerTexts()).not.toContainEqual(expect.stringContaining('HOLD_URL'));
+});
+
+test('instances that have never reached Redis show held webhooks, and the timeline later says when one came', async () => {
+  const [HOLD_URL, SOURCES_FILE] = [join(dir, 'holding'), join(dir, 'sources.json')];
+  mkdirSync(HOLD_URL);
+  writeFileSync(join(HOLD_URL, 'holding.json'), '');
+  writeFileSync(SOURCES_FILE, '{"sources":{"shop":{"verify":"none","hold":true,"timeout":"100s"}}}');
+  const away = await RedisServer.reserve();
+  const settings = { REDIS_URL: away.url, HOLD_URL, SOURCES_FILE };
+  const withKeys = new ServiceProcess({ ...settings, API_KEYS_FILE: files.API_KEYS_FILE });
+  const [at, withoutKeys] = await Promise.all([withKeys.url(), new ServiceProcess(settings).url()]);
+  const response = await fetch(`${at}/v1/sources/shop`, { method: 'POST', body: 'order 17' });
+  expect(await response.json()).toEqual({ isHeld: true });
+
+  const held = '1 webhook held on disk since';
+  await expectText((await openPage(withoutKeys)).page.getByRole('main'), held);
+  const { page, main } = await signedIn(keys.operator, '/console/overview', at);
+  await expectText(main, held);
+  expect(await main.innerText()).not.toMatch(/No problems|turns webhooks away/);
+  await page.getByRole('link', { name: 'Events', exact: true }).click();
+  await expectText(page.getByRole('heading', { level: 1 }), 'Events');
+  await expectText(main, held);
+  expect(await flawsOf(page)).toEqual([]);
+
+  away.start();
+  await withKeys.ready();
+  await page.reload();
+  await rowsOf(page).getByRole('link').first().click();
+  await expectText(cardOf(page, 'Timeline'), /Received from shop[^]*Saved .* later/);
 });

@@ -2,6 +2,8 @@
 import { useState } from 'preact/hooks';
 import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
+import { HeldNotice } from '../overview/holding.tsx';
+import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { troublesOf } from '../sources/source-texts.ts';
@@ -21,6 +23,7 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
   const { client } = useSession();
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
   const sources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value ?? [];
+  const status = useStatus(SLOW_MS);
   // API clients are sources of events too, but no route lists them.
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
   const [isLive, setLive] = useState(true);
@@ -46,6 +49,7 @@ export function EventsView({ place: { query, searched } }: { readonly place: Pla
           )}
         </Heading>
       )}
+      <HeldNotice snapshot={status.value} />
       {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} sources={sources} />}
 
       <Filters

@@ -10,7 +10,7 @@ const MEANINGS = {
   instances: {
     state: [
       'State',
-      'Only a ready instance takes traffic. A silent one has stopped reporting: it has ended, or cannot reach Redis. Its figures are left out of the sums.',
+      'Only a ready instance takes traffic, but each can hold webhooks. A silent one has stopped reporting: it has ended, or cannot reach Redis. Its figures are left out of the sums.',
     ],
     saved: [
       'Saved',
@@ -40,7 +40,7 @@ const MEANINGS = {
       'Failed saves',
       <>
         Not acknowledged, for example because <a href={pathTo('overview', 'redis')}>Redis</a> was away or full. The
-        sender must try again, which is safe.
+        sender must try again, which is safe, unless its webhook was held on disk.
       </>,
     ],
     waiting: [
@@ -52,11 +52,11 @@ const MEANINGS = {
   redis: {
     memory: [
       'Memory',
-      'What all masters use, and their limit (maxmemory). When Redis is full, it rejects new events. The time until then is an estimate from the rate of the last two minutes.',
+      'What all masters use, and their limit (maxmemory). When Redis is full, it rejects new events, and webhooks are held on disk or turned away. The time until then is an estimate from the rate of the last two minutes.',
     ],
     master: [
       'Master',
-      'The node that takes the saves. Without a master, saves wait for a new one, and fail if that takes too long.',
+      'The node that takes the saves. Without a master, saves wait for a new one, and fail if that takes too long. Webhooks that can be held wait on disk instead.',
     ],
     voters: [
       'Sentinels or masters that answer',

@@ -13,6 +13,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Figure, HasLinks, Heading, Loading, Notice } from '../ui/parts.tsx';
 import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
+import { HeldNotice, NoHoldingNote } from './holding.tsx';
 import { type Problem, problemsOf } from './problems.ts';
 import { InstancesCard, RatesCard, RedisCard, SourceCountsCard, StorageFigures } from './service-cards.tsx';
 import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
@@ -32,6 +33,7 @@ export function OverviewView() {
   return (
     <>
       <Heading title="Overview" />
+      <HeldNotice snapshot={snapshot} />
       <Loaded data={{ value: backlogs, error }}>
         {(loaded) => (
           <Overview
@@ -63,11 +65,24 @@ export function StatusView() {
   return (
     <>
       <Heading title="Overview" badge={badge} />
+      <HeldNotice snapshot={last?.snapshot} />
       {last === null ? (
         <Loading />
       ) : (
         <Overview snapshot={last.snapshot} backlogs={last.snapshot.subscriptions} sources={null} isKnown={isLive} />
       )}
+    </>
+  );
+}
+
+/** An instance without API keys opens no session before it has reached Redis. Its status page may work all the same. */
+export function HeldWithoutSession() {
+  const [snapshot, setSnapshot] = useState<Snapshot>();
+  useEffect(() => watchStatus(setSnapshot), []);
+  return (
+    <>
+      <HeldNotice snapshot={snapshot} />
+      <p class="muted">The console opens when an instance can use Redis. The status page works without it.</p>
     </>
   );
 }
@@ -118,7 +133,7 @@ function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = fals
   return (
     <>
       {problems.length > 0 && <Problems problems={problems} />}
-      {problems.length === 0 && isKnown && <Notice tone="good">No problems.</Notice>}
+      {problems.length === 0 && isKnown && !snapshot?.holding?.webhooks && <Notice tone="good">No problems.</Notice>}
       <div class="figures">
         {total('parked', 'Parked', 'until you send them', 'bad')}
         {total('waiting', 'Waiting', 'for a retry or their turn', 'warn')}
@@ -151,6 +166,7 @@ function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = fals
           <InstancesCard {...snapshot} />
         </div>
       )}
+      <NoHoldingNote snapshot={snapshot} />
     </>
   );
 }

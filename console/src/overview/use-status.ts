@@ -7,9 +7,9 @@ export const ONLY_FOR_OPERATORS =
   'Rates, Redis and instances are shown to keys that manage all subscriptions and have no space.';
 
 /** Its value is null for other keys. */
-export function useStatus(): Data<Snapshot | null> {
+export function useStatus(everyMs = LIVE_MS): Data<Snapshot | null> {
   const { client, access } = useSession();
   const load = async (signal: AbortSignal) =>
     access.may.watch ? ((await client.status({ signal })) as unknown as Snapshot) : null;
-  return useData('status', load, LIVE_MS);
+  return useData('status', load, everyMs);
 }
