@@ -71,10 +71,13 @@ remove_newer_services() {
   removed=$(printf '%s\n' "$containers" | while read -r service id; do
     printf '%s\n' "$known" | grep -qxF -e "$service" || { docker stop "$id" >/dev/null && docker rm "$id" >/dev/null && echo "$service"; }
   done)
-  [ -n "$removed" ] || return 0
-  say "removed, because $release does not have it: $(printf %s "$removed" | tr '\n' ' ')"
-  # They may have changed the data since the first check.
-  [ -z "$checker" ] || ask_checker || fail 'the newer version continues; "docker compose up --wait" starts what was removed'
+  [ -z "$removed" ] || say "removed, because $release does not have it: $(printf %s "$removed" | tr '\n' ' ')"
+}
+
+# Since the first check, removed services may have changed the data, and instances may have held webhooks.
+check_data_again() {
+  [ -z "$checker" ] || ask_checker ||
+    fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
 }
 
 go_back() {
@@ -102,6 +105,7 @@ go_back() {
   check_older_version
   back_up
   remove_newer_services
+  check_data_again
   replace_instances
   replace_redis 'the instances run the older version; correct the cause and run this again'
   replace_others

@@ -2,6 +2,7 @@
 // if that earlier release would expose or misread the stored data. `update.sh --back` runs it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listHeld, reasonOf } from '../holding/holding-place.ts';
+import { LABEL, readLabel } from '../holding/label.ts';
 import { createLogger } from '../observability/logger.ts';
 import { createMetrics, observeStore } from '../observability/metrics.ts';
 import { isBefore } from '../redis/data/going-back.ts';
@@ -17,7 +18,7 @@ const CONNECT_TIMEOUT_MS = 60_000;
 const [version = ''] = process.argv.slice(2);
 if (/^\d+\.\d+\.\d+$/.test(version)) {
   const config = readProcessConfig(loadConfig);
-  const reasons = [...(await reasonsAgainst(config)), ...(await heldWebhooksIn(config))];
+  const reasons = await reasonsAgainst(config);
   if (reasons.length === 0) console.log(`${version} can use the stored data.`);
   else console.error([`Do not go back to ${version}:`, ...reasons].join('\n- '));
   process.exitCode = reasons.length === 0 ? 0 : 1;
@@ -33,7 +34,8 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
   const store = openStore(settings, observeStore(metrics, createLogger('silent')));
   try {
     await readLayout(store);
-    return await store.obstaclesFor({ version, layout: settings.keyspace });
+    const obstacles = await store.obstaclesFor({ version, layout: settings.keyspace });
+    return [...obstacles, ...(await heldWebhooksIn(config, store))];
   } catch (error) {
     const causes = [(error as Error).message, ...store.setup.problems.map(({ text }) => text)];
     return [`The data could not be checked: ${causes.join('; ')}`];
@@ -43,10 +45,13 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
 }
 
 /** Releases up to 0.4.0 would never save them. */
-async function heldWebhooksIn(config: Config): Promise<string[]> {
+async function heldWebhooksIn(config: Config, { holding }: RedisStore): Promise<string[]> {
   if (config.HOLD_URL === undefined || isBefore('0.4.0', version)) return [];
   const files = await openHoldingFiles(config.HOLD_URL, config);
   try {
+    // A volume that is not mounted looks like one without files.
+    if ((await readLabel(files)) === null && (await holding.wasUsed(files.place)))
+      return [`Held webhooks could not be looked for: ${files.place} has no ${LABEL}. Mount its volume.`];
     const count = (await listHeld(files)).reduce((sum, { webhooks }) => sum + webhooks, 0);
     if (count === 0) return [];
     return [`It would never save the webhooks that are held in ${files.place} (${count}). Wait until they are saved.`];

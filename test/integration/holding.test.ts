@@ -154,7 +154,7 @@ test('an unmounted place takes nothing, and is named', async () => {
 });
 
 test('going back to 0.4.0 is refused while webhooks are held', async () => {
-  const { start, settings, handedIn } = installation();
+  const { start, settings, folder, handedIn } = installation();
   const url = await start().ready();
   const check = async () => {
     const program = new ServiceProcess(settings, undefined, [join(ROOT, 'src/process/check-going-back.ts'), '0.4.0']);
@@ -163,6 +163,10 @@ test('going back to 0.4.0 is refused while webhooks are held', async () => {
   await setMaxMemory('1');
   expect(await sendEvent(url, 0)).toEqual(HELD);
   expect(await check()).toMatch(/^1 Do not go back to 0\.4\.0:\n- It would never save the webhooks that are held/);
+  renameSync(folder, `${folder}.away`);
+  expect(await check()).toMatch(/^1 .*\n- Held webhooks could not be looked for: .* has no holding\.json/);
+  rmSync(folder, { recursive: true, force: true });
+  renameSync(`${folder}.away`, folder);
   await setMaxMemory('0');
   await handedIn();
   expect(await check()).toBe('0 ');

@@ -179,7 +179,9 @@ describe('--back', () => {
 
   test('checks the data, then the older version, and replaces the instances before Redis', () => {
     const { status, steps, version } = update({ args });
-    expect(steps).toEqual([...OLDER_CHECKS, 'backup of redis-2', 'instances ', 'keepers', 'Redis --changed', ...REST]);
+    // The data is checked twice, because webhooks can be held during the build.
+    const replaced = ['instances ', 'keepers', 'Redis --changed', ...REST];
+    expect(steps).toEqual([...OLDER_CHECKS, 'backup of redis-2', 'data for 0.2.0', ...replaced]);
     expect([status, version]).toEqual([0, '0.2.0']);
   });
 
