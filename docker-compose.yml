@@ -1,7 +1,7 @@
 # The whole service on one host: nginx, any number of API instances, Redis with Sentinels, monitoring.
 #
 #   docker compose up --wait     start
-#   docker compose down          stop; the data stays on the named volumes (-v deletes it, and the archive)
+#   docker compose down          stop; the data stays on the named volumes (-v deletes it, the archive and held webhooks)
 #
 # After a change of .env, run this. "up" alone removes the old instances first, so a mistake would stop the service:
 #
@@ -137,7 +137,8 @@ services:
     <<: [*service, *data-hosts, *image]
     environment:
       <<: *archive
-      HOLD_URL: ${HOLD_URL:-}
+      # A volume of this machine, unless .env names a bucket. See docs/holding.md.
+      HOLD_URL: ${HOLD_URL:-/holding}
       HOLD_REGION: ${HOLD_REGION:-}
       HOLD_ACCESS_KEY_ID: ${HOLD_ACCESS_KEY_ID:-}
       HOLD_SECRET_ACCESS_KEY: ${HOLD_SECRET_ACCESS_KEY:-}
@@ -189,10 +190,11 @@ services:
       OTEL_TRACES_SAMPLER: ${OTEL_TRACES_SAMPLER:-}
       OTEL_TRACES_SAMPLER_ARG: ${OTEL_TRACES_SAMPLER_ARG:-}
       OTEL_SERVICE_NAME: ${OTEL_SERVICE_NAME:-}
-    networks: [edge, data, metrics, push, &to-archive 'archive${ARCHIVE_URL:+-outside}']
+    networks: [edge, data, metrics, push, 'archive${ARCHIVE_URL:+-outside}${HOLD_URL:+-outside}']
     volumes:
       - secret-service:/run/secrets:ro
       - ${ARCHIVE_VOLUME:-archive}:/archive:ro
+      - holding:/holding
       # Mount the folder, because editors replace the file.
       - { <<: *existing, source: '${KEYS_DIR:-./keys}', target: /keys }
     tmpfs: [/tmp]
@@ -258,7 +260,7 @@ services:
       ACK_TIMEOUT_MS: ${ACK_TIMEOUT_MS:-}
       REPLICA_GRACE_MS: ${REPLICA_GRACE_MS:-}
       DURABILITY: ${DURABILITY:-}
-    networks: [data, metrics, *to-archive]
+    networks: [data, metrics, 'archive${ARCHIVE_URL:+-outside}']
     volumes: ['secret-archiver:/run/secrets:ro', '${ARCHIVE_VOLUME:-archive}:/archive']
     tmpfs: [/tmp]
     depends_on: *has-secrets
@@ -347,8 +349,8 @@ services:
     volumes: ['./ops/redis:/ops/redis:ro', 'sentinel-3:/data', 'secret-sentinel:/run/secrets:ro']
 
   # Runs first at every "up", then ends: checks .env, creates missing passwords, and installs passwords and certificates on
-  # one volume for each role. "docker compose logs secrets" shows what is wrong. Runs as root, because new volumes belong to
-  # root. It can read any file, and has no network.
+  # one volume for each role. It also prepares a new volume for held webhooks. "docker compose logs secrets" shows what is
+  # wrong. Runs as root, because new volumes belong to root. It can read any file, and has no network.
   secrets:
     <<: *service
     image: redis:8.2.9
@@ -363,6 +365,8 @@ services:
         sh /project/ops/compose/check-settings.sh /project
         sh /project/ops/redis/make-secrets.sh /secrets --readable
         sh /project/ops/tls/install-certificates.sh /tls /secrets
+        chmod 777 /holding
+        [ -n "$$(ls -A /holding)" ] || : >/holding/holding.json
     environment:
       SHARDS: 1
       SHARDS_FILE: /secrets/operator/shards
@@ -380,6 +384,8 @@ services:
       - secret-sentinel:/secrets/sentinel
       - secret-exporter:/secrets/exporter
       - secret-operator:/secrets/operator
+      # Never a folder of the host, which can be empty because its disk is not mounted.
+      - holding:/holding
     deploy:
       resources:
         limits: { memory: 64m, pids: 20, cpus: '0.5' }
@@ -521,9 +527,10 @@ networks:
   push: { internal: true }
   # From the push workers to receivers.
   outside:
-  # Instances and archiver have a way out only if ARCHIVE_URL names a bucket.
+  # Instances and archiver have a way out only for a bucket. The last one is for instances with ARCHIVE_URL and HOLD_URL.
   archive: { internal: true }
   archive-outside:
+  archive-outside-outside:
   # Redis and Sentinels, and their clients.
   data:
     # The name contains the range, because a command with another DATA_NETWORK would otherwise disconnect all running
@@ -544,6 +551,7 @@ networks:
 
 volumes:
   archive:
+  holding:
   redis-1:
   redis-2:
   redis-3:

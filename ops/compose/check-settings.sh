@@ -6,8 +6,8 @@
 # SHARDS is the number of masters in the compose files, or "managed".
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
-# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL and
-# ARCHIVE_VOLUME as Compose read them.
+# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL,
+# ARCHIVE_VOLUME, HOLD_URL and HOLD_VOLUME as Compose read them.
 set -eu
 cd "$1"
 refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
@@ -42,6 +42,10 @@ if [ -n "${HOSTS:-}" ]; then
   case "${ARCHIVE_URL:-} ${ARCHIVE_VOLUME:-}" in
     ' ' | s3://* | http://* | https://* | '/archive /'*) ;;
     *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/archive.md)' ;;
+  esac
+  case "${HOLD_URL:-} ${HOLD_VOLUME:-}" in
+    ' ' | s3://* | http://* | https://* | '/holding /'*) ;;
+    *) refuse 'held webhooks of three machines need a bucket in HOLD_URL, or HOLD_URL=/holding and a folder that they share in HOLD_VOLUME (docs/holding.md)' ;;
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'

@@ -22,6 +22,9 @@ x-sentinel: &sentinel
 # A volume of one machine would be lost with it. So there is an archive only if .env has ARCHIVE_URL.
 x-archive: &archive
   ARCHIVE_URL: ${ARCHIVE_URL:-}
+# For the same reason, webhooks are held only if .env has HOLD_URL.
+x-holding: &holding
+  HOLD_URL: ${HOLD_URL:-}
 x-targets: &targets
   METRICS_TARGETS: items=api:9464,keeper=keeper:3000${ARCHIVE_URL:+,archiver=archiver:3000}
 x-archiver: &archiver
@@ -39,7 +42,8 @@ services:
 
   api:
     <<: *hosts
-    environment: { <<: [*archive, *targets] }
+    environment: { <<: [*archive, *holding, *targets] }
+    volumes: ['${HOLD_VOLUME:-holding}:/holding']
   archiver:
     <<: [*hosts, *archiver]
     environment: *archive
@@ -55,6 +59,8 @@ services:
       PROFILES: ${COMPOSE_PROFILES:-}
       ARCHIVE_URL: ${ARCHIVE_URL:-}
       ARCHIVE_VOLUME: ${ARCHIVE_VOLUME:-}
+      HOLD_URL: ${HOLD_URL:-}
+      HOLD_VOLUME: ${HOLD_VOLUME:-}
       PASSWORD_SEED: /tls/password-seed
 
 networks:

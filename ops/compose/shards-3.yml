@@ -20,9 +20,9 @@ x-node: &node
   healthcheck: { interval: 15s }
 
 services:
+  # It does not wait for the cluster, so that it can hold webhooks while Redis is away.
   api:
     environment: { <<: [*cluster, *former] }
-    depends_on: *joined
   archiver:
     environment: { <<: [*cluster, *former] }
     depends_on: *joined

@@ -25,6 +25,14 @@ test('the archiver writes items to its volume, which instances can only read', a
   await expect(stack.exec(api!, 'touch', '/archive/other')).rejects.toThrow(/Read-only/);
 });
 
+test('instances can hold webhooks on a volume that they share, and a new start keeps its label', async () => {
+  const [one, other] = await stack.containers('api');
+  await expect.poll(() => stack.exec(one!, 'cat', '/holding/holding.json')).toContain('"owner"');
+  await stack.compose('run', '--rm', '--no-deps', '-T', 'secrets');
+  expect(await stack.exec(other!, 'stat', '--format=%U', '/holding/holding.json')).toBe('node');
+  await expect.poll(() => up('holding_in_use == 1 and holding_problems == 0')).toHaveLength(2);
+});
+
 test('the files that COMPOSE_FILE of earlier releases can name still turn on what they did', async () => {
   const files = ['', '.tls', '.replica', '.replica-tls', '.keys', '.grafana'].map(
     (name) => `docker-compose${name}.yml`,

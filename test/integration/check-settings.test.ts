@@ -68,6 +68,8 @@ test('the settings of three machines are accepted', () => {
   expect(check(ENV, MACHINES)).toBe('');
   expect(check(ENV, { ...MACHINES, ARCHIVE_URL: 's3://events' })).toBe('');
   expect(check(ENV, { ...MACHINES, ARCHIVE_URL: '/archive', ARCHIVE_VOLUME: '/mnt/shared' })).toBe('');
+  expect(check(ENV, { ...MACHINES, HOLD_URL: 's3://held' })).toBe('');
+  expect(check(ENV, { ...MACHINES, HOLD_URL: '/holding', HOLD_VOLUME: '/mnt/shared' })).toBe('');
 });
 
 test.each([
@@ -77,6 +79,8 @@ test.each([
   ['without a Redis node of its own', { PROFILES: 'grafana' }, 'COMPOSE_PROFILES=$HOST_ADDRESS is missing'],
   ['with an archive on one of them', { ARCHIVE_URL: '/archive' }, 'a folder that they share'],
   ['with a shared folder that nothing uses', { ARCHIVE_VOLUME: '/mnt/shared' }, 'ARCHIVE_URL=/archive'],
+  ['with held webhooks on one of them', { HOLD_URL: '/holding' }, 'a folder that they share in HOLD_VOLUME'],
+  ['with a shared folder that holds nothing', { HOLD_VOLUME: '/mnt/shared' }, 'HOLD_URL=/holding'],
   ['with a fourth Redis node', { PROFILES: '10.0.0.2,replica' }, '"replica" is for one machine'],
 ])('three machines %s are rejected, and the mistake is named', (_, change, named) => {
   expect(check(ENV, { ...MACHINES, ...change })).toContain(named);

@@ -31,7 +31,8 @@ test('.env.example lists every setting, and no other', () => {
 test('its defaults are those of the compose file or of the service', () => {
   const ofService = settingsSchema.parse({}) as Record<string, string | number | undefined>;
   const defaults = [...taken].map(([name, value]) => [name, value || String(ofService[name] ?? '')]);
-  expect(Object.fromEntries(listed)).toEqual({ ...Object.fromEntries(defaults), ACKS: 'all' });
+  // Any value of HOLD_URL gives the instances a way out, so its default is not offered.
+  expect(Object.fromEntries(listed)).toEqual({ ...Object.fromEntries(defaults), ACKS: 'all', HOLD_URL: '' });
 });
 
 test('every setting of the service is set by the compose file or taken from .env', () => {
