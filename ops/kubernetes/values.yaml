@@ -19,10 +19,13 @@ subscriptions: {}
 secretFiles: {}
 # Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
 # With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
+# With a bucket in HOLD_URL, webhooks are held while Redis is away: see docs/holding.md.
 settings:
   LOG_LEVEL: info
 # Instead of a bucket: the name of your PersistentVolumeClaim with ReadWriteMany, and "/archive" in settings.ARCHIVE_URL.
 archiveClaim: ''
+# The same for held webhooks: another claim, and "/holding" in settings.HOLD_URL.
+holdingClaim: ''
 
 redis:
   # false: use your own set. Name it in "settings" (REDIS_SENTINELS or REDIS_CLUSTER), and put its passwords into the

@@ -19,6 +19,8 @@ const OPTIONS = {
   },
   'with an archive': { settings: { ARCHIVE_URL: 's3://events' }, metrics: { enabled: true } },
   'with an archive on a volume': { settings: { ARCHIVE_URL: '/archive' }, archiveClaim: 'shared' },
+  'with held webhooks in a bucket': { settings: { HOLD_URL: 's3://held' } },
+  'with held webhooks on a volume': { settings: { HOLD_URL: '/holding' }, holdingClaim: 'held' },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
   'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
 };
@@ -92,6 +94,62 @@ test.skipIf(!hasHelm())('an archive in a folder needs a shared volume, and gives
   expect(() => manifestsOf({ settings: { ARCHIVE_URL: '/archive' } })).toThrow('helm');
   expect(() => manifestsOf({ archiveClaim: 'shared' })).toThrow('helm');
 });
+
+test.skipIf(!hasHelm())(
+  'held webhooks need a bucket or a shared volume, which only instances reach (needs helm)',
+  () => {
+    const onVolume = manifestsOf(OPTIONS['with held webhooks on a volume']);
+    const mounting = onVolume.filter((one) => /"mountPath":"\/holding"}.*"claimName":"held"/.test(JSON.stringify(one)));
+    expect(namesOf(mounting)).toEqual(['Deployment items-api']);
+    expect(namesOf(onVolume)).not.toContain('NetworkPolicy items-holding');
+    const inBucket = manifestsOf(OPTIONS['with held webhooks in a bucket']);
+    expect(inBucket.find(({ metadata }) => metadata.name === 'items-holding')).toMatchObject({
+      spec: { podSelector: { matchLabels: { 'app.kubernetes.io/name': 'items-api' } }, egress: [{}] },
+    });
+    const shared = {
+      settings: { HOLD_URL: '/holding', ARCHIVE_URL: '/archive' },
+      holdingClaim: 'a',
+      archiveClaim: 'a',
+    };
+    for (const values of [{ settings: { HOLD_URL: '/tmp/held' } }, { holdingClaim: 'held' }, shared])
+      expect(() => manifestsOf(values)).toThrow('helm');
+  },
+);
+
+type NginxContainer = { command: string[]; startupProbe: { httpGet: { path: string } } };
+
+/** Runs the commands with which the pod writes its configuration. */
+function nginxIn(manifests: readonly Manifest[]): { servers: string[] | null; startupPath: string } {
+  const deployment = manifests.find(({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'items-nginx');
+  const { spec } = deployment as Manifest & { spec: { template: { spec: { containers: [NginxContainer] } } } };
+  const [{ command, startupProbe }] = spec.template.spec.containers;
+  const cwd = temporaryFolder('nginx');
+  writeFileSync(join(cwd, 'resolv.conf'), 'search items.svc svc\nnameserver 10.96.0.10\n');
+  writeFileSync(join(cwd, 'given.conf'), read('nginx.conf'));
+  const script = (command.at(-1) ?? '')
+    .replace('/config/nginx.conf', 'given.conf')
+    .replaceAll(/\/(etc|tmp)\//g, '')
+    .replace(/^ln [^]*/m, 'cat nginx.conf');
+  const { stdout } = spawnSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
+  return { servers: stdout.match(/(?<=server )items-[^;]+/g), startupPath: startupProbe.httpGet.path };
+}
+
+test.skipIf(!hasHelm())(
+  'with a holding place, nginx also starts without Redis, and reaches instances that are not ready (needs helm)',
+  () => {
+    const ready = [3_000, 3_001, 9_464].map((port) => `items-api.items.svc:${port} resolve max_fails=0`);
+    const without = manifestsOf({});
+    expect(nginxIn(without)).toEqual({ servers: ready, startupPath: '/readyz' });
+    expect(namesOf(without)).not.toContain('Service items-api-all');
+
+    const manifests = manifestsOf(OPTIONS['with held webhooks in a bucket']);
+    const servers = ready.flatMap((server) => [server, `${server.replace('-api', '-api-all')} backup`]);
+    expect(nginxIn(manifests)).toEqual({ servers, startupPath: '/livez' });
+    expect(manifests.find(({ metadata }) => metadata.name === 'items-api-all')).toMatchObject({
+      spec: { clusterIP: 'None', publishNotReadyAddresses: true, selector: { 'app.kubernetes.io/name': 'items-api' } },
+    });
+  },
+);
 
 const backupJobOf = (values: object): Manifest | undefined =>
   manifestsOf({ backups: { enabled: true }, ...values }).find(({ kind }) => kind === 'Job');

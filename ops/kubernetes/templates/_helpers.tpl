@@ -79,6 +79,9 @@ spec:
 {{/* Not empty if the chart runs Redis. */}}
 {{- define "has-redis" }}{{ if and .Values.redis.enabled (not (include "is-managed" .)) }}true{{ end }}{{ end }}
 
+{{/* Not empty if webhooks are held in a bucket. */}}
+{{- define "holds-in-bucket" }}{{ if regexMatch "^(s3|https?)://" (.Values.settings.HOLD_URL | default "") }}true{{ end }}{{ end }}
+
 {{/* The settings of a program that uses Redis: list $ "keeper" */}}
 {{- define "redis-settings" }}
 {{- $settings := dict "REDIS_USERNAME" (index . 1) "SENTINEL_USERNAME" (index . 1) }}

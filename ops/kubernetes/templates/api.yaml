@@ -1,5 +1,12 @@
 # The instances. They store nothing, so any number works.
 {{- $name := include "name" (list . "api") }}
+{{- $holdUrl := .Values.settings.HOLD_URL | default "" }}
+{{- if and (or $holdUrl .Values.holdingClaim) (not (include "holds-in-bucket" .)) (not (and .Values.holdingClaim (eq $holdUrl "/holding"))) }}
+{{- fail "settings.HOLD_URL must name a bucket, or be /holding with a volume that all pods share in holdingClaim" }}
+{{- end }}
+{{- if and .Values.holdingClaim (eq .Values.holdingClaim .Values.archiveClaim) }}
+{{- fail "holdingClaim and archiveClaim must name two different volumes" }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -60,6 +67,9 @@ spec:
             {{- if .Values.archiveClaim }}
             - { name: archive, mountPath: /archive, readOnly: true }
             {{- end }}
+            {{- if .Values.holdingClaim }}
+            - { name: holding, mountPath: /holding }
+            {{- end }}
       volumes:
         - {{ include "secret" (list $ "redis" "redis-service") }}
         - {{ include "secret" (list $ "api-keys" "api-keys") }}
@@ -68,6 +78,9 @@ spec:
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
         {{- with .Values.archiveClaim }}
         - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
+        {{- with .Values.holdingClaim }}
+        - { name: holding, persistentVolumeClaim: { claimName: {{ quote . }} } }
         {{- end }}
 ---
 # Headless: its name has the addresses of all ready instances, and nginx distributes the requests.
@@ -82,6 +95,19 @@ spec:
     - { name: http, port: 3000, targetPort: http }
     - { name: streams, port: 3001, targetPort: streams }
     - { name: metrics, port: 9464, targetPort: metrics }
+{{- if $holdUrl }}
+---
+# Without Redis no instance is ready, but each can hold webhooks. nginx uses these addresses if no ready one responds.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "metadata" (list . "api-all") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: {{ $name }} }
+  ports: [{ name: http, port: 3000, targetPort: http }]
+{{- end }}
 ---
 {{ include "budget" (list . "api") }}
 {{- if .Values.autoscaling.enabled }}

@@ -60,4 +60,15 @@ spec:
         values: [{{ include "name" (list . "push") }}{{ if not (include "has-redis" .) }}, {{ include "name" (list . "api") }}, {{ include "name" (list . "keeper") }}{{ end }}]
   policyTypes: [Egress]
   egress: [{}]
+{{- if include "holds-in-bucket" . }}
+---
+# The way to the bucket of held webhooks.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: {{ .Release.Name }}-holding }
+spec:
+  podSelector: { {{ include "selector" (list . "api") }} }
+  policyTypes: [Egress]
+  egress: [{}]
+{{- end }}
 {{- end }}
