@@ -40,7 +40,7 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
     { outcome: ['held', 'failed'] },
   );
   const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
-  addGauges(metrics.set, () => (files === undefined ? null : holding.state));
+  addHoldingGauges(metrics.set, () => (files === undefined ? null : holding.state));
   if (files === undefined) return null;
   const holding = new Holding({
     files,
@@ -70,7 +70,7 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
 }
 
 /** All instances see the same place, so take the maximum over them, not the sum. */
-function addGauges(set: MetricSet, state: () => HoldingState | null): void {
+export function addHoldingGauges(set: MetricSet, state: () => HoldingState | null): void {
   const add = (name: string, help: string, valueIn: (state: HoldingState) => number): void =>
     void set.gauge(name, help, {}, (gauge) => {
       const now = state();

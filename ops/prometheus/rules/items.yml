@@ -237,6 +237,26 @@ groups:
           description: Keep every snapshot and former node that you have. Then bring the items back (docs/runbook.md#datalost).
           runbook_url: docs/runbook.md#datalost
 
+      # --- held webhooks ---
+
+      # Senders get 200 meanwhile, so the error budget does not show this outage.
+      - alert: WebhooksHeld
+        expr: max(last_over_time(held_oldest_age_seconds{job="items"}[20s])) > 600
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: Webhooks have waited on disk for over 10 minutes. Consumers do not get them.
+          description: Bring Redis back, or make room in it. If it works, the status page says why they wait.
+          runbook_url: docs/runbook.md#webhooksheld
+      - alert: HoldingProblem
+        expr: max(last_over_time(holding_problems{job="items"}[20s])) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: Webhooks cannot be held during an outage of Redis, or held ones cannot be saved.
+          description: The status page and the log name the cause (docs/holding.md#when-it-needs-a-person).
+          runbook_url: docs/runbook.md#holdingproblem
+
       # --- the archive ---
 
       - alert: ArchiveDamaged

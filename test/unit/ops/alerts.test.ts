@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createKeeperMetrics } from '../../../src/keeper/keeper-metrics.ts';
 import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
+import { addHoldingGauges } from '../../../src/process/open-holding.ts';
 import { ALERTS } from '../../support/alerts.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 
@@ -40,6 +41,7 @@ test('the faults that test the rules use metrics of the service', () => {
   const labels = { connections: [], buildInfo: { version: '1', node: '1' } };
   const metrics = createMetrics({ ...labels, unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 });
   addUpkeepMetrics(metrics.set, { lastBackup: () => 0 });
+  addHoldingGauges(metrics.set, () => null);
   const known = [metrics, createKeeperMetrics(labels, new Map())].flatMap(({ registry }) =>
     registry.getMetricsAsArray().flatMap(({ name }) => [name, `${name}_count`, `${name}_bucket`]),
   );
