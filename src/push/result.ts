@@ -3,6 +3,7 @@ import type { Measured } from '../../client/delivery.ts';
 import { charsetOf } from '../items/body/media-type.ts';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import type { Answer } from './connection.ts';
+import { withoutCredentials } from './withhold.ts';
 
 /** `reason` is from our own list, because a response could quote the item. */
 export type Result =
@@ -72,7 +73,8 @@ function decoded(body: Buffer, type = ''): string {
 
 function answerText(whole: string, isSuccess: boolean, credentials: readonly string[]): string {
   if (whole === '') return '';
-  let text = whole;
-  for (const credential of credentials) text = text.replaceAll(credential, '(withheld)');
-  return text.slice(0, MAX_ANSWER_LENGTH[isSuccess ? 'success' : 'failure']).replaceAll(CONTROL_CHARACTERS, '\uFFFD');
+  const maxLength = MAX_ANSWER_LENGTH[isSuccess ? 'success' : 'failure'];
+  // More than is shown, because credentials become shorter.
+  const text = withoutCredentials(whole.slice(0, 4 * maxLength), credentials);
+  return text.slice(0, maxLength).replaceAll(CONTROL_CHARACTERS, '\uFFFD');
 }
