@@ -1,7 +1,8 @@
 // GET /v1/items/{id}/timeline: what happened to one item.
 import type { FastifyInstance } from 'fastify';
 import type { Action } from '../../evidence/store.ts';
-import { timelineOf } from '../../evidence/timeline.ts';
+import { type Entry, timelineOf } from '../../evidence/timeline.ts';
+import { isCredentialParameter } from '../../items/credentials.ts';
 import { type ExpiredItem, type Item, type ItemPosition, parseItemId } from '../../items/item.ts';
 import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
@@ -9,7 +10,7 @@ import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
-import { timeOf } from '../subscriptions/item-history.ts';
+import { timeOf, visibleRepeats } from '../subscriptions/item-history.ts';
 import { visibleNames } from '../subscriptions/subscription-access.ts';
 import { hasScope } from './access-routes.ts';
 import { READ_EVIDENCE, sendFresh, withTime } from './responses.ts';
@@ -25,7 +26,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     const [[states = []], histories, repeats, kept] = await Promise.all([
       deliveries.statesOf([...names], [item]),
       deliveries.historyOf(position),
-      deliveries.repeatsOf(position),
+      visibleRepeats(request, deps, position, item),
       evidence.store.notesOf(position).catch(() => null),
     ]);
     const { entries, gap } = timelineOf({
@@ -52,8 +53,24 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
         actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item) : [],
       };
     });
-    return sendFresh(reply, { id: item.id, deliveries: shown, entries: entries.map(withTime), gap });
+    return sendFresh(reply, {
+      id: item.id,
+      deliveries: shown,
+      entries: entries.map((entry) => withTime(withoutCredentials(entry))),
+      gap,
+    });
   });
+}
+
+/** Earlier releases noted the differences of parameters that count as credentials today. */
+function withoutCredentials(entry: Entry): Entry {
+  if (entry.kind !== 'repeated' || entry.changes === null) return entry;
+  const changes = entry.changes.map((change) => {
+    const shown = (value: string | null): string | null =>
+      change.in === 'query' && value !== null && isCredentialParameter(change.path, value) ? '(withheld)' : value;
+    return { ...change, saved: shown(change.saved), repeated: shown(change.repeated) };
+  });
+  return { ...entry, changes };
 }
 
 /** The reason is stored with the parked item, so it also survives a rebuild from the archive. */

@@ -7,6 +7,7 @@ import { identityOf, identityOfEvent } from '../../../../src/items/content.ts';
 import { itemAt } from '../../../../src/items/item.ts';
 import { isMarkedFor, spaceOf } from '../../../../src/items/space.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { expiredItemAt } from '../../../../src/items/item.ts';
 import { EventStream } from '../../../support/event-stream.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { MemoryFeed } from '../../../support/memory-feed.ts';
@@ -88,6 +89,23 @@ describe('an item of a space', () => {
       new Set([true]),
       new Set([false]),
     ]);
+  });
+
+  test.each([
+    ['another space', other],
+    ['no space', common],
+  ])('has no repeats for clients in %s, also after its content has expired', async (_name, stranger) => {
+    deliveries.repeats.set(id, [{ atMs: Date.now(), count: 37, differing: 0 }]);
+    const paths = [`/v1/items/${id}/deliveries`, `/v1/items/${id}/timeline`, `/item/${id}`];
+    const answersTo = (client: Headers) => Promise.all(paths.map((path) => service.get(path, client)));
+    const hasRepeats = ({ body }: { body: string }): boolean => /"count":37|37 times/.test(body);
+    expect((await answersTo(acme)).map(hasRepeats)).toEqual([true, true, true]);
+    expect((await answersTo(stranger)).map(({ statusCode }) => statusCode)).toEqual([404, 404, 404]);
+    using found = vi.spyOn(service.items.store, 'find');
+    found.mockImplementation(async (position) => expiredItemAt(position));
+    expect((await answersTo(stranger)).map((answer) => [answer.statusCode, hasRepeats(answer)])).toEqual(
+      paths.map(() => [200, false]),
+    );
   });
 
   test.each(['park', 'drop'] as const)('is not found by a %s in the subscription of others', async (action) => {
