@@ -34,6 +34,8 @@ export type PageRequest = {
   /** Null if subscriptions are turned off. */
   readonly visible: VisibleSubscriptions | null;
   readonly query?: Query;
+  /** What the client may see of an item. Only that is searched. */
+  readonly shown?: (item: Item) => Item;
   /** For each partition: only items before this position, and none before that of `from`. */
   readonly before: readonly StreamPosition[];
   readonly from?: readonly StreamPosition[] | undefined;
@@ -147,7 +149,7 @@ export class EventFinder {
     return summaries;
   }
 
-  async #read({ filter, visible, query, before, from, limit, isWanted }: PageRequest): Promise<EventPage> {
+  async #read({ filter, visible, query, shown, before, from, limit, isWanted }: PageRequest): Promise<EventPage> {
     const { space, source, sinceMs = 0, untilMs } = filter;
     const snippets = new Map<string, Snippet>();
     let isAbandoned = false;
@@ -163,7 +165,7 @@ export class EventFinder {
     const keeps = async (item: Item): Promise<boolean> => {
       await this.#pace();
       if (spaceOf(item.source) !== space || (source !== undefined && item.source !== source)) return false;
-      const snippet = query && (await this.run(whileWanted(query.findIn(item))));
+      const snippet = query && (await this.run(whileWanted(query.findIn(shown?.(item) ?? item))));
       if (snippet) snippets.set(item.id, snippet);
       return snippet !== null;
     };

@@ -9,6 +9,7 @@ import { trimmed } from '../../search/work.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { type Cursors, cursorsFor } from '../request/cursors.ts';
 import { readBody } from '../subscriptions/subscription-bodies.ts';
+import { shownItem } from '../webhooks/shown-item.ts';
 import { type EventSearch, eventSearchBody } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeFor } from './event-view.ts';
 
@@ -19,7 +20,7 @@ const SEARCH = {
 const FIRST_MATCHES_MS = 8_000;
 const PROGRESS_STEPS = { exact: 1_000, inSpace: 10 };
 
-type Deps = Pick<AppDeps, 'events' | 'store' | 'subscriptions' | 'partitions' | 'cursorSecret'>;
+type Deps = Pick<AppDeps, 'events' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret'>;
 
 /** Where a search is. `isWidened`: `whole` has found nothing, and it goes on with `anywhere`. */
 type Place = {
@@ -73,7 +74,12 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
   const asked = { filter, visible, before: place.before, limit, isWanted };
 
   const named = cursor === undefined ? await eventNamed(deps, text, asked) : [];
-  const page = await finder.page({ ...asked, query, limit: limit - named.length });
+  const page = await finder.page({
+    ...asked,
+    query,
+    shown: (item) => shownItem(item, deps.sources),
+    limit: limit - named.length,
+  });
   const events = [...named, ...page.events.filter(({ id }) => id !== text)];
   const hasFound = place.hasFound || events.length > 0;
   const covered = place.covered + Math.round(page.covered);

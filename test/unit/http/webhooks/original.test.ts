@@ -170,6 +170,13 @@ describe('code, sig and joined names', () => {
     }
   });
 
+  test('are not found by a search', async () => {
+    const { id } = await savedEarlier('open', 'searched', {});
+    const search = async (text: string) => (await service.post(JSON.stringify({ text }), {}, '/v1/events/search')).body;
+    expect([await search('hunter2'), await search('k3Jx9Qp2')].join()).not.toContain(id);
+    expect(await search('zipcode=10115')).toMatch(/"after":"-2&design=classic"/);
+  });
+
   test('stay where the source asks for them', async () => {
     const item = await savedEarlier('header', 'asked', { query: '', headers: { 'x-sync-token': '17' } });
     expect(await requestOf(item)).toMatchObject({ headers: { 'x-sync-token': '17' }, withheld: [] });
