@@ -3,30 +3,47 @@ import {
   DeleteObjectCommand,
   GetObjectCommand,
   ListObjectsV2Command,
+  ListObjectVersionsCommand,
   PutObjectCommand,
   S3Client,
+  type S3ClientConfig,
   S3ServiceException,
 } from '@aws-sdk/client-s3';
 import { hash } from 'node:crypto';
-import { ArchiveError, missing } from './errors.ts';
-import type { FileStore, StoredFile } from './file-store.ts';
+import { ArchiveError, ColdFile, missing } from './errors.ts';
+import type { FileStore, FormerCopies, StoredFile } from './file-store.ts';
 import type { Bucket, BucketAccess } from './place.ts';
 
 /** Of one attempt. The SDK makes three. */
 const CONNECT_TIMEOUT_MS = 3_000;
 const SILENCE_TIMEOUT_MS = 5_000;
+/** A server confirms an upload only when it has stored all copies. */
+const UPLOAD_SILENCE_TIMEOUT_MS = 30_000;
 /** Of all attempts together, with the body. */
 const REQUEST_TIMEOUT_MS = 120_000;
+
+const GOOGLE = /(?:^|\.)storage\.googleapis\.com$/;
+const SEE_MANUAL = 'see "Buckets that keep deleted files" in docs/archive.md';
+
+type Version = {
+  readonly key: string;
+  readonly id: string;
+  readonly isMarker: boolean;
+  readonly isLatest: boolean | undefined;
+};
 
 export class BucketStore implements FileStore {
   readonly place: string;
   readonly #bucket: Bucket;
   readonly #client: S3Client;
+  readonly #uploads: S3Client;
+  /** Whether a response has shown that the bucket has versions. Others need no rights for them. */
+  #hasVersions = false;
 
   constructor(bucket: Bucket, { region, credentials }: BucketAccess) {
     this.place = bucket.url;
     this.#bucket = bucket;
-    this.#client = new S3Client({
+    const config: S3ClientConfig = {
       region,
       ...(credentials && { credentials: { ...credentials } }),
       ...(bucket.endpoint === null
@@ -35,13 +52,18 @@ export class BucketStore implements FileStore {
       // Many other servers reject the newer checksums of AWS. All know Content-MD5.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
-      requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: SILENCE_TIMEOUT_MS },
-    });
+      // Otherwise it waits 6 s for `100 Continue` before a large upload, and some servers never send that.
+      expectContinueHeader: false,
+    };
+    const clientWith = (socketTimeout: number): S3Client =>
+      new S3Client({ ...config, requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout } });
+    this.#client = clientWith(SILENCE_TIMEOUT_MS);
+    this.#uploads = clientWith(UPLOAD_SILENCE_TIMEOUT_MS);
   }
 
   async write(name: string, bytes: Buffer): Promise<void> {
     const put = new PutObjectCommand({ ...this.#at(name), Body: bytes, ContentMD5: hash('md5', bytes, 'base64') });
-    await this.#client.send(put, inTime()).catch((error: unknown) => {
+    await this.#uploads.send(put, inTime()).catch((error: unknown) => {
       throw unavailable(`write ${name}`, error);
     });
   }
@@ -49,12 +71,14 @@ export class BucketStore implements FileStore {
   async read(name: string, at: number, length: number): Promise<Buffer> {
     try {
       const get = new GetObjectCommand({ ...this.#at(name), Range: `bytes=${at}-${at + length - 1}` });
-      const { Body } = await this.#client.send(get, inTime());
+      const { Body, VersionId } = await this.#client.send(get, inTime());
+      this.#hasVersions ||= VersionId !== undefined;
       return await readAtMost(Body as AsyncIterable<Buffer>, length);
     } catch (error) {
       const code = (error as Error).name;
       // The file ends before the range begins.
       if (code === 'InvalidRange') return Buffer.alloc(0);
+      if (code === 'InvalidObjectState') throw new ColdFile(name, error);
       throw code === 'NoSuchKey' ? missing(name) : unavailable(`read ${name}`, error);
     }
   }
@@ -67,10 +91,38 @@ export class BucketStore implements FileStore {
     yield* found.filter(({ name }) => name > after).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  /** With its versions, if the bucket allows that. They go first: after a fault, the file must still be listed. */
   async remove(name: string): Promise<void> {
-    await this.#client.send(new DeleteObjectCommand(this.#at(name)), inTime()).catch((error: Error) => {
-      if (error.name !== 'NoSuchKey') throw unavailable(`remove ${name}`, error);
-    });
+    try {
+      const hadVersions = this.#hasVersions;
+      if (hadVersions && (await this.#removeVersions(name))) return;
+      const { DeleteMarker } = await this.#client.send(new DeleteObjectCommand(this.#at(name)), inTime());
+      if (DeleteMarker !== true || hadVersions) return;
+      this.#hasVersions = true;
+      await this.#removeVersions(name);
+    } catch (error) {
+      if ((error as Error).name !== 'NoSuchKey') throw unavailable(`remove ${name}`, error);
+    }
+  }
+
+  /** It deletes none of them: a file that somebody has deleted by mistake may have no other copy. */
+  async formerCopies(): Promise<FormerCopies | null> {
+    if (GOOGLE.test(URL.parse(this.#bucket.endpoint ?? '')?.hostname ?? '')) {
+      const text = `Google keeps deleted files for 7 days, unless soft delete and versioning are off: ${SEE_MANUAL}`;
+      return { text, isCertain: false };
+    }
+    if (!this.#hasVersions) return null;
+    try {
+      const key = await this.#firstKept();
+      if (key === null) return null;
+      const text = `the bucket keeps old versions of deleted files, such as ${key}, and they can have erased items`;
+      return { text: `${text}: ${SEE_MANUAL}`, isCertain: true };
+    } catch (error) {
+      if (statusOf(error) === NOT_IMPLEMENTED) return null;
+      if (!isRefusal(error)) throw unavailable('list versions', error);
+      const text = 'the bucket has versions, and this key may not list or delete them, so old ones keep erased items';
+      return { text: `${text}: ${SEE_MANUAL}`, isCertain: true };
+    }
   }
 
   async diskSpace(): Promise<null> {
@@ -79,6 +131,7 @@ export class BucketStore implements FileStore {
 
   close(): void {
     this.#client.destroy();
+    this.#uploads.destroy();
   }
 
   async #listAll(folder: string, after: string): Promise<StoredFile[]> {
@@ -98,12 +151,68 @@ export class BucketStore implements FileStore {
     }
   }
 
+  /** Returns false if the bucket does not allow it, or has no such versions. */
+  async #removeVersions(name: string): Promise<boolean> {
+    const { Bucket, Key } = this.#at(name);
+    try {
+      const versions = (await Array.fromAsync(this.#versionsOf(Key))).filter(({ key }) => key === Key);
+      // Markers last, so that the file never comes back.
+      for (const { id } of versions.toSorted((a, b) => Number(a.isMarker) - Number(b.isMarker)))
+        await this.#client.send(new DeleteObjectCommand({ Bucket, Key, VersionId: id }), inTime());
+      return versions.length > 0;
+    } catch (error) {
+      if (isRefusal(error)) return false;
+      throw error;
+    }
+  }
+
+  async *#versionsOf(Prefix: string): AsyncGenerator<Version> {
+    let from: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
+    for (;;) {
+      const list = new ListObjectVersionsCommand({ Bucket: this.#bucket.name, Prefix, ...from });
+      const page = await this.#client.send(list, inTime());
+      if (page.IsTruncated === undefined) throw new Error('the response is no listing');
+      for (const [isMarker, entries = []] of [
+        [true, page.DeleteMarkers],
+        [false, page.Versions],
+      ] as const) {
+        yield* entries.map(({ Key = '', VersionId = 'null', IsLatest }) => ({
+          key: Key,
+          id: VersionId,
+          isMarker,
+          isLatest: IsLatest,
+        }));
+      }
+      if (!page.IsTruncated) return;
+      const next = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
+      if (!next.KeyMarker || (next.KeyMarker === from.KeyMarker && next.VersionIdMarker === from.VersionIdMarker))
+        throw new Error('the listing is cut off');
+      from = next;
+    }
+  }
+
+  /** The first deleted file of which the bucket has a version. */
+  async #firstKept(): Promise<string | null> {
+    const deleted = new Set<string>();
+    for await (const { key, isMarker, isLatest } of this.#versionsOf(this.#bucket.prefix)) {
+      if (isMarker && isLatest !== false) deleted.add(key);
+      else if (!isMarker && deleted.has(key) && key.endsWith('.zst')) return key;
+    }
+    return null;
+  }
+
   #at(name: string) {
     return { Bucket: this.#bucket.name, Key: this.#bucket.prefix + name };
   }
 }
 
 const inTime = () => ({ abortSignal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+
+const statusOf = (error: unknown): number =>
+  (error instanceof S3ServiceException && error.$metadata.httpStatusCode) || 0;
+const NOT_IMPLEMENTED = 501;
+/** Missing rights, an object lock, or a server that does not know the request. Asking again does not help. */
+const isRefusal = (error: unknown): boolean => [400, 403, 405, NOT_IMPLEMENTED].includes(statusOf(error));
 
 function unavailable(action: string, cause: unknown): ArchiveError {
   const code = cause instanceof S3ServiceException ? ` (${cause.$metadata.httpStatusCode} ${cause.name})` : '';

@@ -13,6 +13,17 @@ export class ArchiveError extends Error {
   }
 }
 
+/** One file cannot be read until somebody restores it from a cold storage class. The others can. */
+export class ColdFile extends ArchiveError {
+  constructor(name: string, cause: unknown) {
+    super(
+      'unavailable',
+      `${name} in the archive is in a storage class that cannot be read at once (InvalidObjectState)`,
+      { cause },
+    );
+  }
+}
+
 export const missing = (name: string): ArchiveError => new ArchiveError('missing', `${name} is missing in the archive`);
 
 export const damaged = (name: string, cause?: unknown): ArchiveError =>

@@ -4,6 +4,8 @@ import { ArchiveError, unlessLost } from './errors.ts';
 /** `name` is a path from the top of the archive. */
 export type StoredFile = { readonly name: string; readonly size: number };
 
+export type FormerCopies = { readonly text: string; readonly isCertain: boolean };
+
 /** All methods throw `ArchiveError`. */
 export interface FileStore {
   /** The folder or URL, for messages. */
@@ -16,6 +18,8 @@ export interface FileStore {
   list(folder: string, after?: string): AsyncIterable<StoredFile>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
+  /** A sentence if the place itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */
+  formerCopies?(): Promise<FormerCopies | null>;
   /** Null for a bucket. */
   diskSpace(): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | null>;
   close(): void;

@@ -25,6 +25,7 @@ export function besideLabel(files: FileStore): FileStore {
     read: (name, at, length) => files.read(name, at, length),
     list: (folder, after) => files.list(folder, after),
     remove: (name) => files.remove(name),
+    formerCopies: async () => (await files.formerCopies?.()) ?? null,
     diskSpace: () => files.diskSpace(),
     close: () => files.close(),
   };

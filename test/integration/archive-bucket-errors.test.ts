@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { explain } from '../../src/archive/errors.ts';
+import { ColdFile, explain } from '../../src/archive/errors.ts';
 import { type BucketAccess, openFileStore, parsePlace } from '../../src/archive/place.ts';
 import { atEnd } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -197,4 +197,95 @@ test('an upload has none of the newer checksums, which many servers reject', asy
   const { files, requests } = await bucketWith([answer(200)]);
   await files.write('one', BYTES);
   expect(Object.keys(requests[0]!.headers).filter((name) => name.includes('checksum'))).toEqual([]);
+});
+
+test('a large upload does not wait for "100 Continue", and may be confirmed later than a read', async () => {
+  // It is confirmed only after a read that began later has given up.
+  const confirm = Promise.withResolvers<ServerResponse>();
+  const { files, requests } = await bucketWith([confirm.resolve, half]);
+  const written = files.write('one', Buffer.alloc(2_500_000));
+  const response = await confirm.promise;
+  await expect(files.read('one', 0, 20)).rejects.toMatchObject(UNAVAILABLE);
+  answer(200)(response);
+  await written;
+  expect(requests.filter(({ method }) => method === 'PUT').map(({ headers }) => headers.expect)).toEqual([undefined]);
+});
+
+test('a file in a cold storage class is told from a bucket that is away', async () => {
+  const { files } = await bucketWith([failure(403, 'InvalidObjectState')]);
+  await expect(files.read('one', 0, 10)).rejects.toBeInstanceOf(ColdFile);
+});
+
+const marked = answer(204, '', { 'x-amz-delete-marker': 'true', 'x-amz-version-id': 'm' });
+const versioned = answer(206, BYTES, { 'x-amz-version-id': '1' });
+const entry = (
+  kind: 'Version' | 'DeleteMarker',
+  name: string,
+  id: string,
+  isLatest = kind === 'DeleteMarker',
+): string => `<${kind}><Key>a b/${name}</Key><VersionId>${id}</VersionId><IsLatest>${isLatest}</IsLatest></${kind}>`;
+function versions(entries: readonly string[], nextId = ''): Answer {
+  const next =
+    nextId && `<NextKeyMarker>a b/one.zst</NextKeyMarker><NextVersionIdMarker>${nextId}</NextVersionIdMarker>`;
+  return xml(
+    200,
+    `<ListVersionsResult><IsTruncated>${nextId !== ''}</IsTruncated>${next}${entries.join('')}</ListVersionsResult>`,
+  );
+}
+const deletionsIn = (requests: readonly Seen[]) =>
+  requests.filter(({ method }) => method === 'DELETE').map(({ url }) => url.searchParams.get('versionId'));
+
+test('in a bucket with versions, a file is removed with all of its own, and the marker last', async () => {
+  const first = versions([entry('DeleteMarker', 'one.zst', 'm'), entry('Version', 'one.zst', '2')], '2');
+  const second = versions([entry('Version', 'one.zst', '1'), entry('Version', 'one.zst.other', '3', true)]);
+  const { files, requests } = await bucketWith([marked, first, second, answer(204)]);
+  await files.remove('one.zst');
+  expect(deletionsIn(requests)).toEqual([null, '2', '1', 'm']);
+});
+
+test('a fault between the versions leaves the file listed, and a lock leaves a marker', async () => {
+  const listed = versions([entry('Version', 'one.zst', '1', true)]);
+  const away = Array.from({ length: 3 }, () => failure(503, 'SlowDown'));
+  const { files, requests } = await bucketWith([
+    versioned,
+    listed,
+    ...away,
+    listed,
+    failure(403, 'AccessDenied'),
+    marked,
+  ]);
+  await files.read('one.zst', 0, 10);
+  await expect(files.remove('one.zst')).rejects.toMatchObject(UNAVAILABLE);
+  await files.remove('one.zst');
+  expect(deletionsIn(requests)).toEqual(['1', '1', '1', '1', null]);
+});
+
+test.each<[string, Answer[], RegExp]>([
+  ['has no versions', [answer(206, BYTES), failure(403, 'AccessDenied')], /^none$/],
+  [
+    'has only current files',
+    [versioned, versions([entry('Version', 'one.zst', '1', true), entry('DeleteMarker', 'two.zst', 'm')])],
+    /^none$/,
+  ],
+  ['only numbers its files', [versioned, failure(501, 'NotImplemented')], /^none$/],
+  [
+    'keeps a deleted file',
+    [versioned, versions([entry('DeleteMarker', 'one.zst', 'm')], 'm'), versions([entry('Version', 'one.zst', '1')])],
+    /old versions .* a b\/one.zst/,
+  ],
+  ['hides its versions', [versioned, failure(403, 'AccessDenied')], /may not list or delete/],
+])('a bucket that %s says whether deleted files remain', async (_, answers, said) => {
+  const { files } = await bucketWith(answers);
+  await files.read('one.zst', 0, 10);
+  expect((await files.formerCopies?.())?.text ?? 'none').toMatch(said);
+});
+
+test('a bucket at Google may keep deleted files, which no request shows', async () => {
+  const files = await openFileStore(parsePlace('https://storage.googleapis.com/events')!, KEYS);
+  atEnd(() => files.close());
+  using _ = vi.spyOn(https, 'request').mockImplementation(() => expect.fail('it needs no request'));
+  expect(await files.formerCopies?.()).toEqual({
+    text: expect.stringContaining('soft delete') as string,
+    isCertain: false,
+  });
 });
