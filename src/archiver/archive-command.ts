@@ -163,11 +163,13 @@ async function rebuild({ pairing }: Archiver, { files }: Context, { say }: Optio
   return 0;
 }
 
-async function sweep({ sweeper, damage }: Archiver, _context: Context, { say }: Options): Promise<number> {
+async function sweep({ sweeper, damage }: Archiver, { files }: Context, { say }: Options): Promise<number> {
   await sweeper.sweep();
-  if (damage.lost.size > 0) return 1;
-  say('No file has an erased item or an expired content.');
-  return 0;
+  if (damage.lost.size + damage.cold.size > 0) return 1;
+  const copies = (await files.formerCopies?.()) ?? null;
+  if (copies === null) say('No file has an erased item or an expired content.');
+  else say(`No current file has an erased item or an expired content, but ${copies.text}`);
+  return copies?.isCertain === true ? 1 : 0;
 }
 
 async function repair(

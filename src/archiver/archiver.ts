@@ -24,6 +24,8 @@ const MEMORY_INTERVAL_MS = 200;
 const RETRY_MS = 1_000;
 /** Each attempt lists files, and a bucket charges for that. */
 const SWEEP_RETRY_MS = 30_000;
+/** In `sweepMs`. A sweep for an erasure seals small segments, and each of them makes searches and rebuilds slower. */
+const MAX_EARLY_SWEEPS = 5;
 
 export class Archiver {
   readonly pairing: Pairing;
@@ -45,8 +47,10 @@ export class Archiver {
   readonly #running = new Set<Promise<unknown>>();
   /** Monotonic. */
   #sweepDueMs: number;
-  /** A sweep for an erasure seals small segments, so only one in `sweepMs` comes early. */
-  #earlySweepMs = Number.NEGATIVE_INFINITY;
+  /** When erasures have brought a sweep forward. */
+  #earlySweepsMs: number[] = [];
+  /** When the last sweep ended; infinite while one runs. Erasures that were seen before may be done. */
+  #sweepEndedMs = Number.NEGATIVE_INFINITY;
 
   constructor(given: Context, options: PairingOptions) {
     const context = { ...given, files: besideLabel(given.files) };
@@ -65,7 +69,8 @@ export class Archiver {
   /** What keeps the archive from working, one sentence each. */
   get problems(): readonly string[] {
     const lost = [...this.damage.lost.keys()].slice(0, 3).map((name) => `${name} is damaged or missing`);
-    const all = [...this.#failures.values(), this.pairing.problem, this.trimmer.obstacle, ...lost];
+    const cold = [...this.damage.cold.keys()].slice(0, 3).map((name) => `${name} is in a cold storage class`);
+    const all = [...this.#failures.values(), this.pairing.problem, this.trimmer.obstacle, ...lost, ...cold];
     return [...new Set(all.filter((text) => text !== null))];
   }
 
@@ -104,17 +109,23 @@ export class Archiver {
 
   async #journalOnce(): Promise<number> {
     const { ledger, limits } = this.#context;
-    const startedAtMs = Date.now();
+    const [startedAtMs, startedMs] = [Date.now(), performance.now()];
     const { states, isComplete } = await this.journal.write();
     this.states = states;
     const hasAll = states.length === ledger.keyspace.partitions;
     if (isComplete && hasAll) this.completeAtMs = startedAtMs;
-    if (states.some(hasErasures) && performance.now() - this.#earlySweepMs > limits.sweepMs) {
-      this.#earlySweepMs = performance.now();
-      this.#sweepDueMs = Math.min(this.#sweepDueMs, performance.now() + limits.erasureDelayMs);
-    }
+    if (states.some(hasErasures) && startedMs >= this.#sweepEndedMs) this.#sweepEarly();
     if (!isComplete) return 0;
     return hasAll ? limits.journalMs : Math.min(limits.journalMs, 2 * RETRY_MS);
+  }
+
+  #sweepEarly(): void {
+    const { sweepMs, erasureDelayMs } = this.#context.limits;
+    const nowMs = performance.now();
+    this.#earlySweepsMs = this.#earlySweepsMs.filter((ms) => nowMs - ms <= sweepMs);
+    if (this.#sweepDueMs <= nowMs + erasureDelayMs || this.#earlySweepsMs.length >= MAX_EARLY_SWEEPS) return;
+    this.#earlySweepsMs.push(nowMs);
+    this.#sweepDueMs = nowMs + erasureDelayMs;
   }
 
   async #sealOnce(): Promise<number> {
@@ -130,12 +141,15 @@ export class Archiver {
     const dueMs = this.#sweepDueMs;
     if (performance.now() >= dueMs) {
       const startedAtMs = Date.now();
-      // An erasure during the sweep can move it forward.
+      this.#sweepEndedMs = Number.POSITIVE_INFINITY;
       this.#sweepDueMs = performance.now() + limits.sweepMs;
-      await this.sweeper.sweep().catch((error: unknown) => {
-        this.#sweepDueMs = dueMs;
-        throw error;
-      });
+      await this.sweeper
+        .sweep()
+        .catch((error: unknown) => {
+          this.#sweepDueMs = dueMs;
+          throw error;
+        })
+        .finally(() => (this.#sweepEndedMs = performance.now()));
       this.sweptAtMs = startedAtMs;
     }
     return Math.min(RETRY_MS, limits.journalMs);

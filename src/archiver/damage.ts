@@ -1,5 +1,5 @@
 // Finds damaged and missing segments, and writes them again where Redis still has their items.
-import { unlessLost } from '../archive/errors.ts';
+import { ColdFile, unlessLost } from '../archive/errors.ts';
 import { openSegment, readWhole } from '../archive/file-reader.ts';
 import { earliest, idBefore, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
 import type { Line } from '../archive/line.ts';
@@ -13,6 +13,8 @@ import { copyFromRedis } from './seal.ts';
 
 /** Of each partition in a sweep, so that in time all are read again. */
 const SAMPLED_SEGMENTS = 2;
+/** A bucket charges for downloads, so a small archive is not read again in each sweep. */
+const MIN_ROUND_MS = 24 * 3_600_000;
 
 /** Whether the segment has the only copy of some contents. */
 const isOnlyCopy = (segment: Segment, { expired, trimmed }: PartitionState): boolean =>
@@ -21,9 +23,11 @@ const isOnlyCopy = (segment: Segment, { expired, trimmed }: PartitionState): boo
 export class Damage {
   /** The segments that only a person can bring back, by name. While there are any, nothing is trimmed. */
   readonly lost = new Map<string, Segment>();
+  /** The segments in a cold storage class, by name. They are whole, but nobody can read or rewrite them. */
+  readonly cold = new Map<string, Segment>();
   readonly #context: Context;
-  /** For each partition, where the samples go on. */
-  readonly #sampled = new Map<number, string>();
+  /** For each partition, where the samples go on, and when they began with the first segment. */
+  readonly #sampled = new Map<number, { readonly after: string; readonly beganMs: number }>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -64,9 +68,34 @@ export class Damage {
 
   async checkSome(state: PartitionState): Promise<void> {
     const { catalog } = new PartitionReader(this.#context.ledger.keyspace, state);
-    const segments = await catalog.after(this.#sampled.get(state.partition) ?? NO_ID, SAMPLED_SEGMENTS);
-    for (const segment of segments) await this.check(state, segment);
-    this.#sampled.set(state.partition, segments.at(SAMPLED_SEGMENTS - 1)?.last ?? NO_ID);
+    await this.checkLost([state]);
+    // One is enough to keep the problem, and there may be many.
+    for (const segment of [...this.cold.values()].filter(({ partition }) => partition === state.partition)) {
+      if ((await this.unlessCold(segment, () => this.check(state, segment))) === null) break;
+    }
+    const nowMs = performance.now();
+    let { after, beganMs } = this.#sampled.get(state.partition) ?? { after: NO_ID, beganMs: nowMs };
+    let segments = await catalog.after(after, SAMPLED_SEGMENTS);
+    if (segments.length === 0 && nowMs - beganMs >= MIN_ROUND_MS) {
+      [after, beganMs] = [NO_ID, nowMs];
+      segments = await catalog.after(after, SAMPLED_SEGMENTS);
+    }
+    for (const segment of segments) await this.unlessCold(segment, () => this.check(state, segment));
+    this.#sampled.set(state.partition, { after: segments.at(-1)?.last ?? after, beganMs });
+  }
+
+  /** Null if the work fails because the segment is cold. That is reported, and must not keep a sweep from the other files. */
+  async unlessCold<T>(segment: Segment, work: () => Promise<T>): Promise<T | null> {
+    try {
+      const result = await work();
+      this.cold.delete(segment.name);
+      return result;
+    } catch (error) {
+      if (!(error instanceof ColdFile)) throw error;
+      if (!this.cold.has(segment.name)) this.#context.observer.noticed('warn', `${error.message}: move it back`);
+      this.cold.set(segment.name, segment);
+      return null;
+    }
   }
 
   /** Replaces a lost segment by what is still readable of it. The other items keep only their keys. Returns how many those are. */

@@ -53,7 +53,7 @@ export class Sweeper {
     this.#deps = deps;
   }
 
-  /** Afterwards no file has an item that was erased before the call, unless a segment is lost. */
+  /** Afterwards no file has an item that was erased before the call, unless a segment is lost or cold. */
   async sweep(): Promise<void> {
     while (await this.#pass());
   }
@@ -98,7 +98,13 @@ export class Sweeper {
       if (ids.length > 0 || cleared !== state.cleared) await ledger.step(state, 'swept', { ids, cleared });
       this.#tidied.set(state.partition, state.sealed);
     }
+    if (cleaned.some(({ erased: { length } }) => length > 0)) await this.#warnOfFormerCopies();
     return cleaned.some(({ erased: { length } }) => length === MAX_ERASURES);
+  }
+
+  async #warnOfFormerCopies(): Promise<void> {
+    const copies = await this.#context.files.formerCopies?.();
+    if (copies) this.#context.observer.noticed('warn', copies.text);
   }
 
   /** Seals the items that exist now. Under load, other jobs seal too, and a sweep that began again each time would never end. */
@@ -135,7 +141,8 @@ export class Sweeper {
     const lost: Segment[] = [];
     let tidied = this.#tidied.get(state.partition) ?? NO_ID;
     for (const segment of due.values()) {
-      if (!(await this.#rewrite(state, segment, new Set(sealedIds)))) lost.push(segment);
+      const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds));
+      if ((await this.#deps.damage.unlessCold(segment, rewrite)) !== true) lost.push(segment);
       tidied = earliest(tidied, segment.after);
     }
     return {
@@ -154,6 +161,7 @@ export class Sweeper {
     const { files, ledger, observer, probe } = this.#context;
     const reader = await unlessLost(openSegment(files, segment, 'whole'));
     if (reader === null) return this.#deps.damage.found(state, segment);
+    this.#deps.damage.lost.delete(segment.name);
     const { about } = reader.table;
     const keys = await reader.keys();
     const kept = keys.filter(({ id }) => !erased.has(id));

@@ -54,6 +54,21 @@ test('any other failure ends the command at once, and closes Redis and the files
   expect([sweep, redis.close, close].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1]);
 });
 
+test.each([
+  [true, 1],
+  [false, 0],
+])(
+  'a sweep says that the bucket keeps former files; if that is certain (%s), it ends with %i',
+  async (isCertain, code) => {
+    const { run, files, said } = await command();
+    Object.assign(files, { formerCopies: async () => ({ text: 'old versions stay', isCertain }) });
+    expect([await run('sweep'), said.at(-1)]).toEqual([
+      code,
+      expect.stringMatching(/^No current file .* but old versions stay$/),
+    ]);
+  },
+);
+
 test('the command waits for Redis, and says so if there is no data at all', async () => {
   const { run, redis } = await command();
   redis.ledger.mockImplementationOnce(() => failAfter(25_000, new Error('no master'))).mockResolvedValue(null);

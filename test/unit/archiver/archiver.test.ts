@@ -120,17 +120,33 @@ test('the first sweep comes after a minute, and the next one an hour later', asy
 test.each([
   ['this release', { erasures: 1 }],
   ['release 0.3.0', { deleted: 1 }],
-])('erasures of %s bring a sweep forward, but only one in an hour', async (_, erased) => {
+])('erasures of %s bring a sweep forward, but only five in an hour', async (_, erased) => {
   const { start, sweep, states } = idleArchiver();
   start();
   await pass(65);
   states[1] = { ...IDLE, ...erased };
   const counts = [];
-  for (const seconds of [20, 10, 120]) {
+  for (const seconds of [20, 10, 600]) {
     await pass(seconds);
     counts.push(sweep.mock.calls.length);
   }
-  expect(counts).toEqual([1, 2, 2]);
+  expect(counts).toEqual([1, 2, 6]);
+});
+
+test('a second erasure is swept as soon as the first, and each only once', async () => {
+  const { start, sweep, states } = idleArchiver();
+  start();
+  await pass(65);
+  sweep.mockImplementation(async () => void (states[1] = await after(25, IDLE)));
+  const counts = [];
+  for (const _ of ['first', 'second']) {
+    states[1] = { ...IDLE, erasures: 1 };
+    await pass(35);
+    counts.push(sweep.mock.calls.length);
+    await pass(200);
+    counts.push(sweep.mock.calls.length);
+  }
+  expect(counts).toEqual([2, 2, 3, 3]);
 });
 
 test('a sweep counts from its beginning, and only if it ends well', async () => {

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { segmentFolder } from '../../../src/archive/names.ts';
 import { Interrupted } from '../../../src/redis/archive/ledger.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 import { memoryPartition, shortName } from '../../support/memory-partition.ts';
 
 /** Three segments of two items, whose files are gone. Redis has the contents after `trimmed`. */
@@ -71,4 +72,18 @@ test('a missing segment that is given up loses only the contents that have left 
   Object.assign(state, { expired: '1-0', trimmed: '3-0' });
   expect(await archiver.damage.giveUp(stateNow(), segment!)).toBe(2);
   expect(await contentsIn(segmentFolder(0))).toEqual([[4, 5]]);
+});
+
+test('the samples go through all segments, and begin again only after a day', async () => {
+  const { archiver, files, seal, stateNow } = await memoryPartition();
+  await seal(1, 1, 1);
+  useFakeTime();
+  const read = vi.spyOn(files, 'read');
+  const counts = [];
+  for (const hours of [0, 1, 1, 21, 1]) {
+    vi.advanceTimersByTime(hours * 3_600_000);
+    await archiver.damage.checkSome(stateNow());
+    counts.push(read.mock.calls.length);
+  }
+  expect(counts).toEqual([2, 3, 3, 3, 5]);
 });

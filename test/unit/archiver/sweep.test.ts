@@ -1,5 +1,6 @@
 // Which files a sweep writes again or removes, and when an erasure counts as done.
 import { expect, test, vi } from 'vitest';
+import { ColdFile } from '../../../src/archive/errors.ts';
 import { openSegment } from '../../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
@@ -222,4 +223,30 @@ test('an erasure of release 0.3.0 is counted once, and not taken from another pa
     { ids: ['2-0'], unnoted: 0 },
     { ids: [], unnoted: 1 },
   ]);
+});
+
+test('a cold segment is a problem until it is back, and delays only its own erasures', async () => {
+  const { archiver, files, seal, erase, reports, contentsIn } = await memoryPartition();
+  const [cold] = await seal(2, 2);
+  const read = files.read.bind(files);
+  files.read = (name, ...part) =>
+    name === cold?.name ? Promise.reject(new ColdFile(name, null)) : read(name, ...part);
+  for (const n of [1, 3]) erase(n);
+  await archiver.sweeper.sweep();
+  expect(rewrites(reports)).toEqual([expect.stringMatching(/^warn: .* storage class/), 'erasure 2-4 v1']);
+  expect(archiver.problems).toEqual([`${cold?.name} is in a cold storage class`]);
+
+  files.read = read;
+  await archiver.sweeper.sweep();
+  expect([await contentsIn(SEGMENTS), archiver.problems]).toEqual([[[2], [4]], []]);
+});
+
+test('after an erasure, it warns if the place keeps the former files', async () => {
+  const { archiver, files, seal, erase, reports } = await memoryPartition();
+  Object.assign(files, { formerCopies: async () => ({ text: 'old versions stay', isCertain: true }) });
+  await seal(2);
+  await archiver.sweeper.sweep();
+  erase(1);
+  await archiver.sweeper.sweep();
+  expect(rewrites(reports)).toEqual(['erasure 0-2 v1', 'warn: old versions stay']);
 });
