@@ -30,8 +30,8 @@ export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/items/:id/deliveries', READ, async (request, reply) => {
     const position = parseItemId((request.params as { readonly id: string }).id);
     const item = position && (await deps.store.find(position, spaceIn(request)));
-    // Without spaces, it also says what became of an erased item.
-    if (position === null || (item === null && hasSpaces(request, deps)))
+    // While no key has a space, it also says what became of an erased item.
+    if (position === null || (item === null && haveKeysSpaces(request, deps)))
       throw new ProblemError('item-not-found', 'no item has this id');
     return reply.headers(NO_STORE).send(JSON.stringify(await historyOf(request, deps, position, item)));
   });
@@ -50,8 +50,10 @@ export function historyRoutes(app: FastifyInstance, deps: Deps): void {
 
 export type ItemHistory = Awaited<ReturnType<typeof historyOf>>;
 
-const hasSpaces = (request: FastifyRequest, { keys, senders }: AppDeps): boolean =>
-  spaceIn(request) !== '' || keys?.hasSpaces?.() === true || senders().some((sender) => spaceOf(sender) !== '');
+const haveKeysSpaces = (request: FastifyRequest, { keys }: AppDeps): boolean =>
+  spaceIn(request) !== '' || keys?.hasSpaces?.() === true;
+const hasSpaces = (request: FastifyRequest, deps: AppDeps): boolean =>
+  haveKeysSpaces(request, deps) || deps.senders().some((sender) => spaceOf(sender) !== '');
 
 /** `item` is what the client's space has at this position. After a content has expired, its space is not known. */
 export async function visibleRepeats(
