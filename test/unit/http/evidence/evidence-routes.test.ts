@@ -109,3 +109,15 @@ test('the rejections of a source in a space are read under its name with that sp
   for (const path of ['/v1/sources', '/v1/sources/shop/rejections']) await spaced.get(path, { authorization: 'key' });
   expect(rejectionsOf.mock.calls).toEqual([['acme/shop'], ['acme/shop']]);
 });
+
+test('a difference that an earlier release has noted shows no credential', async () => {
+  const { id } = save();
+  const changes = ['code', 'zipcode'].map(
+    (path) => ({ in: 'query', path, saved: 'k3Jx9Qp2', repeated: null }) as const,
+  );
+  const notes = [{ kind: 'repeat', atMs: Date.now(), changes, hasMoreChanges: false }] as const;
+  using _ = vi.spyOn(store, 'notesOf').mockResolvedValue({ notes, mayLackSome: false });
+  expect((await timelineOf(id)).entries.at(-1)).toMatchObject({
+    changes: [{ saved: '(withheld)' }, { saved: 'k3Jx9Qp2' }],
+  });
+});

@@ -47,6 +47,7 @@ afterAll(() => feed.close());
 
 type Page = { readonly items: readonly { id: string; source: string }[]; readonly nextCursor: string | null };
 const list = async (headers: Headers, query = '') => (await service.get(`/v1/items${query}`, headers)).json<Page>();
+const hasRepeats = ({ body }: { body: string }): boolean => /"count":37|37 times/.test(body);
 
 describe('an item of a space', () => {
   let id = '';
@@ -98,7 +99,6 @@ describe('an item of a space', () => {
     deliveries.repeats.set(id, [{ atMs: Date.now(), count: 37, differing: 0 }]);
     const paths = [`/v1/items/${id}/deliveries`, `/v1/items/${id}/timeline`, `/item/${id}`];
     const answersTo = (client: Headers) => Promise.all(paths.map((path) => service.get(path, client)));
-    const hasRepeats = ({ body }: { body: string }): boolean => /"count":37|37 times/.test(body);
     expect((await answersTo(acme)).map(hasRepeats)).toEqual([true, true, true]);
     expect((await answersTo(stranger)).map(({ statusCode }) => statusCode)).toEqual([404, 404, 404]);
     using found = vi.spyOn(service.items.store, 'find');

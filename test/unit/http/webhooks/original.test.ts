@@ -43,6 +43,7 @@ const bodyOf = async ({ id }: { id: string }) => (await service.get(`/v1/items/$
 const requestOf = async ({ id }: { id: string }) =>
   (await service.get(`/v1/items/${id}/request`)).json<{ headers: Headers; withheld: string[] }>();
 const itemOf = async ({ id }: { id: string }) => (await service.get(`/v1/items/${id}`)).json<object>();
+const search = async (text: string) => (await service.post(JSON.stringify({ text }), {}, '/v1/events/search')).body;
 const typed = (type: string): Headers => ({ 'content-type': type });
 const FORM = typed('application/x-www-form-urlencoded');
 
@@ -172,7 +173,6 @@ describe('code, sig and joined names', () => {
 
   test('are not found by a search', async () => {
     const { id } = await savedEarlier('open', 'searched', {});
-    const search = async (text: string) => (await service.post(JSON.stringify({ text }), {}, '/v1/events/search')).body;
     expect([await search('hunter2'), await search('k3Jx9Qp2')].join()).not.toContain(id);
     expect(await search('zipcode=10115')).toMatch(/"after":"-2&design=classic"/);
   });
