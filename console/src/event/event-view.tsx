@@ -99,7 +99,7 @@ function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
 }
 
 function EventFacts({ summary: { id, source, createdAt, dedupKey }, webhookSource }: StoredEvent) {
-  const received = (
+  const saved = (
     <>
       {dateAndTime(Date.parse(createdAt))}{' '}
       <span class="muted">
@@ -113,7 +113,7 @@ function EventFacts({ summary: { id, source, createdAt, dedupKey }, webhookSourc
       <Facts
         facts={[
           ['Source', sender],
-          ['Received', received],
+          ['Saved', saved],
           ['Deduplication key', dedupKey !== null && <Copyable text={dedupKey} what="the key" />],
           ['Id', <Copyable key="id" text={id} what="the id" />],
         ]}
