@@ -26,6 +26,14 @@ settings:
 archiveClaim: ''
 # The same for held webhooks: another claim, and "/holding" in settings.HOLD_URL.
 holdingClaim: ''
+# Only the archiver gets these, such as a key that may write to the bucket. Its files are in /run/secrets/archiver.
+archiver:
+  settings: {}
+  secretFiles: {}
+# The names of your ServiceAccounts, for those with a role of your cloud. Other pods get none of them.
+serviceAccounts:
+  api: ''
+  archiver: ''
 
 redis:
   # false: use your own set. Name it in "settings" (REDIS_SENTINELS or REDIS_CLUSTER), and put its passwords into the

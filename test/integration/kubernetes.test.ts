@@ -18,6 +18,12 @@ const OPTIONS = {
     ...Object.fromEntries(['route', 'metrics', 'backups', 'autoscaling'].map((name) => [name, { enabled: true }])),
   },
   'with an archive': { settings: { ARCHIVE_URL: 's3://events' }, metrics: { enabled: true } },
+  'with rights for each part': {
+    settings: { ARCHIVE_URL: 's3://events', ARCHIVE_ACCESS_KEY_ID: 'reader-id' },
+    archiver: { settings: { ARCHIVE_ACCESS_KEY_ID: 'writer-id' }, secretFiles: { key: 'writer-secret' } },
+    serviceAccounts: { api: 'reader-role', archiver: 'writer-role' },
+    pod: { priorityClassName: 'high' },
+  },
   'with an archive on a volume': { settings: { ARCHIVE_URL: '/archive' }, archiveClaim: 'shared' },
   'with held webhooks in a bucket': { settings: { HOLD_URL: 's3://held' } },
   'with held webhooks on a volume': { settings: { HOLD_URL: '/holding' }, holdingClaim: 'held' },
@@ -150,6 +156,16 @@ test.skipIf(!hasHelm())(
     });
   },
 );
+
+test.skipIf(!hasHelm())('only the archiver gets its key and its role (needs helm)', () => {
+  const manifests = manifestsOf(OPTIONS['with rights for each part']);
+  const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
+  for (const text of ['writer-id', 'writer-role', '"secretName":"items-archiver-files"'])
+    expect(having(text)).toEqual(['Deployment items-archiver']);
+  expect(having('writer-secret')).toEqual(['Secret items-archiver-files']);
+  expect(having('reader-role')).toEqual(['Deployment items-api']);
+  expect(having('reader-id')).not.toContain('Deployment items-archiver');
+});
 
 const backupJobOf = (values: object): Manifest | undefined =>
   manifestsOf({ backups: { enabled: true }, ...values }).find(({ kind }) => kind === 'Job');

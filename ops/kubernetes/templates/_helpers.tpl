@@ -18,7 +18,9 @@ labels: { app.kubernetes.io/name: {{ include "name" . }}, app.kubernetes.io/inst
 
 {{/* The common part of all pods: list $ "api" USER */}}
 {{- define "pod" }}
-{{- with (index . 0).Values.pod }}{{ toYaml . }}
+{{- $pod := deepCopy ((index . 0).Values.pod | default dict) }}
+{{- with get ((index . 0).Values.serviceAccounts | default dict) (index . 1) }}{{ $_ := set $pod "serviceAccountName" . }}{{ end }}
+{{- with $pod }}{{ toYaml . }}
 {{ end -}}
 # No access to the API of the cluster.
 automountServiceAccountToken: false

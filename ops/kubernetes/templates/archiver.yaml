@@ -4,6 +4,7 @@
 {{- if not (or $isBucket (and .Values.archiveClaim (eq $url "/archive"))) }}
 {{- fail "settings.ARCHIVE_URL must name a bucket, or be /archive with a volume that all pods share in archiveClaim" }}
 {{- end }}
+{{- $own := .Values.archiver | default dict }}
 # Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
 apiVersion: apps/v1
 kind: Deployment
@@ -26,7 +27,7 @@ spec:
           image: {{ .Values.images.service | default (printf "item-integration:%s" .Chart.AppVersion) }}
           args: [node, --max-semi-space-size=16, src/archiver/main.ts]
           env:
-            {{- include "env" (merge (dict "HOST" "0.0.0.0" "PORT" "3000" "SHUTDOWN_GRACE_MS" "15000") (omit .Values.settings "REDIS_URL")
+            {{- include "env" (merge (dict "HOST" "0.0.0.0" "PORT" "3000" "SHUTDOWN_GRACE_MS" "15000") ($own.settings | default dict) (omit .Values.settings "REDIS_URL")
               (include "redis-settings" (list . "archiver") | fromJson)) | trim | nindent 12 }}
           ports: [{ name: metrics, containerPort: 3000 }]
           {{- include "probes" . | nindent 10 }}
@@ -36,6 +37,9 @@ spec:
           volumeMounts:
             - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
             - { name: files, mountPath: /run/secrets/files, readOnly: true }
+            {{- if $own.secretFiles }}
+            - { name: own, mountPath: /run/secrets/archiver, readOnly: true }
+            {{- end }}
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.archiveClaim }}
             - { name: archive, mountPath: /archive }
@@ -43,6 +47,9 @@ spec:
       volumes:
         - {{ include "secret" (list $ "redis" (include "is-managed" . | empty | ternary "redis-archiver" "redis-service")) }}
         - {{ include "secret" (list $ "files" "files") }}
+        {{- if $own.secretFiles }}
+        - {{ include "secret" (list $ "own" "archiver-files") }}
+        {{- end }}
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
         {{- with .Values.archiveClaim }}
         - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }

@@ -24,6 +24,7 @@
 {{- $_ := set $secrets "files" (merge (dict
   "sources.json" (dict "sources" .Values.sources | toJson)
   "subscriptions.json" (dict "subscriptions" .Values.subscriptions | toJson)) .Values.secretFiles) }}
+{{- with (.Values.archiver | default dict).secretFiles }}{{ $_ := set $secrets "archiver-files" . }}{{ end }}
 
 {{- /* API keys, and what the service stores of them. A Secret that somebody else created stays as it is. */}}
 {{- $keys := lookup "v1" "Secret" .Release.Namespace (printf "%s-api-keys" .Release.Name) }}
