@@ -1,4 +1,4 @@
-// The files of sources and subscriptions that `npm run up` uses: your own, or examples.
+// The files of sources and subscriptions that `npm run up` uses: your own, or examples. Also its holding place.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { FileError, readTextFile } from '../src/access/json-file.ts';
@@ -7,9 +7,11 @@ import { linesOf } from '../src/check/check-command.ts';
 import { checkFiles, type FilePaths, misnamedFiles } from '../src/check/check-files.ts';
 import { readSources, type Source } from '../src/sources/source-file.ts';
 import { type Consumer, readSubscriptions } from '../src/subscriptions/subscription-file.ts';
+import { holdingPlace } from './holding-place.ts';
 
 export type UpFiles = {
   readonly paths: FilePaths;
+  readonly holdUrl: string;
   /** Whether requests need an API key. */
   readonly hasKeys: boolean;
   /** The files that you could write instead of the examples. */
@@ -22,7 +24,8 @@ export type UpFiles = {
 };
 
 /** The settings that name the files. */
-export const settingsFor = ({ paths, hasKeys }: UpFiles): Record<string, string> => ({
+export const settingsFor = ({ paths, holdUrl, hasKeys }: UpFiles): Record<string, string> => ({
+  HOLD_URL: holdUrl,
   SOURCES_FILE: paths.sources,
   SUBSCRIPTIONS_FILE: paths.subscriptions,
   ...(hasKeys && { API_KEYS_FILE: paths.keys }),
@@ -70,7 +73,8 @@ export function upFiles(
     const subscriptions = existsSync(paths.subscriptions)
       ? [...readSubscriptions(readTextFile(paths.subscriptions)).values()]
       : [];
-    return { paths, hasKeys, notWritten, examples, sources, subscriptions, findings };
+    const holdUrl = holdingPlace(dir, settings['HOLD_URL']);
+    return { paths, holdUrl, hasKeys, notWritten, examples, sources, subscriptions, findings };
   } catch (error) {
     throw error instanceof FileError ? new Error([...findings, 'Nothing was started.'].join('\n')) : error;
   }
