@@ -5,10 +5,10 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { event } from '../../stack/events.ts';
+import { optionalProgram } from '../../stack/optional-program.ts';
 import { ROOT } from '../../stack/root.ts';
 import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { command, saved } from '../support/open-store.ts';
-import { optionalProgram } from '../support/optional-program.ts';
 
 const page = readFileSync(join(ROOT, 'docs/archive-format.md'), 'utf8');
 const [withJq = '', withDuckDb = ''] = /```sh\n([^]*?)```/.exec(page)?.[1]?.split('\n\n') ?? [];

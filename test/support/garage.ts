@@ -1,23 +1,12 @@
-// A real S3 server on loopback: Garage, which `sh stack/bootstrap.sh --archive` installs.
-import { execFile } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
+// A bucket of Garage for a test.
+import { startGarage } from '../../chaos/system/garage.ts';
 import type { FileStore } from '../../src/archive/file-store.ts';
 import { openFileStore, parsePlace } from '../../src/archive/place.ts';
-import { LocalLauncher } from '../../stack/local-launcher.ts';
-import { Part } from '../../stack/part.ts';
-import { Ports } from '../../stack/ports.ts';
+import type { Part } from '../../stack/part.ts';
 import { atEnd, opened } from './ending.ts';
-import { optionalProgram } from './optional-program.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
-const PROGRAM = optionalProgram('garage');
-export const HAS_GARAGE = PROGRAM !== undefined;
-
-const REGION = 'garage';
-const BUCKET = 'events';
+export { HAS_GARAGE } from '../../chaos/system/garage.ts';
 
 export type Garage = {
   readonly server: Part;
@@ -28,62 +17,22 @@ export type Garage = {
 
 /** Has one empty bucket, and ends with the test or the file. */
 export async function openGarage(): Promise<Garage> {
-  if (PROGRAM === undefined) throw new Error('Garage is not installed');
   const dir = temporaryFolder('garage');
-  const ports = await opened(Ports.reserve());
-  const [port, rpcPort] = [await ports.get('s3'), await ports.get('rpc')];
-  const env = { GARAGE_CONFIG_FILE: join(dir, 'garage.toml') };
-  writeFileSync(env.GARAGE_CONFIG_FILE, configOf(dir, port, rpcPort));
-  const garage = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)(PROGRAM, args, { env })).stdout;
-  const server = await opened(
-    new Part({
-      launcher: new LocalLauncher(dir),
-      command: { name: 'garage', argv: [PROGRAM, 'server'], env, dir },
-      isReady: async () => (await garage('status')).includes('HEALTHY NODES'),
-      stopGraceMs: 2_000,
-    }),
-  );
-  await server.start();
-  await server.ready();
-
-  const credentials = { accessKeyId: `GK${hex(12)}`, secretAccessKey: hex(32) };
-  const [node = ''] = (await garage('node', 'id', '--quiet')).split('@');
-  await garage('layout', 'assign', '--zone', 'here', '--capacity', '10G', node);
-  await garage('layout', 'apply', '--version', '1');
-  await garage('bucket', 'create', BUCKET);
-  await garage('key', 'import', '--yes', credentials.accessKeyId, credentials.secretAccessKey);
-  await garage('bucket', 'allow', '--read', '--write', BUCKET, '--key', credentials.accessKeyId);
-
-  const urlOf = (prefix: string): string => `http://127.0.0.1:${port}/${BUCKET}/${prefix}`;
+  const cleanup = await opened(new AsyncDisposableStack());
+  const { server, endpoint, name, region, credentials } = await startGarage(dir, cleanup);
+  const urlOf = (prefix: string): string => `${endpoint}/${name}/${prefix}`;
   return {
     server,
     settingsFor: (prefix) => ({
       ARCHIVE_URL: urlOf(prefix),
-      ARCHIVE_REGION: REGION,
+      ARCHIVE_REGION: region,
       ARCHIVE_ACCESS_KEY_ID: credentials.accessKeyId,
       ARCHIVE_SECRET_ACCESS_KEY: credentials.secretAccessKey,
     }),
     async open(prefix) {
-      const files = await openFileStore(parsePlace(urlOf(prefix))!, { region: REGION, credentials });
+      const files = await openFileStore(parsePlace(urlOf(prefix))!, { region, credentials });
       atEnd(() => files.close());
       return files;
     },
   };
 }
-
-const hex = (bytes: number): string => randomBytes(bytes).toString('hex');
-
-const configOf = (dir: string, port: number, rpcPort: number): string => `
-metadata_dir = "${join(dir, 'meta')}"
-data_dir = "${join(dir, 'data')}"
-db_engine = "sqlite"
-replication_factor = 1
-rpc_bind_addr = "127.0.0.1:${rpcPort}"
-rpc_public_addr = "127.0.0.1:${rpcPort}"
-rpc_secret = "${hex(32)}"
-
-[s3_api]
-s3_region = "${REGION}"
-api_bind_addr = "127.0.0.1:${port}"
-`;
