@@ -7,7 +7,14 @@ import type { Scenario } from './scenarios/scenario.ts';
 import { Campaign } from './suite/campaign.ts';
 import { planOf } from './suite/control-plans.ts';
 import { CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './suite/flags.ts';
-import { type ControlResult, renderControl, renderTable, renderTotals, tableRows } from './suite/report.ts';
+import {
+  type ControlResult,
+  renderControl,
+  renderSenders,
+  renderTable,
+  renderTotals,
+  tableRows,
+} from './suite/report.ts';
 import { type NotRun, select } from './suite/selection.ts';
 import type { TrialResult } from './suite/trial.ts';
 import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
@@ -96,6 +103,8 @@ function summarize(
 ): number {
   const rows = tableRows(results, notRun);
   if (rows.length > 0) console.log(`\n${renderTable(rows)}\n`);
+  const senders = renderSenders(results);
+  if (senders.length > 0) console.log(`${senders.join('\n')}\n`);
   if (results.length > 0) console.log(`${renderTotals(results)}\n`);
   for (const control of controls) console.log(renderControl(control));
 

@@ -53,7 +53,7 @@ jobs:
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24.21.0
-      - run: sh stack/bootstrap.sh --cuts
+      - run: sh stack/bootstrap.sh --cuts --archive
       - run: npx vitest run --project integration
       - run: npm run chaos
       - run: npm run chaos -- --shards 3

@@ -7,7 +7,7 @@ type Answers = Omit<Totals, 'stored' | 'contents' | 'comparedBodies'> & { readon
 
 /** Collects all requests and responses, and finds contradicting 201s. */
 export function collectAnswers(attempts: Iterable<Attempt>, book: FactBook, found: FindingList): Answers {
-  const totals = { attempts: 0, saved: 0, replayed: 0, duplicates: 0, sentContents: 0 };
+  const totals = { attempts: 0, saved: 0, replayed: 0, duplicates: 0, held: 0, sentContents: 0 };
   const refused: Record<string, number> = {};
   const unknown: Record<string, number> = {};
   for (const attempt of attempts) {
@@ -24,6 +24,10 @@ export function collectAnswers(attempts: Iterable<Attempt>, book: FactBook, foun
       case 'duplicate':
         totals.duplicates++;
         facts.firstDuplicate ??= n;
+        break;
+      case 'held':
+        totals.held++;
+        facts.firstHeld ??= n;
         break;
       case 'refused': {
         const name = `${outcome.status} ${outcome.code}`;

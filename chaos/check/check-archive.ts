@@ -46,11 +46,15 @@ export function checkErasures(
 }
 
 /** An erased item need not exist and can be saved again, just like one whose request got no response. */
-export function forgetErased(attempts: Iterable<Attempt>, erased: Erasures): Iterable<Attempt> {
+export function forgetErased(
+  attempts: Iterable<Attempt>,
+  erased: Erasures,
+  erasedHeld: ReadonlySet<string> = new Set(),
+): Iterable<Attempt> {
   return {
     *[Symbol.iterator]() {
       for (const attempt of attempts) {
-        const isErased = 'id' in attempt.outcome && erased.has(attempt.outcome.id);
+        const isErased = 'id' in attempt.outcome ? erased.has(attempt.outcome.id) : erasedHeld.has(attempt.content);
         yield isErased ? { ...attempt, outcome: { kind: 'unknown', why: 'erased' } } : attempt;
       }
     },

@@ -1,7 +1,7 @@
 // Compares log, index and counts of each node.
 import { hash } from 'node:crypto';
 import { dedupKeyIn, isJson } from '../journal/content-form.ts';
-import { isWebhook, WEBHOOK_SOURCE } from '../journal/webhooks.ts';
+import { isWebhook, sourceOf } from '../journal/webhooks.ts';
 import type { FactBook } from './content-facts.ts';
 import type { Copy } from './copy.ts';
 import type { FindingList } from './findings.ts';
@@ -13,23 +13,24 @@ const DIGEST_BYTES = 20;
  * text; or of "json" and the canonical form; or of "key", the source and the deduplication key. Implemented a second
  * time on purpose, so that the checker also finds errors in the digests of the service.
  */
-export function digestOf(content: string): string {
-  const dedupKey = dedupKeyIn(content);
+export function digestOf(content: string, dedupKey = dedupKeyIn(content)): string {
   const text = isJson(content) ? content : `string\n${content}`;
-  const source = isWebhook(content) ? WEBHOOK_SOURCE : 'anonymous';
+  const source = isWebhook(content) ? sourceOf(content) : 'anonymous';
   return hash('sha256', dedupKey === null ? text : `key\n${source}\n${dedupKey}`, 'hex').slice(0, DIGEST_BYTES * 2);
 }
 
 /** Finds entries without an index entry, index entries without an item, and wrong counts. */
 export function checkIndexes(copies: readonly Copy[], book: FactBook, found: FindingList): void {
   const fitting = copies.map(() => 0);
+  const keys = new Map(copies.flatMap(({ entries }) => entries.map(({ id, dedupKey }) => [id, dedupKey])));
   for (const facts of book) {
     if (!facts.isStored) continue;
     const { content } = facts;
     const digest = digestOf(content);
     copies.forEach(({ node, index }, place) => {
-      const named = index.get(digest);
       for (const id of facts.idsAt(place)) {
+        const key = keys.get(id);
+        const named = index.get(key === undefined ? digest : digestOf(content, key));
         if (id === named) fitting[place] = (fitting[place] ?? 0) + 1;
         else {
           const what = `${node} has ${id} in the log and ${named ?? 'nothing'} in the index`;
@@ -59,13 +60,13 @@ function findMisleading({ node, index, entries, expired }: Copy, found: FindingL
     const [ms, , partition = ''] = id.split('-');
     return Number(ms) <= Number.parseInt(expired.get(partition) ?? '-1', 10);
   };
-  const contents = new Map(entries.map(({ id, content }) => [id, content]));
+  const contents = new Map(entries.map((entry) => [entry.id, entry]));
   for (const [digest, id] of index) {
-    const content = contents.get(id);
+    const { content, dedupKey } = contents.get(id) ?? {};
     if (content === undefined && hasExpired(id)) left++;
     else if (content === undefined) {
       found.add('indexFault', () => ({ what: `${node} leads from ${digest} to ${id}, which is not in the log` }));
-    } else if (digestOf(content) !== digest) {
+    } else if (digestOf(content, dedupKey) !== digest) {
       const what = `${node} leads from ${digest} to ${id}, which has another content`;
       found.add('indexFault', () => ({ what, content }));
     }

@@ -7,6 +7,7 @@ import { checkErasures, checkFiles, checkReads, forgetErased } from './check-arc
 import { checkBodies, checkDelivered } from './check-bodies.ts';
 import { compareCopies, compareListing } from './check-copies.ts';
 import { checkDeliveries } from './check-deliveries.ts';
+import { checkHolding, type Holding } from './check-held.ts';
 import { checkIndexes } from './check-index.ts';
 import { FactBook } from './content-facts.ts';
 import type { Copy, Listing, Place } from './copy.ts';
@@ -34,6 +35,7 @@ export type History = Stored & {
   readonly deliveries?: DeliveryJournal;
   readonly erased?: Erasures;
   readonly reads?: readonly Read[];
+  readonly holding?: Holding | undefined;
 };
 
 /**
@@ -56,7 +58,8 @@ export function check(history: History): Findings {
   for (const what of unreadable) found.add('unreadable', () => ({ what }));
   checkErasures(erased, places, history.attempts, found);
   checkReads(reads, erased, found);
-  const attempts = forgetErased(history.attempts, erased);
+  if (history.holding !== undefined) checkHolding(history.holding, places, erased, found);
+  const attempts = forgetErased(history.attempts, erased, history.holding?.erased);
   const book = new FactBook(places.length);
   places.forEach(({ name, items }, place) => {
     for (const { id, content } of items) {
@@ -76,7 +79,7 @@ export function check(history: History): Findings {
   if (deliveries !== undefined) {
     const entries = first?.entries ?? [];
     const present = new Set([...entries.map(({ id }) => id), ...erased.keys()]);
-    checkDeliveries(deliveries, savedIds(attempts), present, found);
+    checkDeliveries(deliveries, savedIds(attempts, entries), present, found);
     checkDelivered(deliveries, entries, found);
   }
   const stored = Object.fromEntries(places.map(({ name, items }) => [name, items.length]));
@@ -94,17 +97,21 @@ function listingsIn({ listing, otherListings = new Map() }: Stored): Place[] {
   return listing === null ? others : [{ name: 'listing', items: listing.items }, ...others];
 }
 
-/** The ids of all acknowledged items. */
-export function savedIds(attempts: Iterable<Attempt>): Set<string> {
-  const ids = new Set<string>();
-  for (const { outcome } of attempts) if (outcome.kind === 'saved' || outcome.kind === 'duplicate') ids.add(outcome.id);
+/** The ids of all acknowledged items. Those of held webhooks are taken from `stored`. */
+export function savedIds(attempts: Iterable<Attempt>, stored: Listing['items']): Set<string> {
+  const [ids, held] = [new Set<string>(), new Set<string>()];
+  for (const { outcome, content } of attempts) {
+    if ('id' in outcome) ids.add(outcome.id);
+    if (outcome.kind === 'held') held.add(content);
+  }
+  for (const { id, content } of stored) if (held.has(content)) ids.add(id);
   return ids;
 }
 
 /** Acknowledged items must be on every node, and unsent ones on none. */
 function checkPresence(places: readonly string[], book: FactBook, found: FindingList): void {
   for (const facts of book) {
-    const { content, ids, firstSave, firstDuplicate } = facts;
+    const { content, ids, firstSave, firstDuplicate, firstHeld } = facts;
     if (!facts.sent) {
       const where = places.filter((_, place) => ids[place] !== null);
       const what = `stored on ${where.join(', ')} as ${ids.find((id) => id !== null) ?? ''}`;
@@ -112,7 +119,7 @@ function checkPresence(places: readonly string[], book: FactBook, found: Finding
     }
     if (!facts.isAcknowledged || !ids.includes(null)) continue;
     const missing = places.filter((_, place) => ids[place] === null);
-    const attempts = [firstSave?.n ?? null, firstDuplicate].filter((n) => n !== null);
+    const attempts = [firstSave?.n ?? null, firstDuplicate, firstHeld].filter((n) => n !== null);
     found.add('lost', () => ({ what: `absent from ${missing.join(', ')}`, content, attempts }));
   }
 }

@@ -25,6 +25,8 @@ export class ContentFacts {
   firstSave: FirstSave | null = null;
   /** The number of the first attempt that got a 409. */
   firstDuplicate: number | null = null;
+  /** The same for "held". */
+  firstHeld: number | null = null;
   #firstSender: Identity | null = null;
   #firstSentAtMs = Infinity;
   /** When another sender first posted it. */
@@ -65,7 +67,7 @@ export class ContentFacts {
   }
 
   get isAcknowledged(): boolean {
-    return this.firstSave !== null || this.firstDuplicate !== null;
+    return this.firstSave !== null || this.firstDuplicate !== null || this.firstHeld !== null;
   }
 
   noteSent(attempt: Attempt): void {

@@ -2,13 +2,20 @@
 import { hash } from 'node:crypto';
 import { itemWrittenDown } from '../journal/content-form.ts';
 import type { ShownItem } from '../journal/shown-items.ts';
-import { digestOfBody, isWebhook } from '../journal/webhooks.ts';
+import { digestOfBody, isWebhook, type Keyed, keyOf } from '../journal/webhooks.ts';
 
 /**
  * An entry of a log. `id` is the item's id, `<ms>-<sequence>-<partition>`; `content` has the format of the journal;
- * `rest` stands for all other fields. Only a webhook has `body`, a digest of the bytes of its request.
+ * `rest` stands for all other fields. Only a webhook has `body`, a digest of the bytes of its request, and
+ * `dedupKey`, under which it is stored.
  */
-export type Entry = { readonly id: string; readonly content: string; readonly rest: string; readonly body?: string };
+export type Entry = {
+  readonly id: string;
+  readonly content: string;
+  readonly rest: string;
+  readonly body?: string;
+  readonly dedupKey?: string | undefined;
+};
 
 /** All items and the whole index of one Redis node, or of one node of each shard. */
 export type Copy = {
@@ -42,14 +49,15 @@ type StoredItem = Pick<Entry, 'id' | 'content' | 'rest'> & {
 type Original = { readonly body?: string; readonly around?: readonly [string, string] };
 
 export function entryOf({ id, isJson, content, details, original, rest }: StoredItem): Entry {
-  const { dedupKey } = JSON.parse(details ?? '{}') as { readonly dedupKey?: string };
-  const written = itemWrittenDown(isJson && dedupKey === undefined ? JSON.parse(content) : content, dedupKey);
+  const keyed = JSON.parse(details ?? '{}') as Keyed;
+  const { dedupKey } = keyed;
+  const written = itemWrittenDown(isJson && dedupKey === undefined ? JSON.parse(content) : content, keyOf(keyed));
   // A digest, because the fields of webhooks are long.
   const entry = { id, content: written, rest: hash('sha256', rest, 'base64') };
   if (!isWebhook(written)) return entry;
   const { body, around: [before, after] = ['', ''] } = JSON.parse(original ?? '{}') as Original;
   const bytes = body === undefined ? Buffer.from(before + content + after) : Buffer.from(body, 'base64');
-  return { ...entry, body: digestOfBody(bytes) };
+  return { ...entry, body: digestOfBody(bytes), dedupKey };
 }
 
 /**

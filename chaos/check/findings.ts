@@ -3,7 +3,7 @@ import type { Attempt, Outcome } from '../journal/attempt.ts';
 
 /** All kinds of findings. */
 export const FINDING_KINDS = {
-  lost: 'acknowledged by a 201 or 409, and absent',
+  lost: 'acknowledged by a 201 or 409 or as held, and absent',
   duplicate: 'one content stored twice, or acknowledged under different ids',
   falseDuplicate: 'a 409 with an item that has another content',
   wrongReplay: 'a 201 for a request that did not save the item, or a retry with another response',
@@ -13,6 +13,7 @@ export const FINDING_KINDS = {
   revived: 'erased, and still there or back again',
   hidden: 'acknowledged, and reported as absent',
   stray: 'in a file of the archive, and unknown to Redis',
+  stranded: 'a file of the holding place that remains although all faults have ended',
   unreadable: 'a listing that fails although all faults have ended',
   indexFault: 'log, index and counts of one node disagree',
   differingNodes: 'two nodes have different data',
@@ -38,6 +39,7 @@ export type Totals = {
   readonly saved: number;
   readonly replayed: number;
   readonly duplicates: number;
+  readonly held: number;
   /** By status and code, as "503 not-replicated". */
   readonly refused: Readonly<Record<string, number>>;
   readonly unknown: Readonly<Record<string, number>>;
@@ -86,7 +88,7 @@ export function renderFindings(findings: Findings, examples = 5): string {
   const { totals, counts } = findings;
   const lines = [
     `${totals.attempts} requests with ${totals.contents} contents: ${totals.saved} saved, ${totals.replayed} replayed, ` +
-      `${totals.duplicates} duplicates, refused: ${tally(totals.refused)}, unknown: ${tally(totals.unknown)}`,
+      `${totals.duplicates} duplicates, ${totals.held} held, refused: ${tally(totals.refused)}, unknown: ${tally(totals.unknown)}`,
     `stored: ${tally(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared`,
     ...KINDS.flatMap((kind) => [
       `${kind}: ${counts[kind]}${counts[kind] === 0 ? '' : ` (${FINDING_KINDS[kind]})`}`,
@@ -119,6 +121,8 @@ function renderOutcome(outcome: Outcome): string {
       return `201 ${outcome.replayed ? 'replayed ' : ''}${outcome.id}`;
     case 'duplicate':
       return `409 duplicate ${outcome.id}`;
+    case 'held':
+      return '200 held';
     case 'refused':
       return `${outcome.status} ${outcome.code}`;
     case 'unknown':

@@ -14,6 +14,8 @@ export const CONTROLS = [
   'archive-no-read-back',
   'archive-acks-0',
   'archive-no-sync',
+  'hold-answer-first',
+  'hold-delete-first',
 ] as const;
 
 /** The removed part. */

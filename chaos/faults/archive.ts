@@ -20,7 +20,7 @@ export async function freezeAt(chaos: Chaos, point: Point): Promise<ArchiverPart
 }
 
 /** The value of one series, such as `archive_damaged_files`. */
-export async function metricOf({ url }: ArchiverPart, series: string): Promise<number> {
+export async function metricOf({ url }: { readonly url: string }, series: string): Promise<number> {
   const response = await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(5_000) });
   const line = (await response.text()).split('\n').find((one) => one.startsWith(`${series} `));
   return Number(line?.slice(series.length));

@@ -6,9 +6,12 @@ import { ManagedRedis } from '../../stack/managed-redis.ts';
 import type { Part } from '../../stack/part.ts';
 import { RedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
+import { type SenderSource, writeSources } from '../journal/webhooks.ts';
 import type { Dice } from '../load/dice.ts';
 import type { Receiver } from '../load/receiver.ts';
+import type { Sender } from '../load/sender.ts';
 import type { ArchiveDisk } from '../system/archiver/archive-disk.ts';
+import type { HoldingPlace } from '../system/holding-place.ts';
 import type { Host, Network } from '../system/network.ts';
 import type { ChaosStack } from '../system/servers.ts';
 import { Deaths } from './deaths.ts';
@@ -27,6 +30,11 @@ export type ChaosOptions = {
   readonly receiver: Receiver;
   /** Null without archivers. */
   readonly archive: ArchiveDisk | null;
+  /** Null unless the instances hold webhooks, like `sender`. */
+  readonly holding: HoldingPlace | null;
+  readonly sender: Sender | null;
+  /** Of the system. */
+  readonly dir: string;
   /** The files with the clock shifts of the instances. */
   readonly clockDir: string;
   /** See `Subject`. */
@@ -70,6 +78,29 @@ export class Chaos extends Subject {
   get archive(): ArchiveDisk {
     if (this.#options.archive === null) throw new Error('There is no archive.');
     return this.#options.archive;
+  }
+
+  /** Throws unless the scenario holds in a folder. */
+  get holdingDisk(): ArchiveDisk {
+    if (this.#options.holding?.disk === undefined) throw new Error('There is no holding folder.');
+    return this.#options.holding.disk;
+  }
+
+  /** Throws unless the scenario holds in a bucket. */
+  get holdingServer(): Part {
+    if (this.#options.holding?.server === undefined) throw new Error('There is no holding bucket.');
+    return this.#options.holding.server;
+  }
+
+  /** The one that never repeats. Throws unless the scenario holds. */
+  get sender(): Sender {
+    if (this.#options.sender === null) throw new Error('There is no sender.');
+    return this.#options.sender;
+  }
+
+  /** Of the system. */
+  get dir(): string {
+    return this.#options.dir;
   }
 
   /** Of pushed items. */
@@ -147,11 +178,21 @@ export class Chaos extends Subject {
     writeFileSync(this.#clockOf(instance), `${offsetMs}`);
   }
 
-  /** Ends all faults: cuts, pauses, killed parts, shifted clocks, and those of the archive's disk. */
+  /** It stays away during the recovery. */
+  removeSource(source: SenderSource): void {
+    this.fault(`remove the source ${source}`);
+    writeSources(this.dir, source);
+  }
+
+  /** Ends all faults: cuts, pauses, killed parts, shifted clocks, and those of the archive and the holding place. */
   async recover(): Promise<void> {
     await this.#options.network?.heal();
-    this.#options.archive?.signals.reset();
-    this.#options.archive?.mount();
+    const { archive, holding } = this.#options;
+    for (const disk of [archive, holding?.disk]) {
+      disk?.signals.reset();
+      disk?.mount();
+    }
+    holding?.server?.resume();
     this.receiver.manner = 'honest';
     for (const instance of this.instances) writeFileSync(this.#clockOf(instance), '0');
     for (const part of this.stack.parts) {

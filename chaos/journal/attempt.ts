@@ -2,11 +2,13 @@
 
 /**
  * The outcome for the client. `refused`: an error response (503, 507, 409 save-in-progress, 429 …); the item may still
- * exist. `unknown`: a timeout, a broken connection, or a 502 or 504 from nginx.
+ * exist. `unknown`: a timeout, a broken connection, or a 502 or 504 from nginx. `held`: a webhook that is
+ * acknowledged without an id.
  */
 export type Outcome =
   | { readonly kind: 'saved'; readonly id: string; readonly replayed: boolean }
   | { readonly kind: 'duplicate'; readonly id: string }
+  | { readonly kind: 'held' }
   | { readonly kind: 'refused'; readonly status: number; readonly code: string }
   | { readonly kind: 'unknown'; readonly why: string };
 

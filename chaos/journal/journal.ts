@@ -16,6 +16,7 @@ const REPLAYED = 2;
 const DUPLICATE = 3;
 const REFUSED = 4;
 const UNKNOWN = 5;
+const HELD = 6;
 const LINES_PER_WRITE = 1_000;
 
 /** For each item that a client has tried to erase, when that was confirmed; `Infinity` until then. */
@@ -33,6 +34,8 @@ type Sent = Pick<Attempt, 'client' | 'content' | 'idempotencyKey' | 'sentAtMs'>;
 export class Journal implements Iterable<Attempt> {
   /** See `Erasures`. */
   readonly erased = new Map<string, number>();
+  /** The contents of held webhooks whose items are among `erased`, and which nobody sends again. */
+  readonly erasedHeld = new Set<string>();
   readonly reads: Read[] = [];
   #sentAtMs = new Float64Array(1024);
   #answeredAtMs = new Float64Array(1024);
@@ -123,6 +126,9 @@ export class Journal implements Iterable<Attempt> {
         this.#details[n] = outcome.id;
         this.#kinds[n] = outcome.kind === 'duplicate' ? DUPLICATE : outcome.replayed ? REPLAYED : SAVED;
         return;
+      case 'held':
+        this.#kinds[n] = HELD;
+        return;
       case 'refused': {
         const text = `${outcome.status} ${outcome.code}`;
         if (!this.#refusals.has(text)) this.#refusals.set(text, { status: outcome.status, code: outcome.code });
@@ -141,6 +147,7 @@ export class Journal implements Iterable<Attempt> {
     const kind = this.#kinds[n];
     if (kind === SAVED || kind === REPLAYED) return { kind: 'saved', id: detail, replayed: kind === REPLAYED };
     if (kind === DUPLICATE) return { kind: 'duplicate', id: detail };
+    if (kind === HELD) return { kind: 'held' };
     const refusal = kind === REFUSED ? this.#refusals.get(detail) : undefined;
     return refusal === undefined ? { kind: 'unknown', why: detail } : { kind: 'refused', ...refusal };
   }

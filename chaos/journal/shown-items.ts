@@ -1,8 +1,8 @@
 // The items in a response, in the form of the journal.
 import { itemWrittenDown } from './content-form.ts';
-import { eventOf, isWebhook } from './webhooks.ts';
+import { eventOf, isWebhook, type Keyed, keyOf } from './webhooks.ts';
 
-export type ItemJson = { readonly id: string; readonly content: unknown; readonly dedupKey?: string };
+export type ItemJson = Keyed & { readonly id: string; readonly content: unknown };
 
 export type ShownItem = {
   readonly id: string;
@@ -21,8 +21,8 @@ export function itemsShownIn(
   asShown = (event: string) => event,
 ): ShownItem[] {
   let at = 0;
-  return items.map(({ id, content: value, dedupKey }) => {
-    const content = itemWrittenDown(value, dedupKey);
+  return items.map(({ id, content: value, ...keyed }) => {
+    const content = itemWrittenDown(value, keyOf(keyed));
     if (!isWebhook(content)) return { id, content };
     const head = `{"id":"${id}","content":`;
     at = text.indexOf(head, at) + head.length;

@@ -14,6 +14,22 @@ const MAX_AGE_MS = 5_000;
 const TIMEOUT_MS = 20_000;
 const RETRY_MS = 200;
 
+/** Repeats an erasure until it is confirmed, while `mayGoOn`. */
+export async function erase(url: string, id: string, { erased }: Journal, mayGoOn: () => boolean): Promise<void> {
+  erased.set(id, Infinity);
+  while (mayGoOn()) {
+    const request = fetch(`${url}/v1/items/${id}`, {
+      method: 'DELETE',
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    const response = await request.catch(() => null);
+    await response?.body?.cancel().catch(() => {});
+    // 404, if an earlier attempt has erased it.
+    if (response?.status === 204 || response?.status === 404) return void erased.set(id, nowMs());
+    await sleep(RETRY_MS);
+  }
+}
+
 export class Eraser {
   readonly #url: string;
   readonly #client: ItemClient;
@@ -50,25 +66,9 @@ export class Eraser {
       const outcome = await this.#post(client, content);
       await sleep(this.#dice.between(0, MAX_AGE_MS), undefined, { signal }).catch(() => {});
       if (outcome.kind !== 'saved' || signal.aborted) continue;
-      await this.#erase(outcome.id);
+      await erase(this.#url, outcome.id, this.#journal, () => nowMs() < this.#giveUpAtMs);
       // Post some erased contents again, to check that the erasure does not also remove the new item.
       if (this.#dice.pick([true, false])) await this.#post(client, content);
-    }
-  }
-
-  async #erase(id: string): Promise<void> {
-    const { erased } = this.#journal;
-    erased.set(id, Infinity);
-    while (nowMs() < this.#giveUpAtMs) {
-      const request = fetch(`${this.#url}/v1/items/${id}`, {
-        method: 'DELETE',
-        signal: AbortSignal.timeout(TIMEOUT_MS),
-      });
-      const response = await request.catch(() => null);
-      await response?.body?.cancel().catch(() => {});
-      // 404, if an earlier attempt has erased it.
-      if (response?.status === 204 || response?.status === 404) return void erased.set(id, nowMs());
-      await sleep(RETRY_MS);
     }
   }
 

@@ -3,7 +3,10 @@ import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node
 import https from 'node:https';
 import type { Outcome } from '../journal/attempt.ts';
 import { bodyOf } from '../journal/content-form.ts';
-import { isWebhook, WEBHOOK_SOURCE, webhookOf } from '../journal/webhooks.ts';
+import { isWebhook, sourceOf, type Webhook, webhookOf } from '../journal/webhooks.ts';
+
+/** A content in the form of the journal, or a webhook that is complete. */
+type Sent = string | (Webhook & { readonly source: string });
 
 export class ItemClient {
   readonly #agent: Agent;
@@ -21,17 +24,15 @@ export class ItemClient {
    * Posts a content. `done` is called exactly once. Destroying the returned request with an error makes its outcome
    * unknown.
    */
-  post(content: string, idempotencyKey: string | null, done: (outcome: Outcome) => void): ClientRequest {
+  post(content: Sent, idempotencyKey: string | null, done: (outcome: Outcome) => void): ClientRequest {
     this.#posts++;
-    const webhook = isWebhook(content) ? webhookOf(content) : null;
-    const body = webhook?.body ?? Buffer.from(bodyOf(content, this.#posts % 2 === 0));
-    const path = webhook === null ? '/v1/items' : `/v1/sources/${WEBHOOK_SOURCE}`;
+    const { path, body, headers: own } = requestFor(content, this.#posts % 2 === 0);
     const { protocol, hostname, port } = this.#url;
     const { request } = protocol === 'https:' ? https : http;
     const headers = {
       'content-type': 'application/json',
       'content-length': body.length,
-      ...webhook?.headers,
+      ...own,
       ...(idempotencyKey === null ? {} : { 'idempotency-key': idempotencyKey }),
     };
     let isDone = false;
@@ -55,7 +56,7 @@ export class ItemClient {
   }
 
   /** The same as a promise. After this time, the outcome is unknown. */
-  postWithin(timeoutMs: number, content: string, idempotencyKey: string | null): Promise<Outcome> {
+  postWithin(timeoutMs: number, content: Sent, idempotencyKey: string | null): Promise<Outcome> {
     return new Promise((resolve) => {
       const request = this.post(content, idempotencyKey, (outcome) => {
         clearTimeout(timer);
@@ -71,7 +72,14 @@ export class ItemClient {
   }
 }
 
+function requestFor(sent: Sent, otherwise: boolean): Webhook & { readonly path: string } {
+  if (typeof sent !== 'string') return { ...sent, path: `/v1/sources/${sent.source}` };
+  if (isWebhook(sent)) return { ...webhookOf(sent), path: `/v1/sources/${sourceOf(sent)}` };
+  return { body: Buffer.from(bodyOf(sent, otherwise)), headers: {}, path: '/v1/items' };
+}
+
 type Body = {
+  readonly isHeld?: unknown;
   readonly id?: unknown;
   readonly isDuplicate?: unknown;
   readonly code?: unknown;
@@ -87,7 +95,9 @@ function read({ statusCode: status = 0, headers }: IncomingMessage, text: string
   } catch {
     return { kind: 'unknown', why: `${status} with a body that is not JSON` };
   }
-  if (status === 201) {
+  if (status === 200 && body.isHeld === true) return { kind: 'held' };
+  // A source whose webhooks are all new answers 200.
+  if (status === 201 || (status === 200 && body.isDuplicate === false)) {
     if (typeof body.id !== 'string') return { kind: 'unknown', why: '201 without an id' };
     return { kind: 'saved', id: body.id, replayed: headers['idempotent-replayed'] === 'true' };
   }

@@ -55,6 +55,8 @@ export class LoadCounters {
         this.#duplicates++;
         this.#noteLatency(answeredAtMs - sentAtMs);
         return;
+      case 'held':
+        return;
       case 'refused': {
         const name = `${outcome.status} ${outcome.code}`;
         this.#refused.set(name, (this.#refused.get(name) ?? 0) + 1);

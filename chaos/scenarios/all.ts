@@ -3,6 +3,8 @@ import { isInNamespace } from '../system/namespace.ts';
 import { ARCHIVE_AND_REDIS } from './archive-and-redis.ts';
 import { ARCHIVERS } from './archivers.ts';
 import { CUTS } from './cuts.ts';
+import { HAND_INS } from './hand-ins.ts';
+import { HOLDING, HOLDING_IN_BUCKET } from './holding.ts';
 import { INSTANCES } from './instances.ts';
 import { MANAGED } from './managed.ts';
 import { MASTERS } from './masters.ts';
@@ -31,5 +33,8 @@ export const SCENARIOS: readonly Scenario[] = [
   ...ARCHIVERS,
   ...ARCHIVE_AND_REDIS,
   archiveNemesis(isInNamespace()),
+  ...HOLDING,
+  ...HAND_INS,
+  ...HOLDING_IN_BUCKET,
   ...MANAGED,
 ];

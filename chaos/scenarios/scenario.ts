@@ -2,6 +2,7 @@
 import type { Plan } from '../../stack/managed-redis.ts';
 import type { Chaos } from '../faults/chaos.ts';
 import type { Evidence } from '../faults/evidence.ts';
+import type { PlaceKind } from '../system/holding-place.ts';
 
 /** A requirement: network cuts, a Sentinel set, or a cluster of three masters with data. */
 export type Need = 'namespace' | 'sentinels' | 'shards';
@@ -20,6 +21,10 @@ export type Scenario = {
    * read meanwhile. The run is void unless its own items were trimmed.
    */
   readonly trims?: boolean;
+  /** The instances hold webhooks there, and a sender that never repeats joins the load. */
+  readonly holds?: PlaceKind;
+  /** No archiver runs. */
+  readonly lacksArchive?: boolean;
   /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */
   readonly direct?: boolean;
   /** Clients may only notice a delay: no 5xx and no missing response. */
@@ -36,6 +41,8 @@ export const unconfirmed: Sign = { what: 'an unconfirmed commit', seen: (evidenc
 export const lostLock: Sign = { what: 'a lost lock', seen: ({ locksLost }) => locksLost > 0 };
 export const replay: Sign = { what: 'a replayed save', seen: ({ replayed }) => replayed > 0 };
 export const reconnect: Sign = { what: 'a reconnect', seen: ({ reconnects }) => reconnects > 0 };
+/** The trial records it. */
+export const held: Sign = fact('a held webhook');
 
 /** Commits that were not confirmed for this reason, as the instances name it. */
 export function reason(name: string): Sign {

@@ -15,6 +15,9 @@ const RETRIES_OF_VOID = 2;
 /** After so many requests, the next trial gets a new system. Reading back takes longer with more items. */
 const MAX_ATTEMPTS = { usual: 30_000, trimming: 7_000 };
 
+/** Scenarios share a system if they agree in these. */
+const SET_UP = ['plan', 'trims', 'holds', 'lacksArchive'] as const;
+
 /** Consumers would wait in vain for the items that a control has lost. */
 const CONTROL_RECOVERY_MS = 15_000;
 
@@ -55,7 +58,7 @@ export class Campaign implements AsyncDisposable {
   ): Promise<TrialResult> {
     const { say, signal, rate } = this.#options;
     const first = this.#current?.first;
-    if (first?.plan !== scenario.plan || first?.trims !== scenario.trims) await this.stop();
+    if (SET_UP.some((member) => first?.[member] !== scenario[member])) await this.stop();
     const patience = this.#options.control === undefined ? {} : { recoveryMs: CONTROL_RECOVERY_MS };
     for (let tries = 0; ; tries++) {
       signal.throwIfAborted();
@@ -77,13 +80,13 @@ export class Campaign implements AsyncDisposable {
 
   async #start(first: Scenario): Promise<Current> {
     const { control, shards, say, signal } = this.#options;
-    const { plan, trims } = first;
+    const { plan, trims, holds, lacksArchive } = first;
     // An archive could bring back what a control loses.
-    const usual = control === undefined ? 'usual' : undefined;
+    const usual = control === undefined && lacksArchive !== true ? 'usual' : undefined;
     const archivers = trims === true ? 'trimming' : usual;
     const dir = mkdtempSync(join(tmpdir(), 'items-chaos-'));
     try {
-      const system = await System.start({ dir, control, shards, plan, archivers, say, signal });
+      const system = await System.start({ dir, control, shards, plan, archivers, holds, say, signal });
       return {
         system,
         journal: new Journal(),

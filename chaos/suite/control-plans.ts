@@ -84,6 +84,10 @@ export function planOf(control: Control): ControlPlan {
           counted(result, 'stray', 'items archived that the failover removed') ??
           counted(result, 'redelivered', 'finished items came again, after a catch-up with unconfirmed data'),
       };
+    case 'hold-answer-first':
+      return { scenario: named('hold-writer-kill'), red: (result) => counted(result, 'lost', 'held webhooks lost') };
+    case 'hold-delete-first':
+      return { scenario: named('hand-in-kill'), red: (result) => counted(result, 'lost', 'held webhooks lost') };
     case 'no-replay':
       return {
         scenario: named('reply-lost'),

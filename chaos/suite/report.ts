@@ -30,6 +30,16 @@ export function tableRows(results: readonly TrialResult[], notRun: readonly NotR
   return rows;
 }
 
+/** What the sender that never repeats has seen, one line for each run. A busy machine makes it wait, so no verdict depends on it. */
+export function renderSenders(results: readonly TrialResult[]): string[] {
+  return results.flatMap(({ scenario, sender }) => {
+    if (sender === null) return [];
+    const { sent, held, failed, late, longestWaitMs } = sender;
+    const waits = `${late} without a 2xx within 2 s, ${failed} without any, longest wait ${(longestWaitMs / 1_000).toFixed(1)} s`;
+    return [`${scenario.name}: ${sent} webhooks, ${held} held, ${waits}`];
+  });
+}
+
 /** Summarizes all runs. */
 export function renderTotals(results: readonly TrialResult[]): string {
   const sum = (of: (result: TrialResult) => number): string =>

@@ -2,6 +2,7 @@
 import { type Control, CONTROLS, IN_CLUSTER } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import type { Need, Scenario } from '../scenarios/scenario.ts';
+import { HAS_GARAGE } from '../system/garage.ts';
 import { isInNamespace } from '../system/namespace.ts';
 import { planOf } from './control-plans.ts';
 import type { ChaosFlags } from './flags.ts';
@@ -9,15 +10,17 @@ import type { ChaosFlags } from './flags.ts';
 /** The average on two busy cores, with the check. */
 const SECONDS_PER_RUN = 45;
 
-const NEEDS: Readonly<Record<Need | 'managed', { readonly what: string; isMet(shards: number): boolean }>> = {
-  namespace: {
-    what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
-    isMet: isInNamespace,
-  },
-  sentinels: { what: 'needs Sentinels (--shards 1)', isMet: (shards) => shards === 1 },
-  managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
-  shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
-};
+const NEEDS: Readonly<Record<Need | 'managed' | 'bucket', { readonly what: string; isMet(shards: number): boolean }>> =
+  {
+    namespace: {
+      what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
+      isMet: isInNamespace,
+    },
+    sentinels: { what: 'needs Sentinels (--shards 1)', isMet: (shards) => shards === 1 },
+    managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
+    bucket: { what: 'needs Garage (sh stack/bootstrap.sh --archive)', isMet: () => HAS_GARAGE },
+    shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
+  };
 
 export type NotRun = { readonly name: string; readonly why: string };
 
@@ -56,7 +59,9 @@ function wantedControls({ controls, withControls, shards }: ChaosFlags): readonl
   return shards === 1 ? CONTROLS : IN_CLUSTER;
 }
 
-function unmetNeed({ plan, needs = [] }: Scenario, shards: number): string | null {
-  const all = plan === undefined ? needs : [...needs, 'managed' as const];
+function unmetNeed({ plan, holds, needs = [] }: Scenario, shards: number): string | null {
+  const all: (keyof typeof NEEDS)[] = [...needs];
+  if (plan !== undefined) all.push('managed');
+  if (holds === 'bucket') all.push('bucket');
   return all.map((need) => NEEDS[need]).find((need) => !need.isMet(shards))?.what ?? null;
 }

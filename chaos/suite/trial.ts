@@ -4,6 +4,7 @@ import { waitFor } from '../../stack/wait.ts';
 import { forgetErased } from '../check/check-archive.ts';
 import { check, savedIds } from '../check/checker.ts';
 import type { Findings } from '../check/findings.ts';
+import { readPages } from '../check/read-api.ts';
 import { ArchiveReader } from '../check/read-archive.ts';
 import { awaitSweep, readStack } from '../check/read-stack.ts';
 import { trimmedMore } from '../faults/archive.ts';
@@ -11,15 +12,18 @@ import { Chaos } from '../faults/chaos.ts';
 import { type Evidence, Witness } from '../faults/evidence.ts';
 import { type DeliveryJournal, delaysOf } from '../journal/delivery-journal.ts';
 import type { Journal } from '../journal/journal.ts';
+import { writeSources } from '../journal/webhooks.ts';
 import { Consumers } from '../load/consumers.ts';
 import { Dice } from '../load/dice.ts';
+import { drain } from '../load/drain.ts';
 import { Eraser } from '../load/eraser.ts';
 import { finishPushes } from '../load/finish-pushes.ts';
 import { type Load, startLoad } from '../load/load.ts';
 import type { LoadStats } from '../load/load-stats.ts';
 import { Orders } from '../load/orders.ts';
 import { Reader } from '../load/reader.ts';
-import { missingSigns, type Scenario } from '../scenarios/scenario.ts';
+import { Sender, type SenderStats } from '../load/sender.ts';
+import { held, missingSigns, type Scenario } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
@@ -41,6 +45,8 @@ export type TrialResult = {
   readonly why: readonly string[];
   readonly faults: number;
   readonly load: LoadStats;
+  /** Null unless the scenario holds. */
+  readonly sender: SenderStats | null;
   readonly evidence: Evidence;
   readonly findings: Findings | null;
   /** How many items of this run had left Redis at its end. */
@@ -78,19 +84,44 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });
   const urls = [stack.url, ...(scenario.direct === true ? stack.instances.map(({ url }) => url) : [])];
   const webhookEvery = trims ? WEBHOOK_EVERY.trimming : WEBHOOK_EVERY.usual;
-  const load = startLoad({ urls, clients: CLIENTS, requestsPerSecond: rate, seed, journal, shards, webhookEvery });
+  // In a long outage, eight retries of each request would be most of the load.
+  const retries = scenario.holds === undefined ? {} : { maxRetries: 1 };
+  const load = startLoad({
+    urls,
+    clients: CLIENTS,
+    requestsPerSecond: rate,
+    seed,
+    journal,
+    shards,
+    webhookEvery,
+    ...retries,
+  });
   const orders = new Orders(stack.url, journal, deliveries.orders, seed, rate);
   const consumers = new Consumers(stack.url, deliveries, seed);
   const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
   let reader: Reader | null = null;
   const stopSaying = sayEverySecond(scenario, load, say);
-  const { network, clockDir, receiver, archive } = system;
+  const { network, dir, clockDir, receiver, archive, holding } = system;
+  const sender = holding && new Sender(stack.url, journal, seed, rate);
   const dice = new Dice(seed);
   const saved = (shard?: number): number => {
     const stats = load.stats();
     return shard === undefined ? stats.saved : (stats.savedIn[shard] ?? 0);
   };
-  const chaos = new Chaos({ stack, network, dice, witness, receiver, archive, clockDir, saved, say });
+  const chaos = new Chaos({
+    stack,
+    network,
+    dice,
+    witness,
+    receiver,
+    archive,
+    holding,
+    sender,
+    dir,
+    clockDir,
+    saved,
+    say,
+  });
   try {
     await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
     if (trims) {
@@ -115,11 +146,14 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     worse('dead', (error as Error).message);
   }
   stopSaying();
-  await Promise.all([load.stop(), orders.stop(), eraser?.stop(recoveryMs), reader?.stop()]);
-  const { erased, reads } = journal;
+  await Promise.all([load.stop(), orders.stop(), eraser?.stop(recoveryMs), reader?.stop(), sender?.stop()]);
+  const { erased, erasedHeld, reads } = journal;
+  if (holding !== null) await drain(async () => (await holding.files()).length, recoveryMs);
+  // The check reports a listing that fails.
+  const listed = holding === null ? [] : await readPages(stack.url, 'asc').catch(() => []);
   const files = archive && new ArchiveReader(archive.path);
   await Promise.all([
-    consumers.finish(savedIds(forgetErased(journal, erased)), recoveryMs),
+    consumers.finish(savedIds(forgetErased(journal, erased, erasedHeld), listed), recoveryMs),
     finishPushes(stack.url, deliveries, recoveryMs),
     ...stack.archivers.map((one) => one.ready(recoveryMs).catch((error: Error) => worse('dead', error.message))),
   ]);
@@ -135,7 +169,10 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     worse('red', error.message);
     return null;
   });
-  const findings = stored && check({ ...stored, attempts: journal, deliveries, erased, reads });
+  const left = holding === null ? undefined : { files: await holding.files(), erased: erasedHeld };
+  const findings = stored && check({ ...stored, attempts: journal, deliveries, erased, reads, holding: left });
+  // Only now, so that a removed source is away during the whole hand-in.
+  if (holding !== null) writeSources(dir);
   if (findings !== null && !findings.clean) worse('red', describe(findings));
   const stats = load.stats();
   const noticed = errorsOf(stats) + stats.unknown;
@@ -143,6 +180,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   for (const ended of chaos.endedByThemselves) worse('red', ended);
   // The permissions of each role must be enough during faults.
   for (const refused of await stack.redis.refused()) worse('red', `refused by ${refused}`);
+  if (sender !== null && sender.stats.held > 0) chaos.fact(held.what);
   const { evidence } = witness;
   for (const sign of missingSigns(scenario, evidence)) worse('void', `not seen: ${sign}`);
   // An id begins with the time of its save.
@@ -154,7 +192,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     erased: erased.size - erasedBefore,
     durationMs: Date.now() - startedAtMs,
   };
-  return { scenario, seed, verdict, why, load: stats, evidence, findings, ...figures };
+  return { scenario, seed, verdict, why, load: stats, sender: sender?.stats ?? null, evidence, findings, ...figures };
 }
 
 async function everybodySaves(

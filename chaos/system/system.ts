@@ -12,6 +12,7 @@ import { writeSources } from '../journal/webhooks.ts';
 import { IS_ORDER } from '../load/orders.ts';
 import { Receiver, TIMEOUT_SECONDS } from '../load/receiver.ts';
 import { ArchiveDisk } from './archiver/archive-disk.ts';
+import { holdingBucket, holdingFolder, type HoldingPlace, type PlaceKind } from './holding-place.ts';
 import { isInNamespace } from './namespace.ts';
 import { Network } from './network.ts';
 import type { ChaosStack } from './servers.ts';
@@ -24,6 +25,8 @@ export type SystemOptions = {
   readonly plan?: Plan | undefined;
   /** `usual`: one archiver with its defaults. `trimming`: two that trim at once and can have faults. By default, there is none. */
   readonly archivers?: 'usual' | 'trimming' | undefined;
+  /** Where the instances hold webhooks. By default, they hold none. */
+  readonly holds?: PlaceKind | undefined;
   /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
   readonly downAfterMs?: number;
   readonly say: (line: string) => void;
@@ -49,23 +52,25 @@ export class System implements AsyncDisposable {
   readonly receiver: Receiver;
   /** Null without archivers. */
   readonly archive: ArchiveDisk | null;
+  readonly holding: HoldingPlace | null;
   readonly clockDir: string;
   readonly logDir: string;
-  readonly #dir: string;
+  readonly dir: string;
   readonly #cleanup: AsyncDisposableStack;
 
   private constructor(
-    { stack, receiver, archive }: Pick<System, 'stack' | 'receiver' | 'archive'>,
+    { stack, receiver, archive, holding }: Pick<System, 'stack' | 'receiver' | 'archive' | 'holding'>,
     dir: string,
     cleanup: AsyncDisposableStack,
   ) {
     this.stack = stack;
     this.receiver = receiver;
     this.archive = archive;
+    this.holding = holding;
     this.network = isInNamespace() ? new Network() : null;
     this.clockDir = clockDirOf(dir);
     this.logDir = join(dir, 'logs');
-    this.#dir = dir;
+    this.dir = dir;
     this.#cleanup = cleanup;
   }
 
@@ -80,6 +85,7 @@ export class System implements AsyncDisposable {
     // The faults of a provider need neither addresses nor disks.
     const isolated = isInNamespace() && plan === undefined;
     if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
+    const holding = await openHolding(given.holds, dir, cleanup);
     const options: StackOptions = {
       dir,
       instances: 3,
@@ -95,11 +101,13 @@ export class System implements AsyncDisposable {
         SOURCES_FILE: writeSources(dir),
         CHAOS_CONTROL: control ?? '',
         CHAOS_SIGNALS: archive?.signals.dir ?? '',
+        ...(holding?.settings ?? { HOLD_URL: '' }),
       },
       archivers: archive === null ? 0 : 1,
       ...(trims ? { archivers: 2, archiverMain: 'chaos/system/archiver/main.ts' } : {}),
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
+      ...(holding === null ? {} : { main: 'chaos/system/holding-instance.ts' }),
       ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),
       ...(isolated ? { hostOf } : {}),
       say,
@@ -108,12 +116,12 @@ export class System implements AsyncDisposable {
     const stack = cleanup.use(await startStackOf(options, shards, plan));
     // It accepts requests earlier, but without a promotable replica.
     await stack.redis.settled(LONGEST_MS, signal);
-    return new System({ stack, receiver, archive }, dir, cleanup.move());
+    return new System({ stack, receiver, archive, holding }, dir, cleanup.move());
   }
 
   /** Copies data and logs to a permanent directory. */
   keep(to: string): void {
-    cpSync(this.#dir, to, { recursive: true, verbatimSymlinks: true });
+    cpSync(this.dir, to, { recursive: true, verbatimSymlinks: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -124,6 +132,18 @@ export class System implements AsyncDisposable {
 function startStackOf(options: StackOptions, shards: number, plan: Plan | undefined): Promise<ChaosStack> {
   if (plan !== undefined) return startManagedStack({ ...options, ...plan });
   return shards === 1 ? startStack(options) : startClusterStack({ ...options, shards });
+}
+
+async function openHolding(
+  kind: PlaceKind | undefined,
+  dir: string,
+  cleanup: AsyncDisposableStack,
+): Promise<HoldingPlace | null> {
+  if (kind === undefined) return null;
+  if (kind === 'bucket') return holdingBucket(dir, cleanup);
+  const folder = holdingFolder(dir);
+  if (isInNamespace()) mountDisk(folder.disk.volume, cleanup);
+  return folder;
 }
 
 function writeSubscriptions(dir: string, names: readonly string[], { url, secret }: Receiver): string {
@@ -173,7 +193,7 @@ function nodeNames(shards: number): string[] {
   return prefixes.flatMap((prefix) => [1, 2, 3].map((number) => `${prefix}-${number}`));
 }
 
-/** A small disk for a node, so that it can be filled. */
+/** A small disk, so that it can be filled. */
 function mountDisk(dir: string, cleanup: AsyncDisposableStack): void {
   mkdirSync(dir, { recursive: true });
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK}`, 'tmpfs', dir]);

@@ -23,8 +23,8 @@ test('tests from outside do not import its code', () => {
   const knowing = globSync('**/*.ts', { cwd: chaos }).filter((path) =>
     /from '[./]+\/src\//.test(readFileSync(join(chaos, path), 'utf8')),
   );
-  // They are programs of the service: an instance without a check, and an archiver with faults.
-  expect(knowing.toSorted()).toEqual(['controls/instance.ts', 'system/archiver/main.ts']);
+  // They are programs of the service: an instance without a check, and an archiver and an instance with faults.
+  expect(knowing.toSorted()).toEqual(['controls/instance.ts', 'system/archiver/main.ts', 'system/holding-instance.ts']);
 });
 
 /** What `items listen` shares with the push workers, and `items import` with the instances. */

@@ -1,5 +1,14 @@
-// The disk with the archive, as a scenario sees it: it can be unmounted, and lose power.
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, truncateSync } from 'node:fs';
+// The disk with the archive or the holding place, as a scenario sees it: it can be unmounted, and lose power.
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { type DiskEvent, Signals } from './signals.ts';
 
@@ -14,17 +23,18 @@ export type Unsynced = {
 };
 
 export class ArchiveDisk {
-  /** ARCHIVE_URL of the stack. It is a link, which can be changed in one step. */
+  /** ARCHIVE_URL or HOLD_URL of the stack. It is a link, which can be changed in one step. */
   readonly path: string;
   readonly signals: Signals;
-  readonly #volume: string;
+  /** The folder that is mounted. */
+  readonly volume: string;
 
   /** `dir` is that of the stack. */
-  constructor(dir: string) {
-    this.path = join(dir, 'archive');
-    this.signals = new Signals(join(dir, 'archive-signals'));
-    this.#volume = join(dir, 'archive-volume');
-    mkdirSync(this.#volume);
+  constructor(dir: string, name = 'archive') {
+    this.path = join(dir, name);
+    this.signals = new Signals(`${this.path}-signals`);
+    this.volume = `${this.path}-volume`;
+    mkdirSync(this.volume);
     this.mount();
   }
 
@@ -34,15 +44,15 @@ export class ArchiveDisk {
   }
 
   mount(): void {
-    this.#linkTo(this.#volume);
+    this.#linkTo(this.volume);
   }
 
-  /** Call it while no archiver runs. Returns how many changes it has undone. */
+  /** Call it while nobody writes. Returns how many changes it has undone. */
   losePower(): number {
     const { contents, names, removals } = unsyncedIn(this.signals.diskEvents);
     const emptied = [...contents].filter((path) => existsSync(path));
     for (const path of emptied) truncateSync(path, 0);
-    for (const [path, copy] of removals) renameSync(copy, path);
+    for (const [path, copy] of removals) copyFileSync(copy, path);
     for (const path of names) rmSync(path, { recursive: true, force: true });
     this.signals.reset();
     return new Set([...emptied, ...names, ...removals.keys()]).size;

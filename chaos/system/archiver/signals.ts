@@ -1,4 +1,4 @@
-// How a scenario tells the running archivers which faults to have, and how they report back: through files in one folder.
+// How a scenario tells the running archivers or instances which faults to have, and how they report back: through files in one folder.
 import {
   appendFileSync,
   existsSync,
@@ -24,6 +24,10 @@ export const POINTS = [
 ] as const;
 export type Point = (typeof POINTS)[number];
 
+/** Where an instance can be frozen: in the middle of writing held webhooks, and when it deletes their file. */
+const HOLDING_POINTS = ['file-written', 'file-renamed', 'before-unlink', 'after-unlink'] as const;
+export type HoldingPoint = (typeof HOLDING_POINTS)[number];
+
 /** What an archiver does to its disk. `copy` has the bytes of a removed file. */
 export type DiskEvent =
   | { readonly kind: 'created' | 'folder-created' | 'synced' | 'cut'; readonly path: string }
@@ -32,6 +36,7 @@ export type DiskEvent =
 
 const FROZEN = 'frozen-';
 const CUTS = 'cuts-uploads';
+const SLOW = 'is-slow';
 const EVENTS = 'disk-events';
 
 export class Signals {
@@ -71,8 +76,16 @@ export class Signals {
   }
 
   set cutsUploads(isOn: boolean) {
-    if (isOn) this.arm(CUTS);
-    else rmSync(join(this.dir, CUTS), { force: true });
+    this.#turn(CUTS, isOn);
+  }
+
+  /** Whether each sync takes seconds. */
+  get isSlow(): boolean {
+    return existsSync(join(this.dir, SLOW));
+  }
+
+  set isSlow(isOn: boolean) {
+    this.#turn(SLOW, isOn);
   }
 
   record(event: DiskEvent): void {
@@ -88,7 +101,12 @@ export class Signals {
 
   /** Ends all faults. What is in the archive now counts as being on disk. */
   reset(): void {
-    for (const name of [...POINTS, CUTS, EVENTS]) rmSync(join(this.dir, name), { force: true });
+    for (const name of [...POINTS, ...HOLDING_POINTS, CUTS, SLOW, EVENTS]) this.#turn(name, false);
     this.takeFrozen();
+  }
+
+  #turn(name: string, isOn: boolean): void {
+    if (isOn) this.arm(name);
+    else rmSync(join(this.dir, name), { force: true });
   }
 }

@@ -1,12 +1,14 @@
-// Runs inside an archiver, below its code: records what is synced, cuts uploads short, and freezes in the middle of a write.
+// Runs inside an archiver or an instance, below its code: records what is synced, cuts uploads short, and freezes in the middle of a write.
 import { randomUUID } from 'node:crypto';
-import { copyFileSync, linkSync, statSync, truncateSync } from 'node:fs';
+import { copyFileSync, statSync, truncateSync } from 'node:fs';
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Signals } from './signals.ts';
 
 const CUT_EVERY = 3;
+const SLOW_SYNC_MS = 4_000;
 
 /** For the red controls. */
 export type Flaws = {
@@ -43,6 +45,7 @@ export function watchDisk(signals: Signals, flaws: Flaws): void {
       file.sync = async () => {
         if (isNew) signals.freezeIfArmed('file-written');
         if (flaws.skipsSync) return;
+        if (signals.isSlow) await sleep(SLOW_SYNC_MS);
         await sync();
         signals.record({ kind: 'synced', path });
       };
@@ -62,14 +65,17 @@ export function watchDisk(signals: Signals, flaws: Flaws): void {
       return first;
     },
     async rm(path: string, options: { readonly force: true }) {
+      const isHeld = dirname(path).endsWith('/held');
+      if (isHeld) signals.freezeIfArmed('before-unlink');
       const copy = newCopy();
       try {
-        linkSync(path, copy);
+        copyFileSync(path, copy);
         signals.record({ kind: 'removed', path, copy });
       } catch {
         // Another archiver was faster.
       }
       await rm(path, options);
+      if (isHeld) signals.freezeIfArmed('after-unlink');
     },
   };
   Object.assign(fs, watched);

@@ -106,6 +106,7 @@ test('a correct history has no findings, whatever outcomes are unknown', () => {
     saved: 2,
     replayed: 1,
     duplicates: 3,
+    held: 0,
     refused: {},
     unknown: { '504': 1, timeout: 1 },
     stored: { 'a:1': 3, 'b:2': 3, 'c:3': 3, listing: 3 },

@@ -1,0 +1,21 @@
+// What only runs with a holding place can have: files that remain, and erased webhooks that are handed in again.
+import type { Erasures } from '../journal/journal.ts';
+import type { Place } from './copy.ts';
+import type { FindingList } from './findings.ts';
+
+export type Holding = {
+  /** Those of the place, when the hand-in had ended or stalled. */
+  readonly files: readonly string[];
+  /** See `Journal.erasedHeld`. */
+  readonly erased: ReadonlySet<string>;
+};
+
+export function checkHolding(holding: Holding, places: readonly Place[], erased: Erasures, found: FindingList): void {
+  for (const name of holding.files) found.add('stranded', () => ({ what: name }));
+  for (const { name, items } of places) {
+    for (const { id, content } of items) {
+      if (holding.erased.has(content) && !erased.has(id))
+        found.add('revived', () => ({ what: `${name} has it again, as ${id}`, content }));
+    }
+  }
+}
