@@ -247,6 +247,9 @@ services:
         - exec 3<>/dev/tcp/127.0.0.1/3000 && printf 'GET /livez HTTP/1.0\r\n\r\n' >&3 && read -rt 5 _ code _ <&3 && [ "$$code" = 200 ]
     environment:
       <<: *archive
+      # With a key of its own, that of the instances needs only the rights to read.
+      ARCHIVE_ACCESS_KEY_ID: ${ARCHIVER_ACCESS_KEY_ID:-${ARCHIVE_ACCESS_KEY_ID:-}}
+      ARCHIVE_SECRET_ACCESS_KEY: ${ARCHIVER_SECRET_ACCESS_KEY:-${ARCHIVE_SECRET_ACCESS_KEY:-}}
       HOST: 0.0.0.0
       PORT: 3000
       REDIS_SENTINELS: *sentinels

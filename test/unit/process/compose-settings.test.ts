@@ -15,7 +15,8 @@ const passedOn = [...COMPOSE.matchAll(/^ +([A-Z_]+):$/gm)].map(([, name = '']) =
 /** Name and default of all variables in the file, except those that people need not know. */
 const taken = new Map(
   [...(COMPOSE + read('ops/compose/shards-1-managed.yml')).matchAll(/(?<!\$)\$\{(\w+):-([^}]*)\}/g)]
-    .map(([, name = '', value = '']) => [name, value] as const)
+    // A default that is another variable has no value of its own.
+    .map(([, name = '', value = '']) => [name, value.startsWith('${') ? '' : value] as const)
     .concat(passedOn)
     .filter(([name]) => !UNLISTED.includes(name)),
 );
