@@ -1,4 +1,4 @@
-// `npm run up` uses the API keys of `npm run key`, and the files that appear while it runs.
+// `npm run up` uses the API keys of `npm run key` and the files that appear while it runs, and holds webhooks.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -86,4 +86,34 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   const statusPage = statusPageIn(await said('are in use'));
   expect([await statusOf(`${url}/v1/items`), await statusOf(`${url}/v1/items`, headers)]).toEqual([401, 200]);
   await expect.poll(() => statusOf(statusPage)).toBe(200);
+});
+
+test('an instance that is restarted while Redis is away holds webhooks, and says so', async () => {
+  const cwd = temporaryFolder('up');
+  const [key] = keyCommand(cwd, 'create', '--client', 'ops', '--scopes', 'items:read,subscriptions:manage').split('\n');
+  const headers = { authorization: `Bearer ${key}` };
+  // A busy machine must not turn a slow write into a 503.
+  const shop = { verify: 'none', hold: true, timeout: '100s' };
+  writeFileSync(join(cwd, 'keys/sources.json'), JSON.stringify({ sources: { shop } }));
+  const { url, said } = await startUp(cwd);
+  const output = await said('Ctrl-C');
+  const pidsOf = (name: string): number[] =>
+    [...output.matchAll(new RegExp(`^  ${name}-\\d +(\\d+)`, 'gm'))].map(([, pid]) => Number(pid));
+  const signal = (name: string, what: NodeJS.Signals): void => pidsOf(name).forEach((pid) => process.kill(pid, what));
+  expect(pidsOf('redis')).toHaveLength(3);
+  const read = async (path: string, init = {}): Promise<unknown> => (await fetch(url + path, init)).json();
+
+  signal('redis', 'SIGSTOP');
+  signal('instance', 'SIGKILL');
+  await said('instance-1 is started again');
+  await expect.poll(() => statusOf(`${url}/livez`)).toBe(200);
+  const post = { method: 'POST', body: 'order 17' };
+  await expect.poll(() => read('/v1/sources/shop', post)).toEqual({ isHeld: true });
+  expect(await statusOf(`${url}/readyz`)).toBe(503);
+  await expect
+    .poll(() => read('/v1/status', { headers }))
+    .toMatchObject({ holding: { webhooks: expect.any(Number) as number, since: expect.any(String) as string } });
+
+  signal('redis', 'SIGCONT');
+  await expect.poll(() => read('/v1/items', { headers })).toMatchObject({ items: [{ content: 'order 17' }] });
 });
