@@ -16,6 +16,8 @@ const BUSY_LIST_MS = 1_000;
 const IDLE_LIST_MS = 10_000;
 /** A long listing takes at most this share of the time. */
 const LIST_SHARE = 0.2;
+/** A listing that took longer was not long, but has waited for a place that stalled. That must not delay the hand-in. */
+const MAX_LIST_MS_PER_FILE = 0.5;
 const PROBE_MS = 300_000;
 const FAILED_PROBE_MS = 2_000;
 const HUNG_AFTER_MS = 20_000;
@@ -131,7 +133,8 @@ export class Holding {
   /** Returns whether the owners are current. */
   async #check(nowMs: number, canSave: boolean): Promise<boolean> {
     this.#listFailure = await this.#place.list().then(() => null, reasonOf);
-    [this.#listedMs, this.#listTookMs] = [nowMs, performance.now() - nowMs];
+    this.#listedMs = nowMs;
+    this.#listTookMs = Math.min(performance.now() - nowMs, this.#place.files.length * MAX_LIST_MS_PER_FILE);
     const label = canSave ? await this.pair() : null;
     const isFailing = this.#place.failure !== null || label === 'lost' || label === 'unknown';
     const isProbeDue = nowMs - this.#probedMs > (isFailing ? FAILED_PROBE_MS : PROBE_MS);

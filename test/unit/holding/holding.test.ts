@@ -266,6 +266,17 @@ describe('handing in', () => {
     );
   });
 
+  test('begins soon after the place has stalled for a minute', async () => {
+    const { files, put, start, redis } = world();
+    const stall = new Promise((resolve) => setTimeout(resolve, 60_000));
+    Object.assign(files, { diskSpace: () => stall.then(() => null) });
+    start();
+    await pass(61_000);
+    put([lateWebhook('one')]);
+    await pass(11_000);
+    expect(redis.saved).toEqual(['one']);
+  });
+
   test('takes only its share of the save queue', async () => {
     const { put, start, hooks } = world();
     put(Array.from({ length: 20 }, (_, n) => lateWebhook(`${n}`)));
