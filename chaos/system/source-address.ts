@@ -9,8 +9,11 @@ const connect = net.Socket.prototype.connect as (this: net.Socket, ...args: unkn
 if (source !== undefined) {
   net.Socket.prototype.connect = function (this: net.Socket, ...args: unknown[]): net.Socket {
     // net.connect() passes its normalized arguments as one array.
-    const options = (Array.isArray(args[0]) ? (args[0] as unknown[])[0] : args[0]) as net.TcpSocketConnectOpts | null;
-    if (typeof options === 'object' && options !== null && 'host' in options) options.localAddress = source;
+    const list = Array.isArray(args[0]) ? (args[0] as unknown[]) : args;
+    const [options] = list;
+    // A copy: an HTTP agent finds its sockets by these options, and would wait for ever once it had lost all of them.
+    if (typeof options === 'object' && options !== null && 'host' in options)
+      list[0] = { ...options, localAddress: source };
     return connect.apply(this, args);
   };
 }
