@@ -64,11 +64,8 @@ export function describeRequest(request: FastifyRequest, source: Source) {
 
 function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Reason {
   if (refusal === 'stale') return { reason: 'signature-stale', detail: () => staleDetail(ways, webhook) };
-  const present = ways.find((way) => isPresent(way, webhook));
-  if (present === undefined) {
-    const expected = (): string => [...new Set(ways.map(placeOf))].join(' or ');
-    return { reason: 'signature-missing', detail: () => `the request has no ${expected()}` };
-  }
+  const present = ways.find((way) => !isOutdated(way) && isPresent(way, webhook));
+  if (present === undefined) return { reason: 'signature-missing', detail: () => missingDetail(ways, webhook) };
   const cause = isSignature(present)
     ? 'the sender has another secret, or something on the way has changed the request'
     : 'the sender has another secret';
@@ -76,6 +73,15 @@ function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Re
     reason: 'signature-wrong',
     detail: (source) => `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}`}`,
   };
+}
+
+const isOutdated = (way: Way): boolean => isSignature(way) && way.isOutdated === true;
+
+function missingDetail(ways: readonly Way[], webhook: Webhook): string {
+  const expected = new Set(ways.filter((way) => !isOutdated(way)).map(placeOf));
+  const outdated = ways.find((way) => isOutdated(way) && isPresent(way, webhook));
+  const note = outdated === undefined ? '' : `; the outdated ${placeOf(outdated)} is not accepted`;
+  return `the request has no ${[...expected].join(' or ')}${note}`;
 }
 
 /** A mistake in the secret file that explains the rejection. A secret can really have quotes, so the correction must fit. */

@@ -44,7 +44,12 @@ test('a wrong token is not kept, also if it is in a header that is shown otherwi
 });
 
 test.each([
-  [{ scheme: 'github' }, {}, 'the request has no signature in the header x-hub-signature-256'],
+  [{ scheme: 'github' }, {}, '"the request has no signature in the header x-hub-signature-256"'],
+  [
+    { scheme: 'github' },
+    { 'x-hub-signature': `sha1=${'0'.repeat(40)}` },
+    'the request has no signature in the header x-hub-signature-256; the outdated signature in the header x-hub-signature is not accepted',
+  ],
   [{ scheme: 'token', in: 'query:token' }, {}, 'the request has no token in the query'],
   [{ scheme: 'basic' }, {}, 'the request has no password in the header authorization'],
   [{ scheme: 'basic' }, { authorization: 'Basic YTpi' }, 'the password in the header authorization is wrong'],
