@@ -93,12 +93,15 @@ async function print({ output, values }: Context, event: FoundEvent): Promise<vo
   if (output.isJson) return output.json(event);
   const { id, createdAt, source, type, deliveries, snippet } = event;
   const states = deliveries
-    .filter(({ outcome }) => outcome !== 'filtered')
-    .map(
-      ({ subscription, state, outcome, isFailing }) => `${subscription}: ${isFailing ? 'failing' : (outcome ?? state)}`,
-    );
+    .filter(({ state, outcome, isRemoved }) => outcome !== 'filtered' && !(isRemoved && state === 'unread'))
+    .map((delivery) => `${delivery.subscription}: ${stateText(delivery)}`);
   const head = [id, createdAt, source, type ?? '', ...states].filter((part) => part !== '').join('  ');
   await output.line(`${printable(head)}\n    ${printable(snippet.before + snippet.text + snippet.after)}`);
+}
+
+function stateText({ state, outcome, isFailing, isRemoved }: FoundEvent['deliveries'][number]): string {
+  if (isRemoved && state !== 'finished') return 'removed';
+  return isFailing ? 'failing' : (outcome ?? state);
 }
 
 /** Senders write these texts, and a terminal would obey their control characters. */

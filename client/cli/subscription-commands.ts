@@ -1,5 +1,6 @@
 // items subscriptions, parked, resend, deliveries and seek: what consumers have left to do, and what failed.
 import type { ItemDelivery, ItemHistory, SubscriptionState } from '../contract.ts';
+import { ProblemError } from '../errors.ts';
 import type { Subscription } from '../subscription.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { stringifyExactly } from './exact-json.ts';
@@ -114,14 +115,25 @@ export const deliveries: Command = {
   async run(context) {
     const { client, output, signal } = context;
     const found = await client.search(onlyArgument(context, 'TEXT'), { signal });
+    const removed = output.isJson || found.length === 0 ? [] : await removedSubscriptions(context);
     for (const one of found) {
       if (output.isJson) await output.json(one);
-      else await output.line(historyText(one));
+      else await output.line(historyText(one, removed));
     }
     if (found.length === 0) output.say('No item has this id, deduplication key or content.');
     return found.length === 0 ? EXIT.notFound : EXIT.ok;
   },
 };
+
+/** Empty for a key that may look items up, but not list subscriptions. */
+async function removedSubscriptions({ client, signal }: Context): Promise<string[]> {
+  try {
+    return (await client.subscriptions({ signal })).filter(({ state }) => state === 'paused').map(({ name }) => name);
+  } catch (error) {
+    if (error instanceof ProblemError && error.status === 403) return [];
+    throw error;
+  }
+}
 
 const OUTCOMES: Readonly<Record<string, string>> = {
   done: 'its consumer confirmed it',
@@ -141,7 +153,7 @@ function stateText({ state, outcome, dueAt }: ItemDelivery): string {
   return `finished, ${outcome}${outcome in OUTCOMES ? ` (${OUTCOMES[outcome]})` : ''}`;
 }
 
-function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory): string {
+function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory, removed: readonly string[]): string {
   const lines = [`${id}  saved ${createdAt}`];
   for (const { at, count, differing } of repeats) {
     lines.push(
@@ -149,7 +161,10 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory): 
     );
   }
   for (const delivery of all) {
-    lines.push(`${delivery.subscription}: ${stateText(delivery)}`);
+    const isLeftOpen = removed.includes(delivery.subscription) && delivery.state !== 'finished';
+    if (isLeftOpen && delivery.state === 'unread') continue;
+    const state = isLeftOpen ? 'removed (the subscription is no longer in the file)' : stateText(delivery);
+    lines.push(`${delivery.subscription}: ${state}`);
     for (const { attempt, at, outcome, answer } of delivery.attempts)
       lines.push(`  ${attempt}  ${at}  ${outcome}${answerText(answer)}`);
   }

@@ -212,10 +212,15 @@ describe('search', () => {
       { subscription: 'b', state: 'finished', outcome: 'filtered' },
       { subscription: 'c', state: 'waiting', outcome: null, isFailing: true },
       { subscription: 'd', state: 'parked', outcome: null },
+      { subscription: 'e', state: 'unread', outcome: null, isRemoved: true },
+      { subscription: 'f', state: 'waiting', outcome: null, isFailing: true, isRemoved: true },
+      { subscription: 'g', state: 'finished', outcome: 'done', isRemoved: true },
     ];
     expect(
       (await run('search 4711', page({ events: [found('1-0-0', { type: 'paid\u202E', deliveries })] }))).stdout,
-    ).toBe(`1-0-0  ${AT}  shop  paid\uFFFD  a: done  c: failing  d: parked\n    order 4711 paid\n`);
+    ).toBe(
+      `1-0-0  ${AT}  shop  paid\uFFFD  a: done  c: failing  d: parked  f: removed  g: done\n    order 4711 paid\n`,
+    );
   });
 });
 
@@ -349,4 +354,20 @@ test('deliveries says when an item comes again, what was answered, and if its ou
     'b: finished (it is not known whether it was delivered)',
   ]);
   expect((await run('deliveries 4711 --json', { items: [history] })).stdout).toBe(lines(history));
+});
+
+test('deliveries promises nothing for a removed subscription', async () => {
+  const deliveries = [
+    { subscription: 'a', state: 'unread', dueAt: null, attempts: [] },
+    { subscription: 'b', state: 'unread', dueAt: null, attempts: [] },
+    { subscription: 'c', state: 'waiting', dueAt: AT, attempts: [] },
+    { subscription: 'd', state: 'finished', outcome: 'done', attempts: [] },
+  ];
+  const items = [{ id: '1-0-0', createdAt: AT, repeats: [], deliveries }];
+  const subscriptions = ['a', 'b', 'c', 'd'].map((name) => ({ name, state: name === 'a' ? 'active' : 'paused' }));
+  expect((await run('deliveries 4711', { items }, { subscriptions })).stdout.split('\n').slice(1, -1)).toEqual([
+    'a: unread',
+    'c: removed (the subscription is no longer in the file)',
+    'd: finished, done (its consumer confirmed it)',
+  ]);
 });
