@@ -84,9 +84,10 @@ function rejectionTroubles(source: SourceState): SourceTrouble[] {
   const { name, lastEventAt, lastHour, lastRejection, savedLateLastHour } = source;
   const why = lastRejection === null ? '' : ` The last reason: ${reasonText(lastRejection)}.`;
   if (unsavedOf(source) > 0) {
-    const brief = `${name} has rejected ${counted(lastHour.rejected, 'request')}`;
-    const late = savedLateLastHour > 0 ? `, and saved at least ${number(savedLateLastHour)} of them all the same` : '';
-    return [{ brief, text: `${brief} in the last hour${late}.${why}` }];
+    const start = `${name} has rejected ${counted(lastHour.rejected, 'request')}`;
+    const brief = savedLateLastHour > 0 ? `${start}, ${number(savedLateLastHour)} saved later` : start;
+    const late = savedLateLastHour > 0 ? `, and saved at least ${number(savedLateLastHour)} of them later` : '';
+    return [{ brief, text: `${start} in the last hour${late}.${why}` }];
   }
   if (lastRejection === null || lastHour.rejected > 0) return [];
   const ageMs = Date.now() - Date.parse(lastRejection.at);

@@ -129,7 +129,7 @@ function Figures(source: SourceState) {
       <Figure
         label="Rejected"
         value={number(lastHour.rejected)}
-        note={`in the last hour${savedLateLastHour > 0 ? `; ${number(savedLateLastHour)} saved all the same` : ''}`}
+        note={`in the last hour${savedLateLastHour > 0 ? `; ${number(savedLateLastHour)} saved later` : ''}`}
         tone={unsavedOf(source) > 0 ? 'bad' : 'plain'}
       />
     </div>

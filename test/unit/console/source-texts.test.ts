@@ -41,7 +41,7 @@ test.each<[string, Partial<SourceState>, string[]]>([
   [
     'rejections that were saved in part',
     { lastHour: rejected(9), savedLateLastHour: 4 },
-    ['shop has rejected 9 requests in the last hour, and saved at least 4 of them all the same.'],
+    ['shop has rejected 9 requests in the last hour, and saved at least 4 of them later.'],
   ],
   ['rejections that were all saved', { lastHour: rejected(9), savedLateLastHour: 9, lastRejection: rejection(0) }, []],
   [
@@ -70,4 +70,10 @@ test.each<[string, Partial<SourceState>, string[]]>([
   ['a long pause', { lastEventAt: hoursAgo(2), expectEverySeconds: 60 }, ['No webhook has come to shop for 2 h.']],
 ])('the problems of a source with %s', (_name, source, texts) => {
   expect(troublesOf({ ...SHOP, ...source }).map(({ text }) => text)).toEqual(texts);
+});
+
+test('the link to a source says how many of its rejected webhooks were accepted or saved later', () => {
+  expect(troublesOf({ ...SHOP, lastHour: rejected(8), savedLateLastHour: 6 })).toMatchObject([
+    { brief: 'shop has rejected 8 requests, 6 saved later' },
+  ]);
 });
