@@ -154,7 +154,9 @@ test('instances that have never reached Redis show held webhooks, and the timeli
   expect(await response.json()).toEqual({ isHeld: true });
 
   const held = '1 webhook held on disk since';
-  await expectText((await openPage(withoutKeys)).page.getByRole('main'), held);
+  const closed = (await openPage(withoutKeys)).page.getByRole('main');
+  await expectText(closed, held);
+  expect(await closed.getByRole('link', { name: 'status page' }).getAttribute('href')).toBe('/status');
   const { page, main } = await signedIn(keys.operator, '/console/overview', at);
   await expectText(main, held);
   expect(await main.innerText()).not.toMatch(/No problems|turns webhooks away/);
@@ -166,6 +168,7 @@ test('instances that have never reached Redis show held webhooks, and the timeli
   away.start();
   await withKeys.ready();
   await page.reload();
+  await expectText(page.getByRole('columnheader').first(), 'Saved');
   await rowsOf(page).getByRole('link').first().click();
   await expectText(cardOf(page, 'Timeline'), /Received from shop[^]*Saved .* later/);
 });

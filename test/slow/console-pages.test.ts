@@ -16,7 +16,7 @@ const wide = (await client.save({ for: 'mine', type: long, [long]: long }, { ded
 /** The address, a text that shows that the view is there, and a button to press first. */
 const VIEWS: readonly (readonly [path: string, text: string, button?: string])[] = [
   ['/', 'Older'],
-  ['/console/events?source=stripe', 'Received at', 'Any time'],
+  ['/console/events?source=stripe', 'Saved at', 'Any time'],
   ['/console/events?repeat=differs', 'shipment.'],
   ['/console/events#q=4711', 'complete'],
   ['/console/events#q=nowhere', 'No event contains'],

@@ -49,7 +49,7 @@ export function EventTable({ events, searched = '' }: Props) {
     <table class="events">
       <thead>
         <tr>
-          <th>Received</th>
+          <th>Saved</th>
           <th>Source</th>
           <th>Event</th>
           <th>Subscriptions</th>

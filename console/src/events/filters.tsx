@@ -124,7 +124,7 @@ function TimeDialog({ filter, onChange, onClose }: TimeProps) {
     );
   };
   return (
-    <Dialog title="Received at" onClose={onClose}>
+    <Dialog title="Saved at" onClose={onClose}>
       <div class="row">
         {RECENT.map(([text, ms]) => (
           <button key={text} class="button" onClick={() => choose(minuteAgo(ms))}>

@@ -82,7 +82,9 @@ export function HeldWithoutSession() {
   return (
     <>
       <HeldNotice snapshot={snapshot} />
-      <p class="muted">The console opens when an instance can use Redis. The status page works without it.</p>
+      <p class="muted">
+        The console opens when an instance can use Redis. The <a href="/status">status page</a> works without it.
+      </p>
     </>
   );
 }
