@@ -16,6 +16,8 @@ export interface FileStore {
   read(name: string, at: number, length: number): Promise<Buffer>;
   /** The files in a folder, ordered by name. With `after`, only those with a later name. */
   list(folder: string, after?: string): AsyncIterable<StoredFile>;
+  /** The same from the last name on. Only where each listed file costs a call, so that finding the last one is cheap. */
+  listBackwards?(folder: string): AsyncIterable<StoredFile>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
   /** A sentence if the place itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */

@@ -35,14 +35,21 @@ export class FolderStore implements FileStore {
     }
   }
 
-  async *list(folder: string, after = ''): AsyncGenerator<StoredFile> {
+  list(folder: string, after = ''): AsyncGenerator<StoredFile> {
+    return this.#list(folder, (names) => names.filter((name) => name > after));
+  }
+
+  listBackwards(folder: string): AsyncGenerator<StoredFile> {
+    return this.#list(folder, (names) => names.toReversed());
+  }
+
+  async *#list(folder: string, choose: (sorted: string[]) => string[]): AsyncGenerator<StoredFile> {
     const unlessAbsent = (error: unknown): null => {
       if (isAbsent(error)) return null;
       throw unavailable(`list ${folder}`, error);
     };
     const entries = (await this.#share.run(() => readdir(join(this.place, folder))).catch(unlessAbsent)) ?? [];
-    for (const name of entries.map((entry) => `${folder}/${entry}`).toSorted()) {
-      if (name <= after) continue;
+    for (const name of choose(entries.map((entry) => `${folder}/${entry}`).toSorted())) {
       const found = await this.#share.run(() => stat(join(this.place, name))).catch(unlessAbsent);
       if (found?.isFile() === true) yield { name, size: found.size };
     }

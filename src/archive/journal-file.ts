@@ -4,7 +4,7 @@ import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
 import type { FileWriter } from './file-writer.ts';
 import type { IdRange } from './ids.ts';
-import { JOURNAL, listOurs, newJournalName } from './names.ts';
+import { JOURNAL, listOursBackwards, newJournalName } from './names.ts';
 
 /** One key of a subscription: its fields and values, or its members and scores, in turns. */
 export type SavedKey = { readonly type: 'hash' | 'zset' | 'set'; readonly values: readonly string[] };
@@ -49,7 +49,7 @@ export async function readJournalParts(files: FileStore, file: StoredFile): Prom
 
 /** The parts of the newest readable journal file; none in an archive without items. */
 export async function readNewestParts(files: FileStore): Promise<readonly JournalPart[]> {
-  for (const file of (await listOurs(files, JOURNAL)).toReversed()) {
+  for await (const file of listOursBackwards(files, JOURNAL)) {
     const parts = await unlessLost(readJournalParts(files, file));
     if (parts !== null) return parts;
   }

@@ -60,6 +60,12 @@ export async function listOurs(files: FileStore, folder: string): Promise<Stored
   return found;
 }
 
+/** The same from the last name on. */
+export async function* listOursBackwards(files: FileStore, folder: string): AsyncGenerator<StoredFile> {
+  const listed = files.listBackwards?.(folder) ?? (await listOurs(files, folder)).toReversed();
+  for await (const file of listed) if (ENDING.test(file.name)) yield file;
+}
+
 /** The segments of a partition, ordered by their last id. With `after`, only those that end after this id. */
 export async function* listSegments(files: FileStore, partition: number, after?: string): AsyncGenerator<Segment> {
   const folder = segmentFolder(partition);

@@ -24,6 +24,7 @@ export function besideLabel(files: FileStore): FileStore {
     },
     read: (name, at, length) => files.read(name, at, length),
     list: (folder, after) => files.list(folder, after),
+    ...(files.listBackwards && { listBackwards: files.listBackwards.bind(files) }),
     remove: (name) => files.remove(name),
     formerCopies: async () => (await files.formerCopies?.()) ?? null,
     diskSpace: () => files.diskSpace(),

@@ -31,6 +31,15 @@ test('a folder that cannot be listed is not empty, and a file that cannot be rem
   await expect(files.remove('journal')).rejects.toMatchObject({ code: 'unavailable' });
 });
 
+test('a listing from the end asks only for the files that are taken', async () => {
+  const files = new FolderStore(temporaryFolder('archive'));
+  for (const name of ['b', 'c', 'a']) await files.write(`journal/${name}`, BYTES);
+  const listing = files.listBackwards('journal');
+  expect((await listing.next()).value).toEqual({ name: 'journal/c', size: 4 });
+  await files.remove('journal/b');
+  expect(await Array.fromAsync(listing)).toEqual([{ name: 'journal/a', size: 4 }]);
+});
+
 test('a listing has the files after a name, and no folders', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
   for (const name of ['d', 'a', 'c/inner', 'b']) await files.write(`journal/${name}`, BYTES);
