@@ -11,6 +11,7 @@ import { bucketOf } from '../redis/archive/index-entries.ts';
 import type { IndexEntry } from '../redis/archive/ledger.ts';
 import { PartitionReader } from '../redis/archive/partition-reader.ts';
 import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { rebuiltNote } from '../redis/data/data-loss.ts';
 import { chunksOf, type Context } from './context.ts';
 import { ChainPlan } from './whole-chain.ts';
 
@@ -22,12 +23,18 @@ const lossRefused = (losses: readonly string[]): ArchiveError =>
     `the archive lacks ${losses.join('; ')}. Bring the files back, or run "rebuild --accept-loss"`,
   );
 
+type CatchUpOptions = {
+  readonly acceptsLoss: boolean;
+  /** Whether nobody has asked for it, as with a restore. Then the instances report the loss. */
+  readonly isUnexpected: boolean;
+};
+
 /** Throws before it changes Redis if files are lost, unless `acceptsLoss`. It can be repeated after any failure. */
 export async function catchUp(
   context: Context,
   archive: string,
   states: readonly PartitionState[],
-  acceptsLoss: boolean,
+  { acceptsLoss, isUnexpected }: CatchUpOptions,
 ): Promise<void> {
   const { files, observer } = context;
   observer.noticed('warn', `Redis is older than the archive in ${states.length} partitions, and catches up`);
@@ -56,7 +63,7 @@ export async function catchUp(
     );
   }
   const newest = latest(...partitions.map(({ last }) => last));
-  for (const partition of partitions) await partition.finish(archive, newest);
+  for (const partition of partitions) await partition.finish(archive, newest, isUnexpected);
   observer.caughtUp(added);
 }
 
@@ -122,11 +129,12 @@ class PartitionCatchUp {
   }
 
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
-  async finish(archive: string, newest: string): Promise<void> {
+  async finish(archive: string, newest: string, isUnexpected: boolean): Promise<void> {
     const { state, journaled } = this.#found;
     const { counts, meta } = journaled.newest;
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
-    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), version: versionOf(state.meta, meta) };
+    const note = isUnexpected && this.#isOlder && state.partition === 0 && rebuiltNote();
+    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...note, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
     await this.#context.ledger.catchUp(state, this.#round, 'finish', args);

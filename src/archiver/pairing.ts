@@ -12,7 +12,7 @@ import { catchUp } from './catch-up.ts';
 import type { Context } from './context.ts';
 
 export type PairingOptions = {
-  /** Whether to fill a Redis that has never had this archive. It could be that of another installation, so a person decides. */
+  /** Whether to fill a Redis that was never seen with this archive. It could be another installation, so a person decides. */
   readonly rebuilds: boolean;
   /** Whether to catch up although some files are lost. */
   readonly acceptsLoss?: boolean;
@@ -31,6 +31,8 @@ export class Pairing {
   readonly #surveyed = new WeakSet<object>();
   readonly #turns = pLimit(1);
   #archive: string | null = null;
+  /** The archive with which this process has worked on this Redis. If Redis then loses its data, no person is needed. */
+  #pairedWith: string | null = null;
 
   constructor(context: Context, options: PairingOptions) {
     this.#context = context;
@@ -41,17 +43,23 @@ export class Pairing {
   states(isForJournal = false): Promise<PartitionState[]> {
     return this.#turns(async () => {
       let states = await this.#read(isForJournal);
-      const behind = states.filter(
-        (state) => state.status === 'behind' || (this.#options.rebuilds && this.#isLost(state)),
-      );
+      const archive = this.#archive as string;
+      const isUnexpected = this.#pairedWith === archive;
+      const isOurs = isUnexpected || states.some((state) => state.archive === archive);
+      const rebuilds = this.#options.rebuilds || (isOurs && !states.some(({ status }) => status === 'foreign'));
+      const behind = states.filter((state) => state.status === 'behind' || (rebuilds && this.#isLost(state)));
       if (behind.length > 0) {
-        await catchUp(this.#context, this.#archive as string, behind, this.#options.acceptsLoss === true);
+        await catchUp(this.#context, archive, behind, {
+          acceptsLoss: this.#options.acceptsLoss === true,
+          isUnexpected,
+        });
         states = await this.#read(isForJournal);
       }
       this.problem = this.#problemIn(states);
       const current = states.filter(({ status }) => status === 'current');
       const isForeign = states.some(({ status }) => status === 'foreign');
       if (this.problem !== null && (isForeign || current.length === 0)) throw refusal(this.problem);
+      if (current.length > 0) this.#pairedWith = archive;
       return current;
     });
   }

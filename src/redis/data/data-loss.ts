@@ -15,6 +15,13 @@ const REPORT_FOR_MS = 24 * 3_600_000;
 const REPLACED = 'Redis came back empty, or with other data';
 const OLDER = 'the newest items are missing in Redis';
 const CONSEQUENCE = 'Acknowledged items are lost, and their duplicates are saved again';
+const REBUILT = 'the archiver has brought back what the archive had';
+const REBUILT_CONSEQUENCE = 'Items, erasures and confirmations of the last seconds before the loss can be missing';
+
+const lostField = (): string => `${LOST}${new Date().toISOString().slice(0, 16)}Z`;
+
+/** For the meta hash of a Redis that has lost data under a running archiver. */
+export const rebuiltNote = (): Meta => ({ [lostField()]: REBUILT });
 
 type LossObserver = {
   /** This instance has found a loss. */
@@ -58,8 +65,7 @@ export class DataLoss {
     if (hasSeenData && !this.#dataIds.has(found['id'])) loss = REPLACED;
     else if (newest !== null && isBefore(positionOf(clock ?? '0-0', 0), newest)) loss = OLDER;
 
-    const minute = `${new Date().toISOString().slice(0, 16)}Z`;
-    const fields = { id: randomUUID(), ...(loss !== null && { [LOST + minute]: loss }) };
+    const fields = { id: randomUUID(), ...(loss !== null && { [lostField()]: loss }) };
     // The write fails at a replica, which may only be behind.
     const meta = loss === null && 'id' in found ? found : await addToMeta(redis, key, fields);
     this.#dataIds.add(meta['id']);
@@ -76,5 +82,6 @@ function reportOf(meta: Meta, key: string): string | null {
   const last = fields.toSorted().at(-1);
   if (last === undefined) return null;
   const end = `This message ends after a day, or with HDEL ${key} ${fields.join(' ')}`;
-  return `data vanished at ${last.slice(LOST.length)}: ${meta[last]}. ${CONSEQUENCE}: follow DataLost in docs/runbook.md. ${end}`;
+  const consequence = meta[last] === REBUILT ? REBUILT_CONSEQUENCE : CONSEQUENCE;
+  return `data vanished at ${last.slice(LOST.length)}: ${meta[last]}. ${consequence}: follow DataLost in docs/runbook.md. ${end}`;
 }

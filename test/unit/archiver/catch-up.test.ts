@@ -39,7 +39,8 @@ async function behind(limits?: Partial<Limits>) {
     ...partition,
     addSegment,
     addJournal,
-    run: (states = [stateNow()], acceptsLoss = false) => catchUp(context, 'ours', states, acceptsLoss),
+    run: (states = [stateNow()], acceptsLoss = false) =>
+      catchUp(context, 'ours', states, { acceptsLoss, isUnexpected: false }),
     argsOf: (step: string) => ledger.catchUp.mock.calls.filter((call) => call[2] === step).map((call) => call[3]),
     segments: () => Array.fromAsync(listSegments(files, 0), shortName),
   };

@@ -65,12 +65,10 @@ test('a partition on a connection that is newer than the look at the journal is 
   await expect(pairing.allStates()).rejects.toBeInstanceOf(Interrupted);
 });
 
-test('a partition that has lost its data is left out and named, and the others go on', async () => {
-  const { files, pairing } = pairingWith({}, { status: 'unknown' });
+test('a Redis that was never seen with this archive is not filled', async () => {
+  const { files, pairing } = pairingWith({ status: 'unknown' }, { status: 'unknown' });
   await addJournal(files, 5);
-  expect(await pairing.states()).toMatchObject([{ partition: 0 }]);
-  expect(pairing.problem).toContain('has items that Redis does not know');
-  await expect(pairing.allStates()).rejects.toMatchObject({ code: 'refused' });
+  for (let n = 0; n < 2; n++) await expect(pairing.states()).rejects.toThrow('has items that Redis does not know');
 });
 
 test('a partition that only waits for its layout is no problem', async () => {
