@@ -7,6 +7,7 @@ import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { StoreReports } from '../status/board.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
+import { ArchiveGuard } from './archive/archive-guard.ts';
 import type { ArchiveObserver } from './archive/archived-items.ts';
 import { RedisEventLog } from './archive/event-log.ts';
 import { openArchive } from './archive/open-archive.ts';
@@ -35,7 +36,7 @@ import { openMigration } from './topology/open-migration.ts';
 
 export const CONNECTIONS: readonly ConnectionName[] = ['commit', 'command', 'read', 'feed', 'watch', 'sentinel'];
 
-export type StoreSettings = Omit<TopologySettings, 'keyspace'> & {
+export type StoreSettings = Omit<TopologySettings, 'keyspace' | 'guardShard'> & {
   /** The layout is for an empty Redis. Data keeps the one that it has. */
   readonly keyspace: Keyspace;
   /** How long to retry reads and erasures. */
@@ -75,7 +76,9 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const { deadlineMs, contentRetentionMs } = settings;
   const keyspace = new StoredKeyspace(settings.keyspace.prefix);
   const { kind } = settings.access.target;
-  const topology = (kind === 'migrating' ? openMigration : openMasters)({ ...settings, keyspace }, observers);
+  const guard = settings.archive && new ArchiveGuard(keyspace, settings.archive);
+  const open = kind === 'migrating' ? openMigration : openMasters;
+  const topology = open({ ...settings, keyspace, guardShard: guard?.guardShard }, observers);
   const { shards, setup } = topology;
   const loss = shards.isCluster
     ? null
@@ -107,7 +110,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       ? null
       : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error), trimmedKeys);
   return {
-    setup: archive.watch.addedTo(setup),
+    setup: archive.watch.addedTo(setup, guard),
     saves: {
       shardOf: (identity) => saves.shardOf(identity),
       async commit(commands) {
@@ -152,7 +155,6 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       // A rejected write is no obstacle to the next one.
       if (!setup.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
       if (keyspace.layout !== null) return data.check();
-      if (await archive.watch.isRedisOlder()) throw new Error('Redis is older than the archive');
       try {
         const mismatch = await data.check();
         if (mismatch !== null) return mismatch;

@@ -1,9 +1,10 @@
 // The whole system with an archiver, and what tests do with it from outside.
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { SOURCES } from '../../stack/events.ts';
+import { RedisNode } from '../../stack/redis-node.ts';
 import type { RedisServers } from '../../stack/redis-servers.ts';
 import { ROOT } from '../../stack/root.ts';
 import type { Stack, StackOptions } from '../../stack/stack.ts';
@@ -22,6 +23,13 @@ export function archiveStack(maxmemory: string, subscriptions: object, sources: 
 
 export const trimmedItems = async ({ archivers }: Stack<RedisServers>): Promise<number> =>
   sumOf(await scrape(archivers[0]!.url), 'archive_trimmed_items');
+
+/** Starts all nodes and Sentinels again with empty disks. */
+export async function loseAllData({ parts }: RedisServers): Promise<void> {
+  await Promise.all(parts.map((part) => part.stop()));
+  for (const part of parts) if (part instanceof RedisNode) rmSync(part.dir, { recursive: true });
+  for (const part of parts) await part.start();
+}
 
 /** Runs `npm run archive` with these settings. Rejects unless the exit code is 0. */
 export async function archiveCommand(env: Readonly<Record<string, string>>, ...args: string[]): Promise<string> {

@@ -1,13 +1,13 @@
-// An instance's checks of the archive: that Redis is not older at the start, and that the files are readable here.
+// Checks that an instance can read the archive, and notes that for the archiver.
 import { explain } from '../../archive/errors.ts';
 import type { FileStore } from '../../archive/file-store.ts';
-import { type JournalPart, readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
 import { inTime } from '../../archive/segment-cache.ts';
 import type { OpenStore, StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, metaKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
+import type { ArchiveGuard } from './archive-guard.ts';
 
 /** Until the archiver has begun, only Redis is asked. */
 const START_INTERVAL_MS = 500;
@@ -21,14 +21,12 @@ const readerField = (archive: string): string => `reads archive ${archive}`;
 export const isReadByInstances = (meta: Readonly<Record<string, string>>, archive: string | null): boolean =>
   archive !== null && readerField(archive) in meta;
 
-const waiting = (text: string): StoreProblem => ({ kind: 'archive', effect: 'prevents', text });
 const warning = (text: string): StoreProblem => ({ kind: 'archive', effect: 'warns', text });
 
 export class ArchiveWatch {
   #problem: StoreProblem | null = null;
   readonly #shards: Shards;
   readonly #files: FileStore | null;
-  #journal: Promise<readonly JournalPart[]> | undefined;
   #polls: PollLoop | undefined;
 
   constructor(shards: Shards, files: FileStore | null) {
@@ -36,24 +34,9 @@ export class ArchiveWatch {
     this.#files = files;
   }
 
-  /**
-   * Whether Redis lacks items of the archive, which it would save a second time. An archive that cannot be read is no
-   * obstacle, because no new item waits for it.
-   */
-  async isRedisOlder(): Promise<boolean> {
-    const files = this.#files;
-    if (files === null) return false;
-    this.#journal ??= inTime(() => readNewestParts(files)).catch(() => []);
-    const reads = await Promise.allSettled((await this.#journal).map((part) => this.#compare(files, part)));
-    const results = reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : []));
-    if (results.length === 0 && reads.length > 0) return true;
-    this.#problem = results.find((problem) => problem !== null) ?? null;
-    return this.#problem !== null;
-  }
-
   /** The problems of a store with those of the archive. */
-  addedTo(setup: OpenStore['setup']): OpenStore['setup'] {
-    const own = (): StoreProblem[] => (this.#problem === null ? [] : [this.#problem]);
+  addedTo(setup: OpenStore['setup'], guard?: Pick<ArchiveGuard, 'problems'>): OpenStore['setup'] {
+    const own = (): StoreProblem[] => [...(guard?.problems ?? []), ...(this.#problem === null ? [] : [this.#problem])];
     return {
       get problems() {
         return [...setup.problems, ...own()];
@@ -75,20 +58,9 @@ export class ArchiveWatch {
     this.#polls?.close();
   }
 
-  async #compare(files: FileStore, { partition, round }: JournalPart): Promise<StoreProblem | null> {
-    const own = await this.#read(partition);
-    if (own.round >= round) return null;
-    if (own.archive === null) {
-      return waiting(`${files.place} has items that Redis does not know: see "Rebuild Redis" in docs/archive.md`);
-    }
-    // Another archive says nothing about this Redis.
-    if (own.archive !== (await inTime(() => readLabel(files)))) return null;
-    return waiting('Redis is older than the archive: saves begin when the archiver has brought it up to date');
-  }
-
   /** Returns the time until the next check. */
   async #check(): Promise<number> {
-    const { archive, round } = await this.#read(0);
+    const { archive, round } = await this.#read();
     if (archive === null) return START_INTERVAL_MS;
     const why = await this.#whyUnreadable(archive);
     if (why !== null && round <= FIRST_ROUNDS) return START_INTERVAL_MS;
@@ -109,13 +81,9 @@ export class ArchiveWatch {
     }
   }
 
-  async #read(partition: number): Promise<{ readonly archive: string | null; readonly round: number }> {
-    const { commands } = this.#shards.shardOf(partition);
-    const [archive = null, round] = await commands.hmget(
-      countsKey(this.#shards.keyspace, partition),
-      'archive',
-      'round',
-    );
+  async #read(): Promise<{ readonly archive: string | null; readonly round: number }> {
+    const { commands } = this.#shards.shardOf(0);
+    const [archive = null, round] = await commands.hmget(countsKey(this.#shards.keyspace, 0), 'archive', 'round');
     return { archive, round: Number(round) };
   }
 }

@@ -9,7 +9,8 @@ import type { Item } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice } from '../../search/event-log.ts';
 import { paced, textOf, type Work } from '../../search/work.ts';
-import { countsKey, itemsKey } from '../data/keys.ts';
+import { readKeptCounts } from '../data/kept-counts.ts';
+import { itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
 import { itemOf, positionOf, rawEntry, readExpired, type StoredEntry } from '../data/stream-entry.ts';
 import { retryRead } from '../deliver/retry-read.ts';
@@ -190,8 +191,8 @@ export class RedisEventLog implements EventLog {
   }
 
   async #marksOn(redis: Redis, partition: number): Promise<Marks> {
-    const key = countsKey(this.#deps.shards.keyspace, partition);
-    const [expired, trimmed, sealed] = await redis.hmget(key, 'expired', 'trimmed', 'sealed');
+    const { keyspace } = this.#deps.shards;
+    const [expired, trimmed, sealed] = await readKeptCounts(redis, keyspace, partition, 'expired', 'trimmed', 'sealed');
     return { expired: expired ?? NO_ID, trimmed: trimmed ?? NO_ID, sealed: sealed ?? NO_ID };
   }
 

@@ -1,7 +1,15 @@
 // Opens and closes Redis connections, and keeps them connected to the master.
 import { setTimeout } from 'node:timers/promises';
 import type { ChainableCommander, Redis } from 'ioredis';
-import { type ConnectionName, newClient, nodeIn, QUERY_OPTIONS, type StoreAccess } from './connection-options.ts';
+import {
+  clientOptions,
+  type ConnectionName,
+  newClient,
+  nodeIn,
+  QUERY_OPTIONS,
+  type StoreAccess,
+} from './connection-options.ts';
+import { GatedRedis } from './gated-redis.ts';
 import { peerOf } from './peers.ts';
 
 const LISTENER_PING_MS = 500;
@@ -27,6 +35,11 @@ export function connect(
   shard?: string,
 ): Redis {
   return observe(newClient(name, access, silenceMs), name, observer, shard);
+}
+
+/** The same, with a gate that the caller must open. */
+export function connectGated(...[name, access, silenceMs, observer, shard]: Parameters<typeof connect>): GatedRedis {
+  return observe(new GatedRedis(clientOptions(name, access, silenceMs)), name, observer, shard);
 }
 
 /** Opens a connection on which `MasterWatch` queries one node. */
@@ -129,7 +142,7 @@ function uncork(stream: Redis['stream']): void {
   if (stream.writableCorked > 0) stream.uncork();
 }
 
-function observe(client: Redis, name: ConnectionName, observer: ConnectionObserver, shard?: string): Redis {
+function observe<C extends Redis>(client: C, name: ConnectionName, observer: ConnectionObserver, shard?: string): C {
   let isUp = false;
   let isErrorReported = false;
   client.on('ready', () => {

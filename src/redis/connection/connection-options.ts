@@ -59,15 +59,19 @@ type ClientName = ConnectionName | 'keeper' | 'setup' | 'shards';
 
 /** `silenceMs` is the longest time that a healthy server needs for one command. `options` override the usual ones. */
 export function newClient(name: ClientName, access: StoreAccess, silenceMs: number, options: RedisOptions = {}): Redis {
+  return new Redis(clientOptions(name, access, silenceMs, options));
+}
+
+export function clientOptions(name: ClientName, access: StoreAccess, silenceMs: number, options: RedisOptions = {}) {
   const { username, password } = access;
-  return new Redis({
+  return {
     ...commonOptions(access.isMigrating === true ? `migrating-${name}` : name, silenceMs),
     ...(username !== undefined && { username }),
     ...(password !== undefined && { password }),
     ...targetOptions(access),
     ...options,
-    replyMapping: 'legacy',
-  });
+    replyMapping: 'legacy' as const,
+  };
 }
 
 /**

@@ -9,7 +9,11 @@ export type Layout = {
   /** Data that began in format 2 has all records of idempotency keys in the slot of `{k}`, except in a Redis Cluster. */
   readonly records?: 'k' | undefined;
 };
-export type Keyspace = Layout & { readonly prefix: string };
+export type Keyspace = Layout & {
+  readonly prefix: string;
+  /** The partitions whose counts had the id of an archive when they were last checked, see kept-counts.ts. */
+  readonly archived?: ReadonlySet<number>;
+};
 
 /** The partitions are numbered from 0, and there are at most so many. */
 export const MAX_PARTITIONS = 256;
@@ -21,6 +25,7 @@ export const MAX_PARTITIONS = 256;
 export class StoredKeyspace implements Keyspace {
   readonly prefix: string;
   layout: Layout | null = null;
+  readonly archived = new Set<number>();
 
   constructor(prefix: string) {
     this.prefix = prefix;

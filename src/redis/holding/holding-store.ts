@@ -2,7 +2,8 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import type { HoldingStore, Turn } from '../../holding/ports.ts';
-import { countsKey, metaKey, partitionLockKey } from '../data/keys.ts';
+import { readKeptCounts } from '../data/kept-counts.ts';
+import { metaKey, partitionLockKey } from '../data/keys.ts';
 import { addToMeta } from '../data/meta-hash.ts';
 import type { Shards } from '../data/shards.ts';
 import { ContentLocks } from '../save/content-locks.ts';
@@ -26,9 +27,9 @@ export class RedisHoldingStore implements HoldingStore {
 
   /** The id of the archive comes first, because only that one is the same after a rebuild. */
   async owners(): Promise<[string, ...string[]]> {
-    const [found, archive] = await Promise.all([
+    const [found, [archive = null]] = await Promise.all([
       this.#redis.hgetall(this.#metaKey),
-      this.#redis.hget(countsKey(this.#shards.keyspace, 0), 'archive'),
+      readKeptCounts(this.#redis, this.#shards.keyspace, 0, 'archive'),
     ]);
     const meta = 'id' in found ? found : await addToMeta(this.#redis, this.#metaKey, { id: randomUUID() });
     const data = ownerOf(String(meta['id']));

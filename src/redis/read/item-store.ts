@@ -10,6 +10,7 @@ import type { StorageReport } from '../../status/report.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
 import { isBefore, readExpiredOf, itemOf, positionOf, sourceIn } from '../data/stream-entry.ts';
+import { readKeptCounts } from '../data/kept-counts.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../data/keys.ts';
 import { spaceOf } from '../../items/space.ts';
 import { allPartitions, readEach, type Shards } from '../data/shards.ts';
@@ -45,11 +46,17 @@ export class RedisItemStore implements ItemStore {
   }
 
   async lookup(identity: Identity): Promise<Item | ExpiredItem | null> {
-    const { partition, bucket } = placeOf(this.#shards.keyspace, identity);
-    const index = indexKey(this.#shards.keyspace, partition, bucket);
+    const { keyspace } = this.#shards;
+    const { partition, bucket } = placeOf(keyspace, identity);
+    const index = indexKey(keyspace, partition, bucket);
     let missing: string | null = null;
     for (;;) {
-      const id = await this.#readIn(partition, (redis) => redis.hget(index, identity.digest));
+      const [id] = await this.#readIn(partition, (redis) =>
+        Promise.all([
+          redis.hget(index, identity.digest),
+          keyspace.archived?.has(partition) === true && readKeptCounts(redis, keyspace, partition),
+        ]),
+      );
       if (id === null) return null;
       const item = await this.find(positionOf(id, partition));
       if (item !== null) return item;

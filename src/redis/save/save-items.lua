@@ -11,7 +11,7 @@
 --
 -- ARGV:
 --   1 keyTtlSeconds  how long an idempotency key is remembered
---   2 partitions     for each partition in the batch a line with five keys, see below
+--   2 partitions     for each partition in the batch a line with five keys and a flag, see below
 --   3 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
 --   4 batch          the short values of all items, packed, because one argument for each took longer than the rest of the script
 -- then two for each item. They are not packed, because Lua reads every byte of a string again when it unpacks it:
@@ -19,12 +19,13 @@
 --   request  JSON of the original request of a webhook; otherwise empty
 -- then:
 --   isFull   1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
--- The keys of a partition:
+-- The line of a partition:
 --   1 items     stream  the log of the partition
 --   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
 --   3 index     start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
 --   4 moveLock  string  exists while the partition is being moved, see keys.ts
 --   5 sources   stream  of expired items, see expire-contents.lua
+--   6 isArchived  1 if its counts must have the id of an archive, see kept-counts.ts
 -- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
@@ -55,7 +56,7 @@
 --   {'postponed'}                         a duplicate that did not fit into this reply
 --   {'full'}                              a new item, and isFull; nothing was saved
 --   {'damaged', id}                       the index names an item that is not in the log
---   {'moved', error}                      the partition of the item is on another master, or on its way there
+--   {'moved', error}                      the partition of the item is on another master, on its way there, or emptied
 -- reused: tokens whose idempotency key was used for another item.
 
 -- Numbers are big-endian, and each text follows its length.
@@ -78,12 +79,14 @@ local at, returned = 1, 0
 -- For each move lock the error if its partition is not here, or else false.
 local moved = {}
 local keysOf = {}
-for items, counts, index, moveLock, sources in partitions:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+)') do
+for items, counts, index, moveLock, sources, isArchived in partitions:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+) (%d)') do
   if moved[moveLock] == nil then
     local held = redis.pcall('MGET', moveLock)
     moved[moveLock] = held.err or held[1] and 'TRYAGAIN the partition is being moved'
   end
-  keysOf[#keysOf + 1] = { items, counts, index, moveLock, sources }
+  local obstacle = moved[moveLock]
+    or isArchived == '1' and not redis.call('HGET', counts, 'archive') and 'LOADING the keys of the partition were deleted'
+  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle }
 end
 
 -- The last id from the clock; nil before the first new item.
@@ -187,8 +190,8 @@ local written
 local function decideNext(content, request)
   local partition, bucket, digest, shared, lock, lockValue, kind, details, late, claims
   partition, bucket, digest, shared, lock, lockValue, kind, details, late, claims, at = struct.unpack(ITEM, batch, at)
-  local items, counts, index, moveLock, sources = unpack(keysOf[partition + 1])
-  if moved[moveLock] then return undecided(claims, 'moved', moved[moveLock]) end
+  local items, counts, index, sources, obstacle = unpack(keysOf[partition + 1])
+  if obstacle then return undecided(claims, 'moved', obstacle) end
   index, written = index .. bucket, counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end

@@ -86,6 +86,7 @@ export function saveCall(
       ...partitionKeys(keyspace, partition),
       isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
       expiredSourcesKey(keyspace, partition),
+      keyspace.archived?.has(partition) === true ? '1' : '0',
     ]);
   const clock = isCluster ? '' : countsKey(keyspace, 0);
   const ttl = String(IDEMPOTENCY_KEY_TTL_SECONDS);

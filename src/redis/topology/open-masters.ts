@@ -1,7 +1,15 @@
 // Opens the Redis behind a URL, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
 import type { SetReport, StatusChannel } from '../../status/report.ts';
 import type { Redis } from 'ioredis';
-import { connect, connectToListen, type ConnectionObserver, follow, leave } from '../connection/connect.ts';
+import type { GuardShard, ShardGuard } from '../archive/archive-guard.ts';
+import {
+  connect,
+  connectGated,
+  connectToListen,
+  type ConnectionObserver,
+  follow,
+  leave,
+} from '../connection/connect.ts';
 import { type ConnectionName, nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { countsKey, statusChannel, type StoredKeyspace } from '../data/keys.ts';
 import { type AckRule, countRule, everyReplicaRule } from '../confirm/acknowledgement.ts';
@@ -26,6 +34,8 @@ export type TopologySettings = {
   readonly replicaGraceMs?: number;
   /** Whether a save must be on disk, too, see `acknowledgement.ts`. */
   readonly isOnDisk?: boolean;
+  /** With it, each connection to a master has a gate. */
+  readonly guardShard?: GuardShard | undefined;
 };
 
 export type TopologyObserver = ConnectionObserver & { masterChanged(master: string, shard?: string): void };
@@ -77,7 +87,9 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   function open(shard: WatchedShard): OpenShard {
     const known = opened.get(shard);
     if (known !== undefined) return known;
-    const one = openShard(settings, shard, { setup, url, observer });
+    const partitions = (): number[] =>
+      allPartitions({ partitions: keyspace.possiblePartitions }).filter((one) => watch.shardOf(one) === shard);
+    const one = openShard(settings, shard, { setup, url, observer, guard: settings.guardShard?.(partitions) });
     opened.set(shard, one);
     return one;
   }
@@ -136,6 +148,7 @@ type ShardDeps = {
   readonly setup: Pick<SetupCheck, 'allowsSaves' | 'noteRefusal'>;
   readonly url: UrlWatch | null;
   readonly observer: ConnectionObserver;
+  readonly guard: ShardGuard | undefined;
 };
 
 type OpenShard = Shard & {
@@ -145,14 +158,18 @@ type OpenShard = Shard & {
 };
 
 /** Opens our connections to a master. */
-function openShard(settings: TopologySettings, watched: WatchedShard, { setup, url, observer }: ShardDeps): OpenShard {
+function openShard(settings: TopologySettings, watched: WatchedShard, deps: ShardDeps): OpenShard {
+  const { setup, url, observer, guard } = deps;
   const { ackTimeoutMs, isOnDisk = false } = settings;
   const rule = ruleOf(settings, watched, url);
   const ackRule: AckRule = (connection) => (setup.allowsSaves ? rule(connection) : 'setup');
   const shard = watched.label;
   const connections: Redis[] = [];
   const open = (name: ConnectionName, silenceMs: number): Redis => {
-    const connection = connect(name, watched.access, silenceMs, observer, shard);
+    const args = [name, watched.access, silenceMs, observer, shard] as const;
+    const gated = guard && connectGated(...args);
+    if (gated !== undefined) guard?.add(gated, name === 'command');
+    const connection = gated ?? connect(...args);
     connections.push(connection);
     url?.connections.add(connection);
     return connection;
@@ -175,7 +192,10 @@ function openShard(settings: TopologySettings, watched: WatchedShard, { setup, u
       return (waits ??= open('wait', COMMAND_SILENCE_MS));
     },
     follow: (masterPeers) => follow(masterPeers, connections),
-    close: (graceMs) => leave(connections, graceMs),
+    close(graceMs) {
+      guard?.close();
+      return leave(connections, graceMs);
+    },
   };
 }
 

@@ -1,5 +1,6 @@
 // Opens a Sentinel set and the Redis Cluster to which its partitions move, see docs/cluster.md.
 import { PollLoop } from '../../poll-loop.ts';
+import type { StoreTarget } from '../connection/connection-options.ts';
 import { IN_CLUSTER, partitionLockKey } from '../data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { openMasters, type Topology, type TopologyObserver, type TopologySettings } from './open-masters.ts';
@@ -10,15 +11,25 @@ export const LOCKS_MAX_AGE_MS = 300;
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMigration(settings: TopologySettings, observer: TopologyObserver): Topology {
-  const { access, keyspace } = settings;
+  const { access, keyspace, guardShard } = settings;
   const { target } = access;
   if (target.kind !== 'migrating') throw new TypeError('The target is not a set that moves to a cluster.');
-  const set = openMasters({ ...settings, access: { ...access, target: target.from, isMigrating: true } }, observer);
-  const cluster = openMasters({ ...settings, access: { ...access, target: target.to, isMigrating: true } }, observer);
-  const [former] = set.shards.all as readonly [Shard];
-
   /** The lock of each partition in the set: null, IN_CLUSTER, or the process that moves it now. */
   let locks: readonly (string | null)[] = [];
+  const hasMoved = (partition: number): boolean => locks[partition] === IN_CLUSTER;
+  const open = (one: StoreTarget, has: (partition: number) => boolean): Topology =>
+    openMasters(
+      {
+        ...settings,
+        access: { ...access, target: one, isMigrating: true },
+        guardShard: guardShard && ((partitions) => guardShard(() => partitions().filter(has))),
+      },
+      observer,
+    );
+  const set = open(target.from, (partition) => !hasMoved(partition));
+  const cluster = open(target.to, hasMoved);
+  const [former] = set.shards.all as readonly [Shard];
+
   let polledAtMs = Number.NEGATIVE_INFINITY;
   const polls = new PollLoop(async (startedAtMs) => {
     // Reading `all` opens the connections to the cluster. The import waits until every instance and archiver has them.
@@ -28,7 +39,6 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
     const reply = await former.commands.mget(names).catch(() => null);
     if (reply !== null) [locks, polledAtMs] = [reply, startedAtMs];
   }, POLL_INTERVAL_MS);
-  const hasMoved = (partition: number): boolean => locks[partition] === IN_CLUSTER;
   const hasBegun = (): boolean => locks.includes(IN_CLUSTER);
   const isComplete = (): boolean => locks.every((lock) => lock === IN_CLUSTER);
 

@@ -89,17 +89,9 @@ describe('the data', () => {
     expect([setup.hasLayout.mock.calls, expire.mock.calls]).toEqual([[], []]);
   });
 
-  test('is not touched while Redis is older than the archive', async () => {
-    const { store, check } = open();
-    vi.spyOn(ArchiveWatch.prototype, 'isRedisOlder').mockResolvedValue(true);
-    await expect(store.checkDataVersion()).rejects.toThrow('Redis is older than the archive');
-    expect(check).not.toHaveBeenCalled();
-  });
-
-  test('is compared with the archive only at the start, and checked again and again', async () => {
+  test('is checked again and again', async () => {
     const { store, check } = open();
     await store.checkDataVersion();
-    vi.spyOn(ArchiveWatch.prototype, 'isRedisOlder').mockResolvedValue(true);
     check.mockResolvedValueOnce('the data was replaced');
     expect(await store.checkDataVersion()).toBe('the data was replaced');
   });

@@ -1,8 +1,6 @@
-// What an instance concludes from the archive: whether it may save, and whether it tells the archiver that it can read.
+// Whether an instance tells the archiver that it can read the archive.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ArchiveError } from '../../../../src/archive/errors.ts';
-import { FileWriter } from '../../../../src/archive/file-writer.ts';
-import { type JournalPart, storeJournal } from '../../../../src/archive/journal-file.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
 import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/archive/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
@@ -17,12 +15,10 @@ type Known = readonly [archive: string | null, round: number] | typeof DOWN;
 
 beforeEach(useFakeTime);
 
-/** The archive `ours` has round 9 of both partitions, and Redis has these. */
+/** The archive is `ours`, and Redis has these partitions. */
 async function watchOf(partitions: Known[]) {
   const files = new MemoryFiles();
   await writeLabel(files, 'ours');
-  const parts = [0, 1].map((partition) => ({ partition, round: 9 }) as JournalPart);
-  await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
   const meta: Record<string, string> = {};
   const commands = {
     hmget: async (key: string) =>
@@ -41,38 +37,6 @@ async function watchOf(partitions: Known[]) {
 }
 
 const inRound = (round: number, archive = 'ours'): Known => [archive, round];
-
-test.each([
-  ['has the round of the archive', [inRound(9), inRound(9)], false],
-  ['is one round behind in one partition', [inRound(9), inRound(8)], true],
-  ['has another archive', [inRound(1, 'theirs'), inRound(1, 'theirs')], false],
-  ['does not respond', [DOWN, DOWN], true],
-  ['responds only for a partition that is up to date', [DOWN, inRound(9)], false],
-  ['responds only for a partition that is behind', [DOWN, inRound(8)], true],
-])('whether saves wait for a Redis that %s', async (_, partitions, waits) => {
-  expect(await (await watchOf(partitions)).watch.isRedisOlder()).toBe(waits);
-});
-
-test('the obstacle ends when Redis has caught up', async () => {
-  const partitions = [inRound(9), inRound(8)];
-  const { watch, setup } = await watchOf(partitions);
-  await watch.isRedisOlder();
-  expect(setup.obstacles).toMatchObject([{ effect: 'prevents' }]);
-  partitions[1] = inRound(10);
-  expect([await watch.isRedisOlder(), setup.obstacles]).toEqual([false, []]);
-});
-
-test.each([
-  ['fails', () => Promise.reject(new ArchiveError('unavailable', 'no response'))],
-  ['hangs', () => new Promise<Buffer>(() => {})],
-])('no save waits for an archive that %s', async (_, read) => {
-  const { files, watch } = await watchOf([inRound(1), inRound(1)]);
-  files.read = read;
-  const answered = vi.fn<(result: unknown) => void>();
-  watch.isRedisOlder().then(answered, answered);
-  await vi.advanceTimersByTimeAsync(10_000);
-  expect(answered.mock.calls).toEqual([[false]]);
-});
 
 test('an instance with another archive warns, and says that it can read only once it has the right one', async () => {
   const { files, meta, watch, setup } = await watchOf([inRound(9, 'theirs')]);
