@@ -13,7 +13,7 @@ import { applyNewFiles } from './new-files.ts';
 import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
-import { startClusterStack, startStack } from './stack.ts';
+import { type StackOptions, startClusterStack, startStack } from './stack.ts';
 import { takesDemo, whatIsNew, whatToKill, whatToTry } from './story.ts';
 import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
@@ -70,7 +70,7 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     };
     if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
-    const options = {
+    const options: StackOptions = {
       dir,
       launcher,
       instances,
@@ -81,11 +81,11 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       restart: true,
       push: true,
       archivers: HAS_CHECKSUM ? 1 : 0,
+      onArchivers: ([first]) => saveArchiverSettings(dir, first?.settings ?? {}),
       metricsPorts: hasKeys,
       signal: stop.signal,
     };
     await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
-    saveArchiverSettings(dir, stack.archivers[0]?.settings ?? {});
     using cleanup = new DisposableStack();
     if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);

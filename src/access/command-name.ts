@@ -4,5 +4,5 @@
 export const IS_CHECKOUT = import.meta.url.endsWith('.ts');
 
 /** What comes before the arguments, such as `npm run key --`. */
-export const commandName = (name: 'up' | 'key' | 'shards' | 'check-files'): string =>
+export const commandName = (name: 'up' | 'key' | 'shards' | 'check-files' | 'archive'): string =>
   IS_CHECKOUT ? `npm run ${name} --` : `item-integration ${name}`;

@@ -88,8 +88,13 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
 }
 
 function withSettingsOfUp(dir: string, deps: CommandDeps): CommandDeps {
-  const saved = JSON.parse(deps.readFile(join(dir, 'archiver.json'))) as Environment;
-  return { ...deps, env: { ...deps.env, ...saved } };
+  try {
+    const saved = JSON.parse(deps.readFile(join(dir, 'archiver.json'))) as Environment;
+    return { ...deps, env: { ...deps.env, ...saved } };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    throw new ConfigError(`the service has never run in ${dir}: correct --data, or first start it with that directory`);
+  }
 }
 
 /** Repeats work that a failover or another archiver has interrupted. */

@@ -7,10 +7,9 @@ import { ItemsClient } from '../../client/items-client.ts';
 import { event } from '../../stack/events.ts';
 import { pour } from '../../stack/pour.ts';
 import type { Stack } from '../../stack/stack.ts';
-import { RedisNode } from '../../stack/redis-node.ts';
 import type { RedisServers } from '../../stack/redis-servers.ts';
 import { waitFor } from '../../stack/wait.ts';
-import { archiveCommand, archiveStack, consume, trimmedItems } from '../support/archive-stack.ts';
+import { archiveCommand, archiveStack, consume, loseAllData, trimmedItems } from '../support/archive-stack.ts';
 import { replaceMaster, shardsCommand } from '../support/checked-load.ts';
 import { HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { openClusterStack, openStack } from '../support/open-stack.ts';
@@ -44,13 +43,6 @@ async function expectAllEvents({ url }: Stack<RedisServers>, ids: readonly strin
   const some = numbers.filter((n) => n % 10 === 0);
   expect(await sendAll(url, some)).toEqual(some.map((n) => ids[n]));
   expect(await client.stats()).toMatchObject({ saved: ids.length, stored: ids.length, expired: 0 });
-}
-
-/** Starts all nodes and Sentinels again with empty disks. */
-async function loseAllData({ parts }: RedisServers): Promise<void> {
-  await Promise.all(parts.map((part) => part.stop()));
-  for (const part of parts) if (part instanceof RedisNode) rmSync(part.dir, { recursive: true });
-  for (const part of parts) await part.start();
 }
 
 test('a burst flows through a Redis of 64 MB without a 507, and is rejected at once without an archiver', async () => {
@@ -93,25 +85,24 @@ test('a Sentinel set keeps all events although archiver and master are killed, a
   expect(state).toMatchObject({ unread: 0, leased: 0, waiting: 0 });
 });
 
-test('a rebuild keeps what running instances have saved into the empty Redis', async () => {
-  const options = archiveStack('9mb', { all: { from: 'beginning' } });
-  // With its own folder, the stack would rebuild Redis without the command.
-  const stack = await openStack({ ...options, env: { ...options.env, ARCHIVE_URL: join(options.dir, 'named') } });
-  const ids = await sendAll(stack.url, numbers.slice(0, 1_500));
-  const [archiver] = stack.archivers;
-  // It writes a last journal file.
-  await archiver!.stop();
-  await loseAllData(stack.redis);
-  await archiver!.start();
-  ids.push(...(await sendAll(stack.url, numbers.slice(1_500, 1_600))));
-  // The empty Redis cannot know that it is a duplicate. Its new id stays.
-  ids[1] = await send(stack.url, 1);
-  await expect.poll(async () => (await fetch(`${archiver!.url}/readyz`)).text()).toContain('Rebuild Redis');
+test('a start with an empty Redis and a named archive says that it waits for the command', async () => {
+  const own = archiveStack('9mb', { all: { from: 'beginning' } });
+  const options = { ...own, env: { ...own.env, ARCHIVE_URL: join(own.dir, 'named') } };
+  const first = await openStack(options);
+  const ids = await sendAll(first.url);
+  await first.stop();
+  rmSync(join(options.dir, 'redis'), { recursive: true });
 
-  expect(await archiveCommand(archiver!.settings, 'rebuild')).toContain('1600 items');
-  ids.push(...(await sendAll(stack.url, numbers.slice(1_600))));
-  await expectAllEvents(stack, ids);
-  expect((await consume(stack.url, 'all', EVENTS)).toSorted()).toEqual(ids.toSorted());
+  const said: string[] = [];
+  let settings = {};
+  const starting = openStack({
+    ...options,
+    say: (line) => said.push(line),
+    onArchivers: ([archiver]) => (settings = archiver!.settings),
+  });
+  await expect.poll(() => said.join()).toContain(`npm run archive -- rebuild --data ${options.dir}`);
+  expect(await archiveCommand(settings, 'rebuild')).toContain(`${EVENTS} items`);
+  await expectAllEvents(await starting, ids);
 });
 
 test('a Redis Cluster keeps all events while a master is killed and a shard is removed', async () => {

@@ -1,4 +1,5 @@
 // What `npm run archive` repeats, what it leaves alone, and what it says meanwhile.
+import { readFileSync } from 'node:fs';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { readLabel } from '../../../src/archive/label.ts';
 import { LABEL } from '../../../src/archive/names.ts';
@@ -119,4 +120,9 @@ test('a check shows its progress at the beginning, every two seconds, and at the
   files.read = (...args) => (vi.advanceTimersByTime(1_000), read(...args));
   expect(await run('verify')).toBe(0);
   expect(said.slice(0, -1)).toEqual([1, 3, 5, 6].map((count) => `${count} of 6 files, 0.0 MB`));
+});
+
+test('a directory in which the service has never run is named as that', async () => {
+  const deps = { env: {}, readFile: (path: string) => readFileSync(path, 'utf8'), say() {} };
+  await expect(runArchiveCommand(['rebuild', '--data', 'absent'], deps)).rejects.toThrow('has never run in absent');
 });
