@@ -233,7 +233,7 @@ groups:
         expr: max(last_over_time(setup_problems{job="items", kind="data_lost"}[20s])) > 0
         labels: { severity: page }
         annotations:
-          summary: Acknowledged items have vanished from Redis. Their duplicates are saved again.
+          summary: Acknowledged items have vanished from Redis.
           description: Keep every snapshot and former node that you have. Then bring the items back (docs/runbook.md#datalost).
           runbook_url: docs/runbook.md#datalost
 
