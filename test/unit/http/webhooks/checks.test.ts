@@ -36,7 +36,7 @@ beforeEach(() => void recorded.mockClear());
 const checks = () => recorded.mock.calls.filter(([list]) => list.endsWith(':checks')).map(([, reason]) => reason);
 
 const T = `token=${SECRET}`;
-const ECHO = { 'x-hook-secret': 'abc' };
+const ECHO = { 'x-hook-secret': 'xyz' };
 const request = (method: string, path: string, headers = {}, body: object | string = '') =>
   ({ method, url: `/v1/sources/${path}`, headers, payload: body }) as InjectOptions;
 const get = (path: string, headers = {}) => request('GET', path, headers);
@@ -48,13 +48,13 @@ function signedPost(path: string, body: object, headers = {}, header = 'x-signat
   });
 }
 const GRID = { 'aeg-event-type': 'SubscriptionValidation' };
-const CODE = { data: { validationCode: 'abc' } };
-const SHEET = { 'smartsheet-hook-challenge': 'abc' };
+const CODE = { data: { validationCode: 'xyz' } };
+const SHEET = { 'smartsheet-hook-challenge': 'xyz' };
 const ofSheet = (body: object) => signedPost('smartsheet', body, SHEET, 'smartsheet-hmac-sha256');
 
 async function send(sent: InjectOptions) {
   const { statusCode, body, headers } = await service.app.inject(sent);
-  const hasChallenge = [body, headers['x-hook-secret'], headers['smartsheet-hook-response']].join().includes('abc');
+  const hasChallenge = [body, headers['x-hook-secret'], headers['smartsheet-hook-response']].join().includes('xyz');
   return { statusCode, hasChallenge, saved: service.items.saves.length, checks: checks() };
 }
 
@@ -63,15 +63,15 @@ test.each([
   ['a header without a body', post(`header?${T}`, '', ECHO)],
   ['a header with an empty object', post(`header?${T}`, {}, ECHO)],
   ['a header with an empty list of events', post('signed', { events: [] }, ECHO)],
-  ['a member', post(`body?${T}&shop=7`, { challenge: 'abc' })],
-  ['a field of a form', post(`body?${T}`, 'challenge=abc')],
-  ['a nested member', post(`nested?${T}`, { data: { code: 'abc' } })],
-  ['a parameter with its family', get(`query?${T}&hub.mode=subscribe&hub.challenge=abc&verify_token=x`)],
-  ['a parameter among others, without the token', get('query?hub.challenge=abc&time=17')],
-  ['a header that an unsigned body repeats', post('signed', { challenge: 'abc', hook: 7 }, ECHO)],
-  ['that of Smartsheet', ofSheet({ challenge: 'abc', webhookId: 7 })],
-  ['that of Twitch', signedPost('twitch', { challenge: 'abc', subscription: { id: 's1' } })],
-  ['that of Microsoft Graph', post('microsoft-graph?validationToken=abc', '')],
+  ['a member', post(`body?${T}&shop=7`, { challenge: 'xyz' })],
+  ['a field of a form', post(`body?${T}`, 'challenge=xyz')],
+  ['a nested member', post(`nested?${T}`, { data: { code: 'xyz' } })],
+  ['a parameter with its family', get(`query?${T}&hub.mode=subscribe&hub.challenge=xyz&verify_token=x`)],
+  ['a parameter among others, without the token', get('query?hub.challenge=xyz&time=17')],
+  ['a header that an unsigned body repeats', post('signed', { challenge: 'xyz', hook: 7 }, ECHO)],
+  ['that of Smartsheet', ofSheet({ challenge: 'xyz', webhookId: 7 })],
+  ['that of Twitch', signedPost('twitch', { challenge: 'xyz', subscription: { id: 's1' } })],
+  ['that of Microsoft Graph', post('microsoft-graph?validationToken=xyz', '')],
   ['that of Event Grid', post(`plain?${T}`, [CODE], GRID)],
 ])('a check is answered and recorded, and not saved: %s', async (_name, sent) => {
   expect(await send(sent)).toEqual({ statusCode: 200, hasChallenge: true, saved: 0, checks: ['challenge'] });
@@ -85,29 +85,29 @@ test.each([
   ['the query of a POST', post(`header?${T}&order=17`, '', ECHO)],
   ['the header of its key', post(`keyed?${T}`, '', { ...ECHO, 'x-event': 'e1' })],
   ['a source with its own response', post(`worded?${T}`, { event: 'signed' }, ECHO)],
-  ['a member beside the challenge', post(`body?${T}`, { challenge: 'abc', player: 7 })],
-  ['a member beside a nested one', post(`nested?${T}`, { data: { code: 'abc', total: 7 } })],
-  ['a field beside the challenge', post(`body?${T}`, 'challenge=abc&player=7')],
-  ['a parameter beside the challenge', get(`query?${T}&hub.challenge=abc&player=7`)],
+  ['a member beside the challenge', post(`body?${T}`, { challenge: 'xyz', player: 7 })],
+  ['a member beside a nested one', post(`nested?${T}`, { data: { code: 'xyz', total: 7 } })],
+  ['a field beside the challenge', post(`body?${T}`, 'challenge=xyz&player=7')],
+  ['a parameter beside the challenge', get(`query?${T}&hub.challenge=xyz&player=7`)],
   ['a signed body', signedPost('signed', { events: [{ id: 1 }] }, ECHO)],
-  ['a signed body that repeats the header', signedPost('signed', { request: 'abc', total: 7 }, ECHO)],
-  ['monday', post(`monday?${T}`, { challenge: 'abc', event: { id: 1 } })],
+  ['a signed body that repeats the header', signedPost('signed', { request: 'xyz', total: 7 }, ECHO)],
+  ['monday', post(`monday?${T}`, { challenge: 'xyz', event: { id: 1 } })],
   ['Smartsheet', ofSheet({ webhookId: 7, events: [{ id: 1 }] })],
-  ['Twitch', signedPost('twitch', { challenge: 'abc', subscription: {}, event: { id: 1 } })],
+  ['Twitch', signedPost('twitch', { challenge: 'xyz', subscription: {}, event: { id: 1 } })],
   ['Event Grid', post(`plain?${T}`, [CODE, { id: 'e1' }], GRID)],
 ])('an event with a challenge is saved, and gets the challenge back: %s', async (_name, sent) => {
   expect(await send(sent)).toEqual({ statusCode: 200, hasChallenge: true, saved: 1, checks: [] });
 });
 
 test('a notification of Microsoft Graph is saved although its address has a validation token', async () => {
-  const sent = post('microsoft-graph?validationToken=abc', { value: [{ id: 'n1', clientState: SECRET }] });
+  const sent = post('microsoft-graph?validationToken=xyz', { value: [{ id: 'n1', clientState: SECRET }] });
   expect(await send(sent)).toMatchObject({ statusCode: 201, saved: 1, checks: [] });
 });
 
 test.each([
   ['no signature', 401, post('signed', { events: [{ id: 1 }] }, ECHO)],
-  ['a wrong signature', 401, post('signed', { request: 'abc', total: 7 }, { ...ECHO, 'x-signature': '00' })],
-  ['a wrong token', 401, get('query?token=wrong&hub.challenge=abc&player=7')],
+  ['a wrong signature', 401, post('signed', { request: 'xyz', total: 7 }, { ...ECHO, 'x-signature': '00' })],
+  ['a wrong token', 401, get('query?token=wrong&hub.challenge=xyz&player=7')],
   ['its body in a GET', 400, request('GET', `plain?${T}`, {}, { order: 17 })],
   ['its body in a GET with a challenge', 400, request('GET', `header?${T}`, ECHO, { order: 17 })],
   ['a query that its signature does not cover', 400, get('signed?order=17', { 'x-signature': '00' })],
