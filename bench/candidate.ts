@@ -45,7 +45,7 @@ export function startForEvents(
     file,
     JSON.stringify({ sources: { [SOURCE]: { verify: { scheme: 'github', secretFile: 'sender.secret' } } } }),
   );
-  const env = { SOURCES_FILE: file, ...options.env };
+  const env = { SOURCES_FILE: file, HOLD_URL: join(workshop.dir, `${name}-holding`), ...options.env };
   return startOurs(workshop, { ...options, env, redisArgs: ['--maxmemory', '8gb', ...NO_REWRITES] }, name);
 }
 
