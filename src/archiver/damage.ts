@@ -14,7 +14,7 @@ import { copyFromRedis } from './seal.ts';
 /** Of each partition in a sweep, so that in time all are read again. */
 const SAMPLED_SEGMENTS = 2;
 /** A bucket charges for downloads, so a small archive is not read again in each sweep. */
-const MIN_ROUND_MS = 24 * 3_600_000;
+const MIN_SWEEPS_PER_ROUND = 24;
 
 /** Whether the segment has the only copy of some contents. */
 const isOnlyCopy = (segment: Segment, { expired, trimmed }: PartitionState): boolean =>
@@ -76,7 +76,7 @@ export class Damage {
     const nowMs = performance.now();
     let { after, beganMs } = this.#sampled.get(state.partition) ?? { after: NO_ID, beganMs: nowMs };
     let segments = await catalog.after(after, SAMPLED_SEGMENTS);
-    if (segments.length === 0 && nowMs - beganMs >= MIN_ROUND_MS) {
+    if (segments.length === 0 && nowMs - beganMs >= MIN_SWEEPS_PER_ROUND * this.#context.limits.sweepMs) {
       [after, beganMs] = [NO_ID, nowMs];
       segments = await catalog.after(after, SAMPLED_SEGMENTS);
     }

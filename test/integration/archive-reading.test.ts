@@ -31,7 +31,8 @@ async function opened(commands = webhooks(0, 150)) {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
   const positions = await saved(store, ...commands);
-  return { place, store, commands, positions, ...(await openArchiver(place)) };
+  // Otherwise the samples of sweeps would begin anew only after a day.
+  return { place, store, commands, positions, ...(await openArchiver(place, { limits: { sweepMs: 0 } })) };
 }
 
 async function entriesInRedis({ keyspace }: TestStore): Promise<number> {
