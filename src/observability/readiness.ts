@@ -54,6 +54,11 @@ export class Readiness {
     return this.#hasStarted && !this.#isForbidden && !this.#hasLostStore;
   }
 
+  /** Whether Redis has failed its last ping, and has not responded for this long. */
+  isStoreSilentFor(ms: number): boolean {
+    return !this.#storeReachable && this.#nowMs() - this.#storeSeenMs > ms;
+  }
+
   /** Whether it has never been ready, and waiting will not help. */
   get cannotStart(): boolean {
     return !this.#hasStarted && this.#obstacles.length > 0;

@@ -23,6 +23,8 @@ import {
 
 /** Leaves another second for the write, so that no sender waits more than two. */
 const HOLD_AFTER_MS = 1_000;
+/** Longer than one failed ping. */
+const OUTAGE_AFTER_MS = 2_000;
 
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some((place) => 'isWebhookId' in place) === true;
@@ -83,7 +85,9 @@ async function saveOrHold(
 ): Promise<Stored | 'held'> {
   const { events, source, request, deps } = saving;
   const [receivedMs, startedMs] = [Date.now(), deps.nowMs()];
-  const waitMs = deps.readiness.canServe ? Math.min(HOLD_AFTER_MS, timeMs / 2) : 0;
+  // In an outage, waiting gains nothing, and a request that nginx repeats would wait twice.
+  const isOutage = !deps.readiness.canServe || deps.readiness.isStoreSilentFor(OUTAGE_AFTER_MS);
+  const waitMs = isOutage ? 0 : Math.min(HOLD_AFTER_MS, timeMs / 2);
   const early = await within(waitMs, saved).catch(() => null);
   if (early !== null) return acknowledged(early, saving);
 

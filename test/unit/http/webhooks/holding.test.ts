@@ -4,6 +4,7 @@ import type { Hold } from '../../../../src/holding/ports.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
 import { sourceTotals } from '../../../../src/process/status-totals.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, PROXY_ADDRESS } from '../../../support/test-app.ts';
@@ -79,6 +80,28 @@ test('a save that hangs is held with its token, and withdrawn only once the file
   expect((await answer).json()).toEqual({ isHeld: true });
   expect(save?.isWithdrawn?.()).toBe(true);
   expect(service.lines().at(-1)).toMatchObject({ outcome: 'held', source: 'willing' });
+});
+
+test.each([
+  [1_500, 1_000],
+  [2_500, 0],
+])('if Redis has been silent for %i ms, a webhook is held after %i ms', async (silentMs, waitMs) => {
+  let nowMs = 0;
+  const readiness = new Readiness(15_000, () => nowMs);
+  readiness.storeResponded(true);
+  readiness.started();
+  nowMs = silentMs;
+  readiness.storeResponded(false);
+  let heldAtMs = 0;
+  await using service = await open(async () => (heldAtMs = Date.now()) > 0, { readiness });
+  const saving = Promise.withResolvers<void>();
+  service.items.onSave = () => new Promise(() => saving.resolve());
+  useFakeTime();
+  const answer = service.send('willing');
+  await saving.promise;
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect((await answer).json()).toEqual({ isHeld: true });
+  expect(heldAtMs - service.hold.mock.calls[0]![0].receivedMs).toBe(waitMs);
 });
 
 describe('a holding place that fails', () => {
