@@ -24,6 +24,8 @@ export async function applyNewFiles(first: UpFiles, { read, apply, say, signal }
     if (signal.aborted || found.length === 0) continue;
     try {
       const next = read(files);
+      // The service would start with a wrong `push`, but a restart for a file that cannot work helps nobody.
+      if (found.some((path) => next.mistaken.includes(path))) throw new Error(next.findings.join('\n'));
       for (const finding of next.findings) say(finding);
       say(`New: ${found.join(', ')}. The instances are started again, one after the other.`);
       await apply(next);

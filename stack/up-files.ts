@@ -21,6 +21,8 @@ export type UpFiles = {
   readonly subscriptions: readonly Consumer[];
   /** What the check has found, if the service starts all the same. */
   readonly findings: readonly string[];
+  /** The files in which it has found a mistake, and not only a warning. */
+  readonly mistaken: readonly string[];
 };
 
 /** The settings that name the files. */
@@ -74,7 +76,8 @@ export function upFiles(
       ? [...readSubscriptions(readTextFile(paths.subscriptions)).values()]
       : [];
     const holdUrl = holdingPlace(dir, settings['HOLD_URL']);
-    return { paths, holdUrl, hasKeys, notWritten, examples, sources, subscriptions, findings };
+    const mistaken = checked.mistakes.map(({ path }) => path);
+    return { paths, holdUrl, hasKeys, notWritten, examples, sources, subscriptions, findings, mistaken };
   } catch (error) {
     throw error instanceof FileError ? new Error([...findings, 'Nothing was started.'].join('\n')) : error;
   }

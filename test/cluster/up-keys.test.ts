@@ -68,7 +68,9 @@ test('sources, subscriptions and a first key are applied when they appear, and n
     (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body: 'order 17' })).status;
 
   write('subscriptions.json', { subscriptions: { erp: { psuh: {} } } });
-  await said('unknown member "psuh"');
+  expect(await said('unknown member "psuh"')).toContain('Not in use yet');
+  write('subscriptions.json', { subscriptions: { erp: { push: { url: receiver.url, secretFile: 'absent.secret' } } } });
+  expect(await said('absent.secret')).toContain('Not in use yet');
   expect(await post('demo')).toBe(201);
 
   writeFileSync(join(cwd, 'keys/shop.secret'), 'the-token-of-the-shop');
@@ -77,7 +79,8 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   });
   const push = { url: receiver.url, as: 'original', allow: ['127.0.0.1'] };
   write('subscriptions.json', { subscriptions: { erp: { sources: ['shop'], push } } });
-  expect(await said('are in use')).toContain(`${url}/v1/sources/shop`);
+  // Two files can be found one after the other, so the first "in use" need not name the source.
+  expect(await said(`${url}/v1/sources/shop`)).toContain('are in use');
   expect(await post('shop', { 'x-token': 'the-token-of-the-shop', 'webhook-id': 'event-1' })).toBe(201);
   await expect.poll(() => receiver.received).toMatchObject([{ headers: { 'x-token': 'the-token-of-the-shop' } }]);
   expect(receiver.received[0]?.headers).not.toHaveProperty('webhook-signature');
