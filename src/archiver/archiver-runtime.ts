@@ -8,7 +8,7 @@ import { PollLoop } from '../poll-loop.ts';
 import type { Running } from '../process/entry.ts';
 import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { shutDown } from '../process/shutdown.ts';
-import { Interrupted } from '../redis/archive/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/ledger.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 import { type ArchiverMetrics, createArchiverMetrics } from './archiver-metrics.ts';
 import { Archiver, type Job } from './archiver.ts';

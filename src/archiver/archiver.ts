@@ -5,7 +5,7 @@
 //   trim     memory is short  the entries of the oldest segment leave Redis
 //   sweep    every hour       erased items and expired contents leave the files; needless files are deleted
 import { explain } from '../archive/errors.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { Context } from './context.ts';
 import { Damage } from './damage.ts';

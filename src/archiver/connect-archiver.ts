@@ -2,8 +2,8 @@
 import type { FileStore } from '../archive/file-store.ts';
 import { readNewestParts } from '../archive/journal-file.ts';
 import { accessOf } from '../process/config.ts';
-import type { Ledger } from '../redis/archive/ledger.ts';
-import { openLedger } from '../redis/archive/open-ledger.ts';
+import type { Ledger } from '../redis/archiver-store/ledger.ts';
+import { openLedger } from '../redis/archiver-store/open-ledger.ts';
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
 import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';

@@ -1,7 +1,7 @@
 // What the jobs of the archiver share.
 import type { FileStore } from '../archive/file-store.ts';
 import type { Segment } from '../archive/names.ts';
-import type { Ledger } from '../redis/archive/ledger.ts';
+import type { Ledger } from '../redis/archiver-store/ledger.ts';
 
 export type Limits = {
   /** How often new items go into the journal. A lost Redis costs the items of this time. */

@@ -4,10 +4,10 @@ import { openSegment, readWhole } from '../archive/file-reader.ts';
 import { earliest, idBefore, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
-import { memberOf } from '../redis/archive/catalog.ts';
-import { Interrupted } from '../redis/archive/ledger.ts';
-import { PartitionReader } from '../redis/archive/partition-reader.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { memberOf } from '../redis/read-through/catalog.ts';
+import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis } from './seal.ts';
 

@@ -6,8 +6,8 @@ import { latest, NO_ID } from '../archive/ids.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';
-import { Interrupted } from '../redis/archive/ledger.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { catchUp } from './catch-up.ts';
 import type { Context } from './context.ts';
 

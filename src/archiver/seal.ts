@@ -4,10 +4,10 @@ import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../archive/ids.ts';
 import { itemIn, type Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
-import { memberOf } from '../redis/archive/catalog.ts';
-import { Interrupted } from '../redis/archive/ledger.ts';
-import { PartitionReader } from '../redis/archive/partition-reader.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { memberOf } from '../redis/read-through/catalog.ts';
+import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 
 /** Of items whose content expired before they were archived, in one segment. */

@@ -7,10 +7,10 @@ import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, lates
 import { readJournalParts } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
-import { memberOf } from '../redis/archive/catalog.ts';
-import { Interrupted } from '../redis/archive/ledger.ts';
-import { PartitionReader } from '../redis/archive/partition-reader.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { memberOf } from '../redis/read-through/catalog.ts';
+import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Journal } from './journal.ts';

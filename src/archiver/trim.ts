@@ -1,9 +1,9 @@
 // Keeps the memory of each master below its share: the oldest segment is read once more, and then its entries leave Redis.
 import { compareIds } from '../archive/ids.ts';
-import { memberOf } from '../redis/archive/catalog.ts';
-import { isReadByInstances } from '../redis/archive/archive-watch.ts';
-import type { Memory } from '../redis/archive/ledger.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { memberOf } from '../redis/read-through/catalog.ts';
+import { isReadByInstances } from '../redis/read-through/archive-watch.ts';
+import type { Memory } from '../redis/archiver-store/ledger.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Pairing } from './pairing.ts';

@@ -6,8 +6,8 @@ import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_I
 import { chainOf, type Journaled } from '../archive/inventory.ts';
 import { type ArchivedItem, itemIn } from '../archive/line.ts';
 import { listSegments, type Segment } from '../archive/names.ts';
-import { PartitionReader } from '../redis/archive/partition-reader.ts';
-import type { PartitionState } from '../redis/archive/partition-state.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis } from './seal.ts';
 

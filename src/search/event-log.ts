@@ -1,4 +1,4 @@
-// What lists and searches need from the store. `src/redis/archive/event-log.ts` implements it.
+// What lists and searches need from the store. `src/redis/read-through/event-log.ts` implements it.
 import type { Item } from '../items/item.ts';
 import type { StreamPosition } from '../items/ports.ts';
 import type { Pace } from './pace.ts';

@@ -1,7 +1,7 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
-import { isReadByInstances } from '../../src/redis/archive/archive-watch.ts';
+import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
 import { formatItemId } from '../../src/items/item.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';

@@ -11,7 +11,7 @@ import type { Job } from '../../src/archiver/archiver.ts';
 import { LIMITS, type Limits } from '../../src/archiver/context.ts';
 import type { ItemPosition } from '../../src/items/item.ts';
 import { createLogger } from '../../src/observability/logger.ts';
-import { isReadByInstances } from '../../src/redis/archive/archive-watch.ts';
+import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
 import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';

@@ -1,7 +1,7 @@
 // Reads in rare states: a log that is empty or ends with large items, contents that have expired, a Redis that fails once.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { RedisEventLog } from '../../src/redis/archive/event-log.ts';
+import { RedisEventLog } from '../../src/redis/read-through/event-log.ts';
 import { countsKey, feedMarkKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { FeedTails } from '../../src/redis/read/feed-tails.ts';
 import { RedisItemFeed } from '../../src/redis/read/item-feed.ts';

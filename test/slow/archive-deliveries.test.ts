@@ -1,6 +1,6 @@
 // The examples of deliveries once more, with items that leave Redis as soon as they are saved.
 import { expect } from 'vitest';
-import { openArchive } from '../../src/redis/archive/open-archive.ts';
+import { openArchive } from '../../src/redis/read-through/open-archive.ts';
 import { countsKey, itemsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';

@@ -11,7 +11,7 @@ type Rule = {
   readonly packages: readonly string[];
 };
 
-// The arrows of the design, section 5: main → process → http → items ← redis ← process. Observability is below all of
+// Imports follow these arrows: main → process → http → items ← redis ← process. Observability is below all of
 // them but items, and imports none.
 const RULES: Readonly<Record<string, Rule>> = {
   items: { ours: [], packages: [] },
@@ -74,7 +74,8 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'setup'],
-  ['archive', 'holding'],
+  ['read-through', 'holding'],
+  ['archiver-store'],
   ['topology'],
 ];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));

@@ -7,9 +7,9 @@ import type { ArchivedItem } from '../../src/archive/line.ts';
 import { listOurs, type Segment } from '../../src/archive/names.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { type Context, LIMITS, type Limits } from '../../src/archiver/context.ts';
-import { Catalog, segmentOf } from '../../src/redis/archive/catalog.ts';
-import { PartitionReader } from '../../src/redis/archive/partition-reader.ts';
-import type { PartitionState } from '../../src/redis/archive/partition-state.ts';
+import { Catalog, segmentOf } from '../../src/redis/read-through/catalog.ts';
+import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../../src/redis/archiver-store/partition-state.ts';
 import { MemoryFiles } from './memory-files.ts';
 
 export const itemOf = (n: number, partition = 0): ArchivedItem => ({

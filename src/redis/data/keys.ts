@@ -196,7 +196,7 @@ export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: 
 export const givenKey = (keyspace: Keyspace, partition: number, instance: string): string =>
   `${subscriptionsKey(keyspace, partition)}given:${instance}`;
 
-/** The keys of the archive in a partition, see `archive/common.lua`. */
+/** The keys of the archive in a partition, see `archiver-store/common.lua`. */
 export const archiveKeys = ({ prefix }: Keyspace, partition: number) => ({
   catalog: `${prefix}archive:{${partition}}:catalog`,
   erased: `${prefix}archive:{${partition}}:erased`,

@@ -1,7 +1,7 @@
 // Opens the Redis behind a URL, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
 import type { SetReport, StatusChannel } from '../../status/report.ts';
 import type { Redis } from 'ioredis';
-import type { GuardShard, ShardGuard } from '../archive/archive-guard.ts';
+import type { GuardShard, ShardGuard } from '../read-through/archive-guard.ts';
 import {
   connect,
   connectGated,

@@ -16,7 +16,7 @@ import { PAGE_BYTES } from '../../../src/archive/search-filter.ts';
 import { SegmentCache } from '../../../src/archive/segment-cache.ts';
 import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
 import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
-import { archivedItemOf, entryOf } from '../../../src/redis/archive/archived-entry.ts';
+import { archivedItemOf, entryOf } from '../../../src/redis/read-through/archived-entry.ts';
 import { entryFieldsOf, type StreamEntry } from '../../../src/redis/data/stream-entry.ts';
 import { termOfOrigin, TERMS_VERSION } from '../../../src/search/terms.ts';
 import { event } from '../../../stack/events.ts';

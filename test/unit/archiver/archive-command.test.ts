@@ -7,7 +7,7 @@ import { ARCHIVE_HELP, runArchiveCommand } from '../../../src/archiver/archive-c
 import * as connections from '../../../src/archiver/connect-archiver.ts';
 import { Sweeper } from '../../../src/archiver/sweep.ts';
 import * as archiveFiles from '../../../src/process/open-archive-files.ts';
-import { Interrupted } from '../../../src/redis/archive/ledger.ts';
+import { Interrupted } from '../../../src/redis/archiver-store/ledger.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { SENTINELS } from '../../support/load-config.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';

@@ -5,7 +5,7 @@ import type { Segment } from '../../../src/archive/names.ts';
 import { createArchiverMetrics } from '../../../src/archiver/archiver-metrics.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
-import type { PartitionState } from '../../../src/redis/archive/partition-state.ts';
+import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { readSeries } from '../../support/metrics-text.ts';

@@ -7,7 +7,7 @@ import { type JournalPart, storeJournal } from '../../../src/archive/journal-fil
 import { JOURNAL, listSegments, segmentFolder } from '../../../src/archive/names.ts';
 import { catchUp } from '../../../src/archiver/catch-up.ts';
 import type { Limits } from '../../../src/archiver/context.ts';
-import { memberOf } from '../../../src/redis/archive/catalog.ts';
+import { memberOf } from '../../../src/redis/read-through/catalog.ts';
 import { EMPTY_STATE, itemOf, memoryPartition, shortName } from '../../support/memory-partition.ts';
 
 const ROUND = 9;

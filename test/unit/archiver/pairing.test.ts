@@ -6,7 +6,7 @@ import { type JournalPart, storeJournal } from '../../../src/archive/journal-fil
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { Pairing } from '../../../src/archiver/pairing.ts';
-import { Interrupted, type StateQuery } from '../../../src/redis/archive/ledger.ts';
+import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/ledger.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';
 

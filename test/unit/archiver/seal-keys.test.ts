@@ -3,8 +3,8 @@ import { expect, test, vi } from 'vitest';
 import type { ItemKey } from '../../../src/archive/line.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { copyFromRedis } from '../../../src/archiver/seal.ts';
-import { PartitionReader } from '../../../src/redis/archive/partition-reader.ts';
-import type { PartitionState } from '../../../src/redis/archive/partition-state.ts';
+import { PartitionReader } from '../../../src/redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 
 const COUNT = 100_002;

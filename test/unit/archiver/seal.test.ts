@@ -4,7 +4,7 @@ import { openSegment } from '../../../src/archive/file-reader.ts';
 import type { FileWriter } from '../../../src/archive/file-writer.ts';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
 import { ItemSize, Overtaken, Sealer } from '../../../src/archiver/seal.ts';
-import type { PartitionState } from '../../../src/redis/archive/partition-state.ts';
+import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';
 
 const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0`;

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
 import { Trimmer } from '../../../src/archiver/trim.ts';
-import { Ledger } from '../../../src/redis/archive/ledger.ts';
+import { Ledger } from '../../../src/redis/archiver-store/ledger.ts';
 import type { Shards } from '../../../src/redis/data/shards.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
 import { itemAt } from '../../../src/items/item.ts';
-import { scanSegment } from '../../../src/redis/archive/segment-scan.ts';
+import { scanSegment } from '../../../src/redis/read-through/segment-scan.ts';
 import { EventFinder } from '../../../src/search/event-finder.ts';
 import { fieldIn } from '../../../src/search/form-field.ts';
 import { readJson, stringsIn } from '../../../src/search/json-tokens.ts';

@@ -2,7 +2,7 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ArchiveError } from '../../../../src/archive/errors.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
-import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/archive/archive-watch.ts';
+import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

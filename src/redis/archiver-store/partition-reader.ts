@@ -5,11 +5,11 @@ import type { ArchivedItem, ItemKey } from '../../archive/line.ts';
 import { identityOfEvent } from '../../items/content.ts';
 import { archiveKeys, itemsKey, type Keyspace } from '../data/keys.ts';
 import { readEntries, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
-import { archivedItemOf } from './archived-entry.ts';
-import { Catalog } from './catalog.ts';
-import { existing, indexEntries, isIndexed } from './index-entries.ts';
+import { archivedItemOf } from '../read-through/archived-entry.ts';
+import { Catalog } from '../read-through/catalog.ts';
+import { existing, indexEntries, isIndexed } from '../read-through/index-entries.ts';
 import { checkConnection } from './ledger.ts';
-import { readArchivedRange } from './marks.ts';
+import { readArchivedRange } from '../read-through/marks.ts';
 import type { PartitionState } from './partition-state.ts';
 
 /** Replies count as memory of Redis, so they stay small. */

@@ -1,7 +1,7 @@
 // The archiver works only with what a master has confirmed, and with data that it knows.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Interrupted, Ledger } from '../../../../src/redis/archive/ledger.ts';
-import { openLedger } from '../../../../src/redis/archive/open-ledger.ts';
+import { Interrupted, Ledger } from '../../../../src/redis/archiver-store/ledger.ts';
+import { openLedger } from '../../../../src/redis/archiver-store/open-ledger.ts';
 import { ConfirmedScript, type ScriptResult } from '../../../../src/redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';

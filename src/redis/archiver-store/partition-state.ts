@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { latest, NO_ID } from '../../archive/ids.ts';
 import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { Segment } from '../../archive/names.ts';
-import { segmentOf } from './catalog.ts';
+import { segmentOf } from '../read-through/catalog.ts';
 
 /**
  * `behind`: Redis is older than the archive. `unknown`: Redis has never had this archive, so it is empty, or from a backup

@@ -5,7 +5,7 @@ import { ArchiveError } from '../../../../src/archive/errors.ts';
 import { FileWriter } from '../../../../src/archive/file-writer.ts';
 import { type JournalPart, storeJournal } from '../../../../src/archive/journal-file.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
-import { ArchiveGuard } from '../../../../src/redis/archive/archive-guard.ts';
+import { ArchiveGuard } from '../../../../src/redis/read-through/archive-guard.ts';
 import type { GatedRedis } from '../../../../src/redis/connection/gated-redis.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

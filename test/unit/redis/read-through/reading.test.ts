@@ -8,12 +8,12 @@ import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/archive/ids.ts'
 import type { ArchivedItem } from '../../../../src/archive/line.ts';
 import { newSegment, type Segment } from '../../../../src/archive/names.ts';
 import { SegmentCache } from '../../../../src/archive/segment-cache.ts';
-import { entryOf } from '../../../../src/redis/archive/archived-entry.ts';
-import { ArchivedItems } from '../../../../src/redis/archive/archived-items.ts';
-import { Catalog, memberOf } from '../../../../src/redis/archive/catalog.ts';
-import { RedisEventLog } from '../../../../src/redis/archive/event-log.ts';
-import { existing, indexEntries } from '../../../../src/redis/archive/index-entries.ts';
-import { ReadThrough } from '../../../../src/redis/archive/read-through.ts';
+import { entryOf } from '../../../../src/redis/read-through/archived-entry.ts';
+import { ArchivedItems } from '../../../../src/redis/read-through/archived-items.ts';
+import { Catalog, memberOf } from '../../../../src/redis/read-through/catalog.ts';
+import { RedisEventLog } from '../../../../src/redis/read-through/event-log.ts';
+import { existing, indexEntries } from '../../../../src/redis/read-through/index-entries.ts';
+import { ReadThrough } from '../../../../src/redis/read-through/read-through.ts';
 import { countsKey, indexKey } from '../../../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';

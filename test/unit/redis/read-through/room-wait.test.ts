@@ -1,8 +1,8 @@
 // When a new item waits for the archiver to make room in a full Redis.
 import { expect, test, vi } from 'vitest';
 import type { SaveStore } from '../../../../src/items/ports.ts';
-import { openArchive } from '../../../../src/redis/archive/open-archive.ts';
-import { RoomWait } from '../../../../src/redis/archive/room-wait.ts';
+import { openArchive } from '../../../../src/redis/read-through/open-archive.ts';
+import { RoomWait } from '../../../../src/redis/read-through/room-wait.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

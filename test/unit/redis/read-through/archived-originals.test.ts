@@ -2,8 +2,8 @@
 import { expect, test, vi } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../../../src/items/ports.ts';
-import type { ArchivedItems } from '../../../../src/redis/archive/archived-items.ts';
-import { ArchivedOriginals } from '../../../../src/redis/archive/archived-originals.ts';
+import type { ArchivedItems } from '../../../../src/redis/read-through/archived-items.ts';
+import { ArchivedOriginals } from '../../../../src/redis/read-through/archived-originals.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { webhook } from '../../../support/archive.ts';
 import { command as post, singleShard } from '../../../support/open-store.ts';
