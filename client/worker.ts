@@ -19,12 +19,12 @@ export type Load = {
 };
 
 /** Decides what the next pull asks for. A number is the time in ms after which to ask again. */
-export type Pace = (load: Load) => Wanted | number;
+export type PullPolicy = (load: Load) => Wanted | number;
 
 export type WorkerOptions = LeaseOptions & {
   readonly concurrency?: number | undefined;
   readonly batch?: number | undefined;
-  readonly pace?: Pace;
+  readonly pace?: PullPolicy;
   /** While most handlers are busy, a request waits this long for more of them: it costs as much as several items. */
   readonly lingerMs?: number;
 };
@@ -35,7 +35,7 @@ export class Worker<I> {
   readonly #handler: (delivery: Delivery<I>) => unknown;
   readonly #concurrency: number;
   readonly #capacity: number;
-  readonly #pace: Pace;
+  readonly #pace: PullPolicy;
   readonly #signal: AbortSignal | undefined;
   readonly #end = new AbortController();
   readonly #leases: Leases<I>;

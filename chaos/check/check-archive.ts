@@ -1,7 +1,7 @@
 // What only runs with an archive can have: files, erasures, and reads of single items.
 import type { Attempt } from '../journal/attempt.ts';
 import type { Erasures, Read } from '../journal/journal.ts';
-import type { Entry, Place } from './copy.ts';
+import type { Entry, NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 import type { ArchiveFile } from './read-archive.ts';
 
@@ -30,7 +30,7 @@ export function checkFiles(
 /** Finds erased items that a place still has, or that a later response names. */
 export function checkErasures(
   erased: Erasures,
-  places: readonly Place[],
+  places: readonly NamedListing[],
   attempts: Iterable<Attempt>,
   found: FindingList,
 ): void {

@@ -1,11 +1,11 @@
 // Compares the stored bytes of webhooks with those that were sent.
 import type { DeliveryJournal } from '../journal/delivery-journal.ts';
 import { digestOfBody, webhookOf } from '../journal/webhooks.ts';
-import type { Entry, Place } from './copy.ts';
+import type { Entry, NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 /** Finds webhooks whose stored bytes are not those that were sent. Returns how many bodies it has compared. */
-export function checkBodies(places: readonly Place[], found: FindingList): number {
+export function checkBodies(places: readonly NamedListing[], found: FindingList): number {
   const sent = new Map<string, string>();
   let compared = 0;
   for (const { name, items } of places) {

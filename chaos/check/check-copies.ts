@@ -1,5 +1,5 @@
 // Compares all nodes and the listing with the first node. They must be equal.
-import type { Copy, Entry, Listing, Place } from './copy.ts';
+import type { Copy, Entry, Listing, NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 /** Finds all differences between a node and the first one. */
@@ -18,7 +18,7 @@ export function compareCopies(copies: readonly Copy[], found: FindingList): void
 }
 
 /** Finds all differences between the listing and a node. */
-export function compareListing(copy: Copy, listing: Place, found: FindingList): void {
+export function compareListing(copy: Copy, listing: NamedListing, found: FindingList): void {
   const places = [copy.node, listing.name] as const;
   const report = (id: string): void => {
     found.add('differingNodes', () => ({ what: differing('the item', id, places) }));

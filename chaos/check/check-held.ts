@@ -1,6 +1,6 @@
 // What only runs with a holding place can have: files that remain, and erased webhooks that are handed in again.
 import type { Erasures } from '../journal/journal.ts';
-import type { Place } from './copy.ts';
+import type { NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 export type Holding = {
@@ -10,7 +10,12 @@ export type Holding = {
   readonly erased: ReadonlySet<string>;
 };
 
-export function checkHolding(holding: Holding, places: readonly Place[], erased: Erasures, found: FindingList): void {
+export function checkHolding(
+  holding: Holding,
+  places: readonly NamedListing[],
+  erased: Erasures,
+  found: FindingList,
+): void {
   for (const name of holding.files) found.add('stranded', () => ({ what: name }));
   for (const { name, items } of places) {
     for (const { id, content } of items) {

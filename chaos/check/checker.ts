@@ -10,7 +10,7 @@ import { checkDeliveries } from './check-deliveries.ts';
 import { checkHolding, type Holding } from './check-held.ts';
 import { checkIndexes } from './check-index.ts';
 import { FactBook } from './content-facts.ts';
-import type { Copy, Listing, Place } from './copy.ts';
+import type { Copy, Listing, NamedListing } from './copy.ts';
 import { FindingList, type Findings } from './findings.ts';
 import type { ArchiveFile } from './read-archive.ts';
 
@@ -49,7 +49,7 @@ export function check(history: History): Findings {
   const indexed = new Set(first?.index.values());
   const listings = listingsIn(history);
   // The nodes come first, because `checkIndexes` finds them by their position.
-  const places: Place[] = [
+  const places: NamedListing[] = [
     ...copies.map(({ node, entries }) => ({ name: node, items: entries })),
     ...listings,
     ...(files === null ? [] : [{ name: 'the archive', items: checkFiles(files, indexed, erased, found) }]),
@@ -92,7 +92,7 @@ export function check(history: History): Findings {
   };
 }
 
-function listingsIn({ listing, otherListings = new Map() }: Stored): Place[] {
+function listingsIn({ listing, otherListings = new Map() }: Stored): NamedListing[] {
   const others = [...otherListings].map(([name, { items }]) => ({ name, items }));
   return listing === null ? others : [{ name: 'listing', items: listing.items }, ...others];
 }

@@ -36,7 +36,7 @@ export type Copy = {
 export type Listing = { readonly items: readonly (ShownItem & Pick<Entry, 'body'>)[] };
 
 /** Anything that must have all items: a node, a listing, the files. */
-export type Place = Listing & { readonly name: string };
+export type NamedListing = Listing & { readonly name: string };
 
 /** An item as a log or a file has it. `details` and `original` are JSON texts. */
 type StoredItem = Pick<Entry, 'id' | 'content' | 'rest'> & {

@@ -7,7 +7,7 @@ import { EventsView } from './events/events-view.tsx';
 import { DetailsView } from './overview/details-view.tsx';
 import { isTopic } from './overview/meanings.tsx';
 import { HeldWithoutSession, OverviewView, StatusView } from './overview/overview-view.tsx';
-import { eventsPath, type Place, usePlace } from './router.ts';
+import { eventsPath, type Route, useRoute } from './router.ts';
 import {
   forgetKey,
   isUnauthorized,
@@ -43,7 +43,7 @@ async function resume(): Promise<Visit> {
 }
 
 export function App() {
-  const place = usePlace();
+  const place = useRoute();
   const resumed = useData('visit', resume, null);
   const [changed, setChanged] = useState<Visit>();
   const visit = changed ?? resumed.value;
@@ -89,7 +89,7 @@ export const StatusApp = () => (
   </>
 );
 
-function View({ place }: { readonly place: Place }) {
+function View({ place }: { readonly place: Route }) {
   const { access } = useSession();
   const [failure] = useErrorBoundary();
   const { section, name } = place;

@@ -1,13 +1,13 @@
 // The bar at the top: sections, the search box, and who is signed in.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { eventsPath, MAX_IN_ADDRESS, pathTo, type Place, search } from './router.ts';
+import { eventsPath, MAX_IN_ADDRESS, pathTo, type Route, search } from './router.ts';
 import type { Session } from './session.ts';
 import { Icon } from './ui/icon.tsx';
 import { useWindowEvent } from './use-window-event.ts';
 
 const SECTIONS = { events: 'Events', subscriptions: 'Subscriptions', sources: 'Sources', overview: 'Overview' };
 
-type Props = { readonly place: Place; readonly session: Session | null; readonly onSignOut: () => void };
+type Props = { readonly place: Route; readonly session: Session | null; readonly onSignOut: () => void };
 
 export function Bar({ place, session, onSignOut }: Props) {
   const access = session?.access;

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { useWindowEvent } from './use-window-event.ts';
 
-export type Place = {
+export type Route = {
   readonly section: string;
   /** The event, subscription or source. */
   readonly name: string | null;
@@ -32,7 +32,7 @@ export const eventsPath = (query: Query = {}, searched = ''): string => pathTo('
 
 const searchedIn = (hash: string): string => new URLSearchParams(hash.slice(1)).get('q') ?? '';
 
-function currentPlace(): Place {
+function currentPlace(): Route {
   const [first, section = 'events', name] = location.pathname.split('/').filter(Boolean);
   return {
     section: first === 'status' ? 'overview' : section,
@@ -73,7 +73,7 @@ function followLink(event: MouseEvent): void {
 }
 
 /** Use it once, at the top. */
-export function usePlace(): Place {
+export function useRoute(): Route {
   const [place, setPlace] = useState(currentPlace);
   useWindowEvent(MOVED, () => setPlace(currentPlace()));
   useWindowEvent('popstate', () => setPlace(currentPlace()));

@@ -12,7 +12,7 @@ export type Bucket = {
   /** Empty, or ends with a slash. */
   readonly prefix: string;
 };
-export type Place = Bucket | { readonly kind: 'folder'; readonly path: string };
+export type ArchiveLocation = Bucket | { readonly kind: 'folder'; readonly path: string };
 
 /** Without `credentials`, the SDK of AWS looks for those of a role or profile. */
 export type BucketAccess = {
@@ -23,7 +23,7 @@ export type BucketAccess = {
 export const PLACE_FORMS = 'a folder, s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX, without password or query';
 
 /** Null unless the text has one of `PLACE_FORMS`. */
-export function parsePlace(text: string): Place | null {
+export function parsePlace(text: string): ArchiveLocation | null {
   if (!/^[a-z][a-z0-9+.-]+:/i.test(text)) return { kind: 'folder', path: text };
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.username + url.password + url.search + url.hash !== '') return null;
@@ -45,7 +45,7 @@ function bucketAt(url: URL): Bucket | null {
   return { kind: 'bucket', url: url.href, endpoint: isAws ? null : url.origin, name, prefix };
 }
 
-export async function openFileStore(place: Place, access: BucketAccess): Promise<FileStore> {
+export async function openFileStore(place: ArchiveLocation, access: BucketAccess): Promise<FileStore> {
   if (place.kind === 'folder') return new FolderStore(place.path);
   // The SDK is large, so only installations with a bucket load it.
   const { BucketStore } = await import('./bucket-store.ts');

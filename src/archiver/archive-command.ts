@@ -11,7 +11,7 @@ import { retryUntil } from '../items/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../process/config.ts';
 import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
@@ -117,12 +117,12 @@ async function openContext(
     unconfirmed: ignore,
   });
   undo.defer(() => redis.close());
-  const ledger = await retryUntil(
+  const store = await retryUntil(
     performance.now() + PATIENCE_MS,
-    () => redis.ledger(),
+    () => redis.store(),
     () => true,
   );
-  if (ledger === null) throw new Error(`Neither Redis nor ${files.place} has any data.`);
+  if (store === null) throw new Error(`Neither Redis nor ${files.place} has any data.`);
   const observer = {
     journaled: ignore,
     sealed: ignore,
@@ -131,7 +131,7 @@ async function openContext(
     caughtUp: (items: number) => say(`Redis got ${items} items from the archive.`),
     noticed: (_level: string, text: string) => say(text),
   };
-  return { files, ledger, limits: LIMITS, observer };
+  return { files, store, limits: LIMITS, observer };
 }
 
 const counted = (count: number, thing: string): string => `${count} ${thing}${count === 1 ? '' : 's'}`;
@@ -160,9 +160,9 @@ async function verify(files: FileStore, deps: CommandDeps): Promise<number> {
 
 type Options = CommandDeps & { readonly acceptsLoss: boolean };
 
-async function rebuild({ pairing }: Archiver, { files }: Context, { say }: Options): Promise<number> {
+async function rebuild({ reconciler }: Archiver, { files }: Context, { say }: Options): Promise<number> {
   if ((await readLabel(files)) === null) throw new Error(`${files.place} has no archive.`);
-  const states = await pairing.allStates();
+  const states = await reconciler.allStates();
   const items = states.reduce((sum, { saved, deleted }) => sum + saved - deleted, 0);
   say(`Redis has all that the archive has: ${counted(items, 'item')}.`);
   return 0;
@@ -178,14 +178,14 @@ async function sweep({ sweeper, damage }: Archiver, { files }: Context, { say }:
 }
 
 async function repair(
-  { pairing, damage, sealer, sweeper }: Archiver,
+  { reconciler, damage, sealer, sweeper }: Archiver,
   context: Context,
   { say, acceptsLoss }: Options,
 ): Promise<number> {
   await restoreLabel(context);
   let givenUp = 0;
-  for (const state of await pairing.allStates()) {
-    for await (const segment of new PartitionReader(context.ledger.keyspace, state).catalog.allAfter(NO_ID)) {
+  for (const state of await reconciler.allStates()) {
+    for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
       await damage.check(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
     }
@@ -203,8 +203,8 @@ async function repair(
 }
 
 /** A place without a readable label becomes that of the archive which Redis names. */
-async function restoreLabel({ files, ledger }: Context): Promise<void> {
+async function restoreLabel({ files, store }: Context): Promise<void> {
   if ((await unlessLost(readLabel(files))) !== null) return;
-  const [state] = await ledger.states({ archive: null, roundOf: () => 0 });
+  const [state] = await store.states({ archive: null, roundOf: () => 0 });
   if (state?.archive) await writeLabel(files, state.archive);
 }

@@ -8,7 +8,7 @@ import { PollLoop } from '../poll-loop.ts';
 import type { Running } from '../process/entry.ts';
 import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { shutDown } from '../process/shutdown.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 import { type ArchiverMetrics, createArchiverMetrics } from './archiver-metrics.ts';
 import { Archiver, type Job } from './archiver.ts';
@@ -22,7 +22,7 @@ const CONNECT_INTERVAL_MS = 200;
 const REPORT_AFTER_MS = 10_000;
 
 export type ArchiverOptions = Partial<Pick<Context, 'limits' | 'probe'>> & {
-  /** See `PairingOptions`. */
+  /** See `ReconcilerOptions`. */
   readonly rebuilds: boolean;
 };
 
@@ -64,15 +64,15 @@ export async function startArchiver(
 
   const startedMs = performance.now();
   const connecting: PollLoop = new PollLoop(async () => {
-    const ledger = await redis.ledger().catch((error: Error) => {
+    const store = await redis.store().catch((error: Error) => {
       if (performance.now() - startedMs > REPORT_AFTER_MS) report('start', error);
       readiness.obstructedBy([{ effect: 'prevents', text: explain(error) }]);
       return null;
     });
-    if (ledger === null || connecting.isClosed) return;
+    if (store === null || connecting.isClosed) return;
     connecting.close();
     const { limits = LIMITS, probe, rebuilds } = options;
-    archiver = new Archiver({ files, ledger, limits, probe, observer: observeArchiver(metrics, logger) }, { rebuilds });
+    archiver = new Archiver({ files, store, limits, probe, observer: observeArchiver(metrics, logger) }, { rebuilds });
     archiver.start(onResult);
   }, CONNECT_INTERVAL_MS);
   undo.defer(() => connecting.close());

@@ -11,7 +11,7 @@ import type { Context } from './context.ts';
 import { Damage } from './damage.ts';
 import { Journal } from './journal.ts';
 import { besideLabel } from './labelled-store.ts';
-import { Pairing, type PairingOptions } from './pairing.ts';
+import { ArchiveReconciler, type ReconcilerOptions } from './reconciler.ts';
 import { ItemSize, Sealer } from './seal.ts';
 import { hasErasures, Sweeper } from './sweep.ts';
 import { Trimmer } from './trim.ts';
@@ -28,7 +28,7 @@ const SWEEP_RETRY_MS = 30_000;
 const MAX_EARLY_SWEEPS = 5;
 
 export class Archiver {
-  readonly pairing: Pairing;
+  readonly reconciler: ArchiveReconciler;
   readonly journal: Journal;
   readonly sealer: Sealer;
   readonly trimmer: Trimmer;
@@ -52,12 +52,12 @@ export class Archiver {
   /** When the last sweep ended; infinite while one runs. Erasures that were seen before may be done. */
   #sweepEndedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(given: Context, options: PairingOptions) {
+  constructor(given: Context, options: ReconcilerOptions) {
     const context = { ...given, files: besideLabel(given.files) };
     const itemSize = new ItemSize();
     this.#context = context;
-    this.pairing = new Pairing(context, options);
-    this.journal = new Journal(context, this.pairing, itemSize);
+    this.reconciler = new ArchiveReconciler(context, options);
+    this.journal = new Journal(context, this.reconciler, itemSize);
     this.sealer = new Sealer(context, itemSize);
     this.damage = new Damage(context);
     this.trimmer = new Trimmer(context, this);
@@ -70,7 +70,7 @@ export class Archiver {
   get problems(): readonly string[] {
     const lost = [...this.damage.lost.keys()].slice(0, 3).map((name) => `${name} is damaged or missing`);
     const cold = [...this.damage.cold.keys()].slice(0, 3).map((name) => `${name} is in a cold storage class`);
-    const all = [...this.#failures.values(), this.pairing.problem, this.trimmer.obstacle, ...lost, ...cold];
+    const all = [...this.#failures.values(), this.reconciler.problem, this.trimmer.obstacle, ...lost, ...cold];
     return [...new Set(all.filter((text) => text !== null))];
   }
 
@@ -108,11 +108,11 @@ export class Archiver {
   }
 
   async #journalOnce(): Promise<number> {
-    const { ledger, limits } = this.#context;
+    const { store, limits } = this.#context;
     const [startedAtMs, startedMs] = [Date.now(), performance.now()];
     const { states, isComplete } = await this.journal.write();
     this.states = states;
-    const hasAll = states.length === ledger.keyspace.partitions;
+    const hasAll = states.length === store.keyspace.partitions;
     if (isComplete && hasAll) this.completeAtMs = startedAtMs;
     if (states.some(hasErasures) && startedMs >= this.#sweepEndedMs) this.#sweepEarly();
     if (!isComplete) return 0;
@@ -129,7 +129,7 @@ export class Archiver {
   }
 
   async #sealOnce(): Promise<number> {
-    const states = await this.pairing.states();
+    const states = await this.reconciler.states();
     await this.damage.checkLost(states);
     const due = states.filter((state) => this.sealer.isDue(state));
     for (const state of due) await this.sealer.seal(state);

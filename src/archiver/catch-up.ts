@@ -8,7 +8,7 @@ import type { ItemKey } from '../archive/line.ts';
 import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { bucketOf } from '../redis/read-through/index-entries.ts';
-import type { IndexEntry } from '../redis/archiver-store/ledger.ts';
+import type { IndexEntry } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { rebuiltNote } from '../redis/data/data-loss.ts';
@@ -68,7 +68,7 @@ export async function catchUp(
 }
 
 /** Instances that could not read the archive at their start may have given an empty Redis another layout. */
-function checkLayout({ ledger: { keyspace } }: Context, { newest: { meta } }: Journaled): void {
+function checkLayout({ store: { keyspace } }: Context, { newest: { meta } }: Journaled): void {
   if (Number(meta['partitions']) === keyspace.partitions && Number(meta['buckets']) === keyspace.buckets) return;
   const layout = `PARTITIONS=${meta['partitions']} and INDEX_BUCKETS=${meta['buckets']}`;
   throw new ArchiveError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
@@ -107,7 +107,7 @@ class PartitionCatchUp {
     const { state, journaled } = found;
     this.#context = context;
     this.#found = found;
-    this.#reader = new PartitionReader(context.ledger.keyspace, state);
+    this.#reader = new PartitionReader(context.store.keyspace, state);
     this.#round = Math.max(state.round, journaled.newest.round) + 1;
     this.#expired = journaled.newest.expired;
   }
@@ -137,7 +137,7 @@ class PartitionCatchUp {
     const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...note, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
-    await this.#context.ledger.catchUp(state, this.#round, 'finish', args);
+    await this.#context.store.catchUp(state, this.#round, 'finish', args);
   }
 
   /** Otherwise it only lacks its catalog. */
@@ -146,20 +146,20 @@ class PartitionCatchUp {
   }
 
   async #writeCatalog(chain: readonly Segment[]): Promise<void> {
-    const { ledger } = this.#context;
+    const { store } = this.#context;
     const { state } = this.#found;
     const present = new Set((await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID))).map(memberOf));
     const wanted = new Set(chain.map(memberOf));
     for (const added of chunksOf([...wanted.difference(present)], KEYS_PER_STEP)) {
-      await ledger.catchUp(state, this.#round, 'catalog', { added, removed: [] });
+      await store.catchUp(state, this.#round, 'catalog', { added, removed: [] });
     }
     for (const removed of chunksOf([...present.difference(wanted)], KEYS_PER_STEP)) {
-      await ledger.catchUp(state, this.#round, 'catalog', { added: [], removed });
+      await store.catchUp(state, this.#round, 'catalog', { added: [], removed });
     }
   }
 
   async #index(segment: Segment): Promise<number> {
-    const { files, ledger } = this.#context;
+    const { files, store } = this.#context;
     const { state } = this.#found;
     const file = await openSegment(files, segment, 'parts');
     const keys = await file.keys();
@@ -171,7 +171,7 @@ class PartitionCatchUp {
       keys.filter((key) => !this.#isErased(key)),
       KEYS_PER_STEP,
     )) {
-      added += await ledger.catchUp(state, this.#round, 'index', {
+      added += await store.catchUp(state, this.#round, 'index', {
         items: some.map(this.#entryOf),
         last: segment.last,
       });
@@ -192,7 +192,7 @@ class PartitionCatchUp {
 
   async #erase(keys: readonly ItemKey[]): Promise<void> {
     for (const some of chunksOf(keys.filter(this.#isErased), KEYS_PER_STEP)) {
-      await this.#context.ledger.catchUp(this.#found.state, this.#round, 'erase', { items: some.map(this.#entryOf) });
+      await this.#context.store.catchUp(this.#found.state, this.#round, 'erase', { items: some.map(this.#entryOf) });
     }
   }
 
@@ -201,14 +201,14 @@ class PartitionCatchUp {
     const { state, journaled } = this.#found;
     if (!this.#isOlder) return;
     for (const [name, saved] of Object.entries(journaled.newest.subscriptions)) {
-      await this.#context.ledger.catchUp(state, this.#round, 'subscription', { name, saved });
+      await this.#context.store.catchUp(state, this.#round, 'subscription', { name, saved });
     }
   }
 
   readonly #isErased = ({ id, partition }: ItemKey): boolean => this.#found.erased.has(`${id}-${partition}`);
 
   readonly #entryOf = ({ digest, id }: ItemKey): IndexEntry => [
-    `${bucketOf(this.#context.ledger.keyspace, digest)}`,
+    `${bucketOf(this.#context.store.keyspace, digest)}`,
     digest,
     id,
   ];

@@ -2,8 +2,8 @@
 import type { FileStore } from '../archive/file-store.ts';
 import { readNewestParts } from '../archive/journal-file.ts';
 import { accessOf } from '../process/config.ts';
-import type { Ledger } from '../redis/archiver-store/ledger.ts';
-import { openLedger } from '../redis/archiver-store/open-ledger.ts';
+import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
+import { openArchiverStore } from '../redis/archiver-store/open-archiver-store.ts';
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
 import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
@@ -14,7 +14,7 @@ const REDIS_GRACE_MS = 250;
 
 export type RedisConnection = {
   /** Null while neither Redis nor the archive has data. Throws while Redis cannot confirm steps. */
-  ledger(): Promise<Ledger | null>;
+  store(): Promise<ArchiverStore | null>;
   close(): Promise<void>;
 };
 
@@ -34,10 +34,10 @@ export function connectToRedis(
   );
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
   return {
-    async ledger() {
+    async store() {
       const { obstacles } = topology.setup;
       if (obstacles?.length !== 0) throw new Error(obstacles?.[0]?.text ?? 'Redis has not responded yet');
-      return openLedger(topology, keyspace, observer, metaInArchive);
+      return openArchiverStore(topology, keyspace, observer, metaInArchive);
     },
     close: () => topology.close(REDIS_GRACE_MS),
   };

@@ -1,7 +1,7 @@
 // What the jobs of the archiver share.
 import type { FileStore } from '../archive/file-store.ts';
 import type { Segment } from '../archive/names.ts';
-import type { Ledger } from '../redis/archiver-store/ledger.ts';
+import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
 
 export type Limits = {
   /** How often new items go into the journal. A lost Redis costs the items of this time. */
@@ -49,7 +49,7 @@ export type ArchiverObserver = {
 
 export type Context = {
   readonly files: FileStore;
-  readonly ledger: Ledger;
+  readonly store: ArchiverStore;
   readonly limits: Limits;
   readonly observer: ArchiverObserver;
   /** Only tests use it. */

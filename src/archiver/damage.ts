@@ -5,7 +5,7 @@ import { earliest, idBefore, isAfter, isEmpty, latest, NO_ID } from '../archive/
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
@@ -43,8 +43,8 @@ export class Damage {
 
   /** Call it with a segment that cannot be read. Returns whether it has written it again. */
   async found(state: PartitionState, segment: Segment): Promise<boolean> {
-    const { ledger, observer } = this.#context;
-    const current = await new PartitionReader(ledger.keyspace, state).catalog.continuing(idBefore(segment.last));
+    const { store, observer } = this.#context;
+    const current = await new PartitionReader(store.keyspace, state).catalog.continuing(idBefore(segment.last));
     if (current.name !== segment.name) {
       this.lost.delete(segment.name);
     } else if (!isOnlyCopy(segment, state)) {
@@ -67,7 +67,7 @@ export class Damage {
   }
 
   async checkSome(state: PartitionState): Promise<void> {
-    const { catalog } = new PartitionReader(this.#context.ledger.keyspace, state);
+    const { catalog } = new PartitionReader(this.#context.store.keyspace, state);
     await this.checkLost([state]);
     // One is enough to keep the problem, and there may be many.
     for (const segment of [...this.cold.values()].filter(({ partition }) => partition === state.partition)) {
@@ -112,9 +112,9 @@ export class Damage {
     segment: Segment,
     lines: ReadonlyMap<string, Line> = new Map(),
   ): Promise<Segment> {
-    const { ledger, observer } = this.#context;
+    const { store, observer } = this.#context;
     const copy = await copyFromRedis(this.#context, state, segment, { version: segment.version + 1, lines });
-    const isReplaced = await ledger.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
+    const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
     if (!isReplaced) throw new Interrupted('another archiver has replaced the segment');
     observer.rewritten(copy.segment, 'damage');
     this.lost.delete(segment.name);

@@ -7,7 +7,7 @@ import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
-import type { Pairing } from './pairing.ts';
+import type { ArchiveReconciler } from './reconciler.ts';
 import type { ItemSize } from './seal.ts';
 
 /** Only a rebuild reads these files, and it reads all of them. */
@@ -27,43 +27,43 @@ const textOf = (one: JournalPart | undefined): string => JSON.stringify({ ...one
 
 export class Journal {
   readonly #context: Context;
-  readonly #pairing: Pairing;
+  readonly #reconciler: ArchiveReconciler;
   readonly #itemSize: ItemSize;
   readonly #turns = pLimit(1);
 
-  constructor(context: Context, pairing: Pairing, itemSize: ItemSize) {
+  constructor(context: Context, reconciler: ArchiveReconciler, itemSize: ItemSize) {
     this.#context = context;
-    this.#pairing = pairing;
+    this.#reconciler = reconciler;
     this.#itemSize = itemSize;
   }
 
   write(): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#pairing.states(true), false));
+    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false));
   }
 
   /** Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. */
   checkpoint(): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#pairing.allStates(true), true));
+    return this.#turns(async () => this.#write(await this.#reconciler.allStates(true), true));
   }
 
   async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling> {
-    const { files, ledger, observer, probe } = this.#context;
-    await this.#pairing.checkLabel();
+    const { files, store, observer, probe } = this.#context;
+    await this.#reconciler.checkLabel();
     await this.#listErasures(states);
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
     for (const state of states) parts.push(await this.#addPart(writer, state));
     const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
     // An archive without items demands nothing of the next Redis.
-    const hasItems = this.#pairing.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
+    const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     if (!hasItems || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
 
     await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
-    this.#pairing.remember(parts);
+    this.#reconciler.remember(parts);
     await probe?.('journal-written');
     const marks = states.flatMap((state, i) => {
       const last = parts[i]?.last ?? NO_ID;
-      return last === state.journaled ? [] : [ledger.step(state, 'journaled', { last })];
+      return last === state.journaled ? [] : [store.step(state, 'journaled', { last })];
     });
     await Promise.all(marks);
     this.#itemSize.measured(writer);
@@ -73,14 +73,14 @@ export class Journal {
 
   /** Before the items: one that was erased and saved again must not meet its former self in a rebuild. */
   async #listErasures(states: readonly PartitionState[]): Promise<void> {
-    const { files, ledger } = this.#context;
+    const { files, store } = this.#context;
     const erasing = states.filter(({ unlistedErasures }) => unlistedErasures.length > 0);
     if (erasing.length === 0) return;
     await storeErased(
       files,
       erasing.flatMap(({ partition, unlistedErasures }) => unlistedErasures.map((id) => `${id}-${partition}`)),
     );
-    for (const state of erasing) await ledger.step(state, 'listed', { ids: state.unlistedErasures });
+    for (const state of erasing) await store.step(state, 'listed', { ids: state.unlistedErasures });
   }
 
   async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
@@ -88,7 +88,7 @@ export class Journal {
     let after = latest(state.journaled, sealed, state.left);
     let last = after;
     if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
-      const reader = new PartitionReader(this.#context.ledger.keyspace, state);
+      const reader = new PartitionReader(this.#context.store.keyspace, state);
       for await (const read of reader.items({ after, last: tail })) {
         for (const item of read.items) writer.add(item);
         last = read.last;
@@ -101,12 +101,12 @@ export class Journal {
   }
 
   #isNew(part: JournalPart): boolean {
-    return !isEmpty(part) || textOf(part) !== textOf(this.#pairing.journaled.get(part.partition));
+    return !isEmpty(part) || textOf(part) !== textOf(this.#reconciler.journaled.get(part.partition));
   }
 
   /** The last known state of the partitions that are not available, so that the newest file describes all. */
   #othersThan(parts: readonly JournalPart[]): JournalPart[] {
-    const others = [...this.#pairing.journaled.values()].filter(
+    const others = [...this.#reconciler.journaled.values()].filter(
       (known) => !parts.some(({ partition }) => partition === known.partition),
     );
     return others.map((known) => ({ ...known, after: known.last }));

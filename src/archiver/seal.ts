@@ -5,7 +5,7 @@ import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../archive
 import { itemIn, type Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
@@ -54,7 +54,7 @@ export class Sealer {
   /** Seals the next items of a partition. Returns null if another archiver was faster; a sweep removes the file. */
   seal(state: PartitionState): Promise<Segment | null> {
     return this.#turns(async () => {
-      const { ledger, limits, observer, probe } = this.#context;
+      const { store, limits, observer, probe } = this.#context;
       const range = { after: state.sealed, last: state.tail };
       const { segment, writer } = await copyFromRedis(this.#context, state, range, {
         version: 0,
@@ -64,7 +64,7 @@ export class Sealer {
       await probe?.('segment-written');
       const { after, last, items } = segment;
       const sealedItems = last === state.tail ? state.saved : state.sealedItems + items;
-      if (!(await ledger.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;
+      if (!(await store.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;
       await probe?.('sealed');
       observer.sealed(segment);
       return segment;
@@ -91,16 +91,16 @@ type CopyOptions = {
 
 /** Stores a segment with what Redis has in a range: items from the log, and only keys for those that have left it. */
 export async function copyFromRedis(
-  { files, ledger }: Context,
+  { files, store }: Context,
   state: PartitionState,
   range: IdRange,
   { version, maxBytes, lines }: CopyOptions,
 ): Promise<{ readonly segment: Segment; readonly writer: FileWriter }> {
-  const reader = new PartitionReader(ledger.keyspace, state);
+  const reader = new PartitionReader(store.keyspace, state);
   const writer = new FileWriter();
   const { partition } = state;
   const { after } = range;
-  const store = async (last: string) => {
+  const storeUpTo = async (last: string) => {
     const expired = isAfter(state.expired, after) ? earliest(state.expired, last) : NO_ID;
     return { segment: await storeSegment(files, writer, { partition, after, last, expired }, version), writer };
   };
@@ -114,7 +114,7 @@ export async function copyFromRedis(
       else writer.add(itemIn(line));
     }
     // Alone, because the next contents may expire while the index is read.
-    if (maxBytes !== undefined) return store(keys.at(MAX_KEYS - 1)?.id ?? last);
+    if (maxBytes !== undefined) return storeUpTo(keys.at(MAX_KEYS - 1)?.id ?? last);
   }
 
   const first = last;
@@ -125,5 +125,5 @@ export async function copyFromRedis(
   }
   if (last !== first && isAfter(await reader.left(), first))
     throw new Overtaken('entries left the log while it was read');
-  return store(last);
+  return storeUpTo(last);
 }

@@ -8,14 +8,14 @@ import { readJournalParts } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
-import type { Pairing } from './pairing.ts';
+import type { ArchiveReconciler } from './reconciler.ts';
 import { Overtaken, type Sealer } from './seal.ts';
 
 /** Of one partition in one pass. */
@@ -23,7 +23,7 @@ const MAX_ERASURES = 10_000;
 const IDS_PER_STEP = 1_000;
 
 type SweeperDeps = {
-  readonly pairing: Pairing;
+  readonly reconciler: ArchiveReconciler;
   readonly journal: Journal;
   readonly sealer: Sealer;
   readonly damage: Damage;
@@ -60,10 +60,10 @@ export class Sweeper {
 
   /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
   async #pass(): Promise<boolean> {
-    const { files, ledger, probe } = this.#context;
-    const { pairing, journal, damage } = this.#deps;
+    const { files, store, probe } = this.#context;
+    const { reconciler, journal, damage } = this.#deps;
     const unfinished = await Array.fromAsync(files.list(UNFINISHED));
-    for (const state of await pairing.allStates()) await this.#noteFormerErasures(state);
+    for (const state of await reconciler.allStates()) await this.#noteFormerErasures(state);
     const { states: first } = await journal.write();
     const erased = new Map<number, string[]>();
     for (const state of first) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
@@ -74,7 +74,7 @@ export class Sweeper {
     if (hasErased || !this.#isJournalWhole(journalFiles, first)) await this.#sealAll();
 
     const cleaned: Cleaned[] = [];
-    for (const state of await pairing.allStates()) {
+    for (const state of await reconciler.allStates()) {
       await damage.checkSome(state);
       cleaned.push(await this.#clean(state, erased.get(state.partition) ?? []));
     }
@@ -95,7 +95,7 @@ export class Sweeper {
     // In an empty folder, all removals succeed.
     await requireLabel(files);
     for (const { state, erased: ids, cleared } of cleaned) {
-      if (ids.length > 0 || cleared !== state.cleared) await ledger.step(state, 'swept', { ids, cleared });
+      if (ids.length > 0 || cleared !== state.cleared) await store.step(state, 'swept', { ids, cleared });
       this.#tidied.set(state.partition, state.sealed);
     }
     if (cleaned.some(({ erased: { length } }) => length > 0)) await this.#warnOfFormerCopies();
@@ -109,11 +109,11 @@ export class Sweeper {
 
   /** Seals the items that exist now. Under load, other jobs seal too, and a sweep that began again each time would never end. */
   async #sealAll(): Promise<void> {
-    const { pairing, sealer } = this.#deps;
-    const first = await pairing.allStates();
+    const { reconciler, sealer } = this.#deps;
+    const first = await reconciler.allStates();
     const isBehind = ({ partition, tail, sealed }: PartitionState): boolean =>
       isAfter(earliest(tail, first[partition]?.tail ?? NO_ID), sealed);
-    for (let states = first; states.some(isBehind); states = await pairing.allStates()) {
+    for (let states = first; states.some(isBehind); states = await reconciler.allStates()) {
       for (const state of states.filter(isBehind)) {
         await sealer.sealAll(state).catch((error: unknown) => {
           if (!(error instanceof Overtaken)) throw error;
@@ -158,7 +158,7 @@ export class Sweeper {
 
   /** Returns false if the segment cannot be read. */
   async #rewrite(state: PartitionState, segment: Segment, erased: ReadonlySet<string>): Promise<boolean> {
-    const { files, ledger, observer, probe } = this.#context;
+    const { files, store, observer, probe } = this.#context;
     const reader = await unlessLost(openSegment(files, segment, 'whole'));
     if (reader === null) return this.#deps.damage.found(state, segment);
     this.#deps.damage.lost.delete(segment.name);
@@ -183,7 +183,7 @@ export class Sweeper {
       segment.version + 1,
     );
     await probe?.('rewritten');
-    const isReplaced = await ledger.step(state, 'replace', { old: memberOf(segment), member: memberOf(next) });
+    const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(next) });
     if (!isReplaced) throw new Interrupted('another archiver is sweeping');
     observer.rewritten(next, kept.length < keys.length ? 'erasure' : 'expiry');
     return true;
@@ -215,7 +215,7 @@ export class Sweeper {
   async #noteFormerErasures(state: PartitionState): Promise<void> {
     const unnoted = state.deleted - state.noted;
     if (unnoted <= 0) return;
-    const { files, ledger } = this.#context;
+    const { files, store } = this.#context;
     const reader = this.#readerOf(state);
     const journalFiles = await listOurs(files, JOURNAL);
     for (const file of [...journalFiles, ...(await Array.fromAsync(reader.catalog.allAfter(NO_ID)))]) {
@@ -223,9 +223,9 @@ export class Sweeper {
       const own = keys.filter(({ partition, id }) => partition === state.partition && !isAfter(id, state.tail));
       const existing = new Set<ItemKey>(await reader.existing(own));
       const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
-      for (const some of chunksOf(ids, IDS_PER_STEP)) await ledger.step(state, 'note', { ids: some, unnoted: 0 });
+      for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });
     }
-    await ledger.step(state, 'note', { ids: [], unnoted });
+    await store.step(state, 'note', { ids: [], unnoted });
   }
 
   async #readJournal(): Promise<StoredFile[]> {
@@ -260,6 +260,6 @@ export class Sweeper {
   }
 
   #readerOf(state: PartitionState): PartitionReader {
-    return new PartitionReader(this.#context.ledger.keyspace, state);
+    return new PartitionReader(this.#context.store.keyspace, state);
   }
 }

@@ -2,18 +2,18 @@
 import { compareIds } from '../archive/ids.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { isReadByInstances } from '../redis/read-through/archive-watch.ts';
-import type { Memory } from '../redis/archiver-store/ledger.ts';
+import type { Memory } from '../redis/archiver-store/archiver-store.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
-import type { Pairing } from './pairing.ts';
+import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';
 
 /** The first trim needs some seconds of preparation, see steps.lua. Under a burst, it begins this long before. */
 const LOOK_AHEAD_MS = 6_000;
 const MIN_SEGMENT_BYTES = 32 * 1024;
 
-type TrimmerDeps = { readonly pairing: Pairing; readonly sealer: Sealer; readonly damage: Damage };
+type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Sealer; readonly damage: Damage };
 
 export class Trimmer {
   /** Why memory is short and nothing can be trimmed; null otherwise. */
@@ -38,7 +38,7 @@ export class Trimmer {
     if (short.length === 0) this.obstacle = null;
     if (short.length === 0 && (this.#isRaised || !willBeShort)) return false;
 
-    const states = await this.#deps.pairing.states();
+    const states = await this.#deps.reconciler.states();
     this.obstacle = await this.#prepare(states);
     const steps = short.map((memory) =>
       this.#relieve(
@@ -53,8 +53,8 @@ export class Trimmer {
   }
 
   async #limitedMasters(): Promise<Memory[]> {
-    const { ledger, observer } = this.#context;
-    const all = await ledger.memory();
+    const { store, observer } = this.#context;
+    const all = await store.memory();
     const limited = all.filter(({ limitBytes }) => limitBytes > 0);
     if (limited.length < all.length && !this.#hasUnlimited) {
       this.#hasUnlimited = true;
@@ -80,7 +80,7 @@ export class Trimmer {
 
   /** Raises the data version. Returns why nothing may be trimmed, or null. */
   async #prepare(states: readonly PartitionState[]): Promise<string | null> {
-    const { ledger, observer } = this.#context;
+    const { store, observer } = this.#context;
     const unraised = states.filter(({ raised }) => raised === 0);
     this.#isRaised = unraised.length === 0;
     if (this.#deps.damage.lost.size > 0) return 'a file of the archive is damaged or missing';
@@ -88,7 +88,7 @@ export class Trimmer {
     if (!states.some(({ raised, meta, archive }) => raised > 0 || isReadByInstances(meta, archive))) {
       return 'no instance has read the archive yet: give the instances the same ARCHIVE_URL';
     }
-    for (const state of unraised) await ledger.step(state, 'raiseVersion', {});
+    for (const state of unraised) await store.step(state, 'raiseVersion', {});
     observer.noticed(
       'info',
       'contents begin to leave Redis: backups must now include the archive, and 0.3.0 cannot use the data',
@@ -103,13 +103,13 @@ export class Trimmer {
     if (oldest === undefined) return this.#sealEarly(memory, states);
     if (this.obstacle !== null) return false;
 
-    const { ledger, observer, probe } = this.#context;
+    const { store, observer, probe } = this.#context;
     const { state, segment } = oldest;
     // It may have been sealed weeks ago.
     if (!(await this.#deps.damage.check(state, segment))) return true;
     await probe?.('before-trim');
     // While the first trim waits, the next segments get ready.
-    if (!(await ledger.step(state, 'trim', { member: memberOf(segment), last: segment.last })))
+    if (!(await store.step(state, 'trim', { member: memberOf(segment), last: segment.last })))
       return this.#sealEarly(memory, states);
     observer.trimmed(segment);
     return true;

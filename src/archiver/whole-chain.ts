@@ -36,7 +36,7 @@ export class ChainPlan {
     const listed = await Array.fromAsync(listSegments(context.files, state.partition));
     const usable = await usableSegments(context, state, journaled, listed);
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
-    const { catalog } = new PartitionReader(context.ledger.keyspace, state);
+    const { catalog } = new PartitionReader(context.store.keyspace, state);
     const found = new Set(usable.map(rangeText));
     const known = (await Array.fromAsync(catalog.allAfter(NO_ID))).filter(
       (segment) => !isAfter(segment.last, earliest(state.left, state.sealed)) && !found.has(rangeText(segment)),
@@ -91,16 +91,16 @@ export class ChainPlan {
     const { state, version } = this.#parts;
     const segments: Segment[] = [];
     let writer = new FileWriter();
-    const store = async (last: string): Promise<void> => {
+    const storeUpTo = async (last: string): Promise<void> => {
       const about = { partition: state.partition, after: segments.at(-1)?.last ?? range.after, last, expired: NO_ID };
       segments.push(await storeSegment(files, writer, about, version));
       writer = new FileWriter();
     };
     for await (const item of this.#journalItems(range)) {
       writer.add(item);
-      if (writer.lineBytes >= limits.segmentBytes && item.id !== range.last) await store(item.id);
+      if (writer.lineBytes >= limits.segmentBytes && item.id !== range.last) await storeUpTo(item.id);
     }
-    await store(range.last);
+    await storeUpTo(range.last);
     return segments;
   }
 

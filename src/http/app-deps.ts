@@ -18,7 +18,7 @@ import type { Source } from '../sources/source-file.ts';
 import type { SourceWatch } from '../sources/source-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
-import type { StatusBoard } from '../status/board.ts';
+import type { StatusAggregator } from '../status/aggregator.ts';
 import type { Snapshot } from '../status/report.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
 import type { ENDLESS_TIMES } from './limits/limits.ts';
@@ -36,7 +36,7 @@ export type OpsDeps = {
 
 export type StatusDeps = {
   /** The status page, or null. It shows the names of Redis nodes without authentication. */
-  readonly status: StatusBoard | null;
+  readonly status: StatusAggregator | null;
   /** Further host names for routes that need no API key; `*` for all. */
   readonly allowedHosts: readonly string[];
   /** Tests replace it. */

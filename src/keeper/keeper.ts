@@ -3,7 +3,7 @@ import type { Poll } from '../redis/masters/watched-shard.ts';
 import type { NodeState, SetNodes } from './set-nodes.ts';
 import { MAX_MARKING_AGE_MS } from '../redis/masters/times.ts';
 import { LateFailover } from './late-failover.ts';
-import { type Action, Marks } from './marks.ts';
+import { type Action, PromotionPolicy } from './promotion-policy.ts';
 
 export const NODE_STATES = ['master', 'promotable', 'not_promotable', 'unreachable'] as const;
 
@@ -21,7 +21,7 @@ export class Keeper {
   readonly #nodes: Nodes;
   readonly #observer: KeeperObserver;
   readonly #nowMs: () => number;
-  readonly #marks = new Marks();
+  readonly #marks = new PromotionPolicy();
   readonly #lateFailover = new LateFailover();
   /** Nodes whose last poll is not handled yet. */
   readonly #busy = new Set<string>();

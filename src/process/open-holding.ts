@@ -1,7 +1,7 @@
 // Opens the holding place, and reports it in the metrics and the log.
 import { setTimeout } from 'node:timers/promises';
 import type { FileStore } from '../archive/file-store.ts';
-import { openFileStore, type Place } from '../archive/place.ts';
+import { openFileStore, type ArchiveLocation } from '../archive/place.ts';
 import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
@@ -23,7 +23,7 @@ export type OpenHolding = {
   close(): void;
 };
 
-export function openHoldingFiles(place: Place, config: Config): Promise<FileStore> {
+export function openHoldingFiles(place: ArchiveLocation, config: Config): Promise<FileStore> {
   const accessKeyId = config.HOLD_ACCESS_KEY_ID ?? config.ARCHIVE_ACCESS_KEY_ID;
   const secretAccessKey = config.HOLD_SECRET_ACCESS_KEY ?? config.ARCHIVE_SECRET_ACCESS_KEY;
   const hasKey = accessKeyId !== undefined && secretAccessKey !== undefined;

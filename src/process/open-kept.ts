@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { KeptQueue } from '../evidence/kept-queue.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
-import { isSignature } from '../sources/signing/way.ts';
+import { isSignature } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
 
 /** A shutdown does not wait longer for the last ones. */

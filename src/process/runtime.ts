@@ -34,7 +34,7 @@ import type { StoreHooks } from '../redis/save/save-store.ts';
 import { CONNECTIONS, openStore, type StoreSettings } from '../redis/store.ts';
 import { SETUP_PROBLEMS } from '../redis/setup/setup-problem.ts';
 import { EventFinder } from '../search/event-finder.ts';
-import { StatusBoard } from '../status/board.ts';
+import { StatusAggregator } from '../status/aggregator.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
@@ -129,7 +129,7 @@ export async function start(
   undo.defer(() => holding?.close());
   // The host name identifies containers, the port identifies processes on one machine.
   const self = { id: randomUUID(), name: `${hostname()}:${config.PORT}`, version, startedAt: Date.now() };
-  const status = new StatusBoard({
+  const status = new StatusAggregator({
     ...store.reports,
     measure: async () => ({
       ...self,

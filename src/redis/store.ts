@@ -5,7 +5,7 @@ import type { EvidenceStore } from '../evidence/store.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
-import type { StoreReports } from '../status/board.ts';
+import type { StoreReports } from '../status/aggregator.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { ArchiveGuard } from './read-through/archive-guard.ts';
 import type { ArchiveObserver } from './read-through/archived-items.ts';

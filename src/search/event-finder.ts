@@ -11,7 +11,7 @@ import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event
 import { type MergedPage, mergePage } from './event-page.ts';
 import { type EventState, scanInState, scanTroubled, statesOf, type VisibleSubscriptions } from './event-states.ts';
 import { eventTypeOf } from './event-type.ts';
-import { createPace, type Pace } from './pace.ts';
+import { createPace, type YieldToEventLoop } from './pace.ts';
 import { binaryPreviewOf, previewOf } from './preview.ts';
 import type { Query, Snippet } from './query.ts';
 import { membersOf } from './row-members.ts';
@@ -74,7 +74,7 @@ const inOrder = (a: StreamPosition, b: StreamPosition): readonly [StreamPosition
 type Options = {
   readonly isSaving?: () => boolean;
   readonly times?: typeof PAGE_TIMES;
-  readonly pace?: Pace;
+  readonly pace?: YieldToEventLoop;
   readonly repeats?: DifferingRepeats;
 };
 
@@ -82,7 +82,7 @@ export class EventFinder {
   readonly log: EventLog;
   readonly #store: Pick<ItemStore, 'find'>;
   readonly #times: typeof PAGE_TIMES;
-  readonly #pace: Pace;
+  readonly #pace: YieldToEventLoop;
   readonly #repeats: DifferingRepeats;
   readonly #lists = pLimit(LISTS.atOnce);
   readonly #searches = pLimit(SEARCHES.atOnce);

@@ -1,7 +1,7 @@
 // What lists and searches need from the store. `src/redis/read-through/event-log.ts` implements it.
 import type { Item } from '../items/item.ts';
 import type { StreamPosition } from '../items/ports.ts';
-import type { Pace } from './pace.ts';
+import type { YieldToEventLoop } from './pace.ts';
 import type { TermLists } from './query.ts';
 
 /** The items of one partition between two positions, without these. */
@@ -12,7 +12,7 @@ export type ScanOptions = {
   readonly terms: TermLists;
   /** It can also be asked about erased items. */
   readonly keeps: (item: Item) => Promise<boolean>;
-  readonly pace: Pace;
+  readonly pace: YieldToEventLoop;
 };
 
 /** Items that were saved in this time could not be looked at. `sinceMs` is 0 for the first ones. */

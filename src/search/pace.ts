@@ -2,7 +2,7 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 
 /** Await it before each piece of work. */
-export type Pace = () => Promise<void>;
+export type YieldToEventLoop = () => Promise<void>;
 
 const SLICE_MS = 2;
 const REST_MS = 1;
@@ -10,7 +10,7 @@ const REST_MS = 1;
 const MAX_RESTS = 20;
 
 /** All who use it share one slice. While `isSaving`, the rest goes on: a save needs several turns of the event loop. */
-export function createPace(isSaving: () => boolean): Pace {
+export function createPace(isSaving: () => boolean): YieldToEventLoop {
   /** Null until somebody begins the next slice. */
   let sliceEndMs: number | null = 0;
   let rest: Promise<void> | null = null;

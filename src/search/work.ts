@@ -1,6 +1,6 @@
 // Work on a text of any length, in short steps. A search can pause after each; the archiver does all at once.
 import { StringDecoder } from 'node:string_decoder';
-import type { Pace } from './pace.ts';
+import type { YieldToEventLoop } from './pace.ts';
 
 /** Yields wherever it can pause, and returns its result. */
 export type Work<Result> = Generator<void, Result, void>;
@@ -10,7 +10,7 @@ export const STEP_LENGTH = 4_096;
 /** The same for native code that only decodes or scans. */
 export const NATIVE_STEP_LENGTH = 65_536;
 
-export async function paced<Result>(work: Work<Result>, pace: Pace): Promise<Result> {
+export async function paced<Result>(work: Work<Result>, pace: YieldToEventLoop): Promise<Result> {
   for (;;) {
     await pace();
     const step = work.next();

@@ -2,7 +2,7 @@
 import type { JsonValue } from '../items/body/json-value.ts';
 import { isCredentialName } from '../items/credentials.ts';
 import { isPresent, membersOf, textAt } from './signing/signed-text.ts';
-import type { Place } from './signing/template.ts';
+import type { FieldSelector } from './signing/template.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, headerOf, parameterOf, type Webhook } from './webhook.ts';
 
@@ -62,7 +62,7 @@ function isEchoCheck(source: Source, webhook: Webhook, isProven: boolean): boole
 const MAX_MEMBERS = 16;
 const isEmptyList = (value: JsonValue): boolean => value.isList && value.firstElements(1).length === 0;
 
-function hasMoreInBody({ checkMembers = [] }: Source['sender'], { body }: Webhook, from: Place): boolean {
+function hasMoreInBody({ checkMembers = [] }: Source['sender'], { body }: Webhook, from: FieldSelector): boolean {
   if (body.utf8.length === 0) return false;
   const members = membersOf(body);
   return members === null || hasMore(members, from.place === 'body' ? from.path : [], checkMembers);
@@ -81,14 +81,14 @@ function hasMore(value: JsonValue, [name, ...rest]: readonly string[], allowed: 
 }
 
 /** Whether a member of the body has the challenge, too. */
-function repeats(webhook: Webhook, from: Place): boolean {
+function repeats(webhook: Webhook, from: FieldSelector): boolean {
   const text = textAt(webhook, from);
   const members = from.place === 'body' ? [] : (membersOf(webhook.body)?.firstMembers(MAX_MEMBERS) ?? []);
   return members.some(([, value]) => value.scalar === text);
 }
 
 /** `hub.mode` and `hub.topic` belong to `hub.challenge`. */
-function hasMoreInQuery({ takesQueries, secretParameter }: Source, { query }: Webhook, from: Place): boolean {
+function hasMoreInQuery({ takesQueries, secretParameter }: Source, { query }: Webhook, from: FieldSelector): boolean {
   const own = from.place === 'query' ? from.name : undefined;
   const family = own?.match(/^\w+\./)?.[0];
   const isOther = (name: string): boolean =>
@@ -96,7 +96,7 @@ function hasMoreInQuery({ takesQueries, secretParameter }: Source, { query }: We
   return takesQueries && !/^&*$/.test(filteredQuery(query, isOther));
 }
 
-function hasEventInHeaders({ headers, key }: Source, webhook: Webhook, from: Place): boolean {
+function hasEventInHeaders({ headers, key }: Source, webhook: Webhook, from: FieldSelector): boolean {
   const names = [...headers, ...(key ?? []).flatMap((at) => ('header' in at ? at.header : []))];
   const isOther = (name: string): boolean => from.place !== 'header' || name !== from.name;
   return webhook.method !== 'GET' && names.some((name) => isOther(name) && headerOf(webhook, name) !== undefined);

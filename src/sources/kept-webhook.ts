@@ -3,7 +3,7 @@ import { Body } from '../items/body/body.ts';
 import { compress, decompress } from '../zstd.ts';
 import { requestHeadOf } from './original.ts';
 import { hasSlot } from './signing/template.ts';
-import { isSignature } from './signing/way.ts';
+import { isSignature } from './signing/auth-scheme.ts';
 import type { Source } from './source.ts';
 import type { Webhook } from './webhook.ts';
 

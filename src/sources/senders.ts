@@ -3,15 +3,15 @@ import { createHmac } from 'node:crypto';
 import type { JsonValue } from '../items/body/json-value.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import { membersOf } from './signing/signed-text.ts';
-import { type Place, templateOf } from './signing/template.ts';
-import { hmacIn, type Signature, type Way } from './signing/way.ts';
+import { type FieldSelector, templateOf } from './signing/template.ts';
+import { hmacIn, type Signature, type AuthScheme } from './signing/auth-scheme.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
 export type Sender = {
   /** Added to the signature of its entry. */
   readonly signature?: Partial<Signature>;
   /** Further ways in which it proves who it is. `first` is that of its entry. */
-  readonly otherWays?: (first: Signature) => readonly Way[];
+  readonly otherWays?: (first: Signature) => readonly AuthScheme[];
   /** How many secrets the file can have; by default two. */
   readonly maxSecrets?: number;
   /** The list of its events. Unlike with `items`, the content of each is the whole body without the other events. */
@@ -41,15 +41,15 @@ export type Sender = {
   };
 };
 
-const inHeader = (name: string): Place => ({ place: 'header', name });
-const inBody = (...path: string[]): Place => ({ place: 'body', path });
+const inHeader = (name: string): FieldSelector => ({ place: 'header', name });
+const inBody = (...path: string[]): FieldSelector => ({ place: 'body', path });
 const signing = (text: string) => ({ signs: templateOf(text) ?? [] });
 const textIn = ({ body }: Webhook, ...path: string[]): string | undefined => membersOf(body)?.scalarAt(path);
 /** Whether the body is this short text. */
 const isOnly = ({ unpacked }: Webhook, text: RegExp): boolean =>
   unpacked.length < 100 && text.test(unpacked.toString());
 
-const withHubSha1 = (first: Signature): Way[] => [
+const withHubSha1 = (first: Signature): AuthScheme[] => [
   { ...first, in: inHeader('x-hub-signature'), prefix: 'sha1=', algorithm: 'sha1', isOutdated: true },
 ];
 

@@ -5,7 +5,7 @@ import { ANONYMOUS, clientName } from '../access/key-file.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { keyPlace } from './dedup-key.ts';
 import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
-import { type Place, placeIn, templateOf } from './signing/template.ts';
+import { type FieldSelector, placeIn, templateOf } from './signing/template.ts';
 import { HEADER_NAME } from './webhook.ts';
 
 const MAX_SOURCES = 200;
@@ -38,7 +38,7 @@ const signature = {
   url: z.url({ protocol: /^https?$/ }).optional(),
   tolerance: readBy(durationMs, 'a duration like 5m').optional(),
 };
-const hasPlace = ({ header, in: at }: { header?: string | undefined; in?: Place | undefined }): boolean =>
+const hasPlace = ({ header, in: at }: { header?: string | undefined; in?: FieldSelector | undefined }): boolean =>
   (header === undefined) !== (at === undefined);
 const ONE_PLACE = 'needs either header or in, where the signature is';
 

@@ -4,7 +4,7 @@ import { isCredentialName } from '../items/credentials.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import type { Sender } from './senders.ts';
 import { publicKeysIn } from './signing/public-keys.ts';
-import { hasSlot, type Place, placeText, WHOLE_BODY } from './signing/template.ts';
+import { hasSlot, type FieldSelector, placeText, WHOLE_BODY } from './signing/template.ts';
 import type { Verifier } from './signing/verify.ts';
 import {
   fieldOf,
@@ -14,8 +14,8 @@ import {
   STANDARD_WAYS,
   timesOf,
   USUAL_TOLERANCE_MS,
-  type Way,
-} from './signing/way.ts';
+  type AuthScheme,
+} from './signing/auth-scheme.ts';
 import type { SourceEntry, Verify } from './source-schema.ts';
 import { spellingsOf } from './webhook.ts';
 
@@ -64,7 +64,7 @@ export type Source = Comparison & {
   /** The longest normal pause between webhooks; null if it is unknown. */
   readonly expectEveryMs: number | null;
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
-  readonly echo: { readonly from: Place; readonly to?: Place | undefined } | null;
+  readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
   readonly sender: Pick<Sender, 'handshake' | 'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
   /** The scheme of a well-known sender, such as `stripe`. */
@@ -145,7 +145,7 @@ function signerOf(rule: Verify | undefined, sender: Sender, readFile: ReadFile):
   return { ways, secrets, publicKeys: [] };
 }
 
-function waysOf(rule: Exclude<Verify, { scheme: 'none' }>): readonly Way[] {
+function waysOf(rule: Exclude<Verify, { scheme: 'none' }>): readonly AuthScheme[] {
   switch (rule.scheme) {
     case 'hmac':
     case 'public-key': {
@@ -175,18 +175,19 @@ function waysOf(rule: Exclude<Verify, { scheme: 'none' }>): readonly Way[] {
   }
 }
 
-const coversQuery = (way: Way): boolean => (isSignature(way) ? hasSlot(way.signs, 'url') : way.kind !== 'client-state');
+const coversQuery = (way: AuthScheme): boolean =>
+  isSignature(way) ? hasSlot(way.signs, 'url') : way.kind !== 'client-state';
 
 /** Whoever reads such a signature could post its body again at any time, with other headers. It is made anew for a push. */
-const neverExpires = (way: Way): boolean =>
+const neverExpires = (way: AuthScheme): boolean =>
   way.kind === 'hmac' && timesOf(way).length === 0 && !hasSlot(way.signs, 'part');
 
-const spelt = (at: Place): string[] =>
+const spelt = (at: FieldSelector): string[] =>
   at.place === 'header' ? spellingsOf(at.name).map((name) => `header:${name}`) : [placeText(at)];
 
-const placesOf = (way: Way): string[] => spelt(fieldOf(way));
+const placesOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
 
-function usedPlacesOf(headers: readonly string[], key: readonly KeyPlace[], ways: readonly Way[]): Set<string> {
+function usedPlacesOf(headers: readonly string[], key: readonly KeyPlace[], ways: readonly AuthScheme[]): Set<string> {
   const signed = ways.filter(isSignature).flatMap((way) => [way.in, ...way.signs]);
   return new Set([
     ...headers.map((name) => `header:${name}`),

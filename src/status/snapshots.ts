@@ -1,12 +1,12 @@
 // Snapshots for clients that ask again and again instead of keeping a connection.
-import type { StatusBoard, Watch } from './board.ts';
+import type { StatusAggregator, Watch } from './aggregator.ts';
 import type { Snapshot } from './report.ts';
 
-/** The board listens to other instances only while it has a viewer. */
+/** The aggregator listens to other instances only while it has a viewer. */
 const KEEP_WATCHING_MS = 30_000;
 
 /** The returned function resolves with the latest snapshot, or with null when this instance shuts down. */
-export function latestSnapshots(board: Pick<StatusBoard, 'watch'>): () => Promise<Snapshot | null> {
+export function latestSnapshots(aggregator: Pick<StatusAggregator, 'watch'>): () => Promise<Snapshot | null> {
   let latest: Promise<Snapshot | null> | null = null;
   let askedMs = 0;
 
@@ -22,7 +22,7 @@ export function latestSnapshots(board: Pick<StatusBoard, 'watch'>): () => Promis
   return async () => {
     askedMs = performance.now();
     if (latest !== null) return latest;
-    const watch = board.watch();
+    const watch = aggregator.watch();
     if (watch === null) return null;
     // By the second one, every instance has sent its figures.
     latest = watch.next().then(() => watch.next());

@@ -3,7 +3,7 @@ import { isCredentialName } from '../items/credentials.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
-import { type Place, placeIn, valuesAt } from './item-places.ts';
+import { type FieldSelector, placeIn, valuesAt } from './item-places.ts';
 
 type Selection = {
   readonly space?: string | undefined;
@@ -51,7 +51,7 @@ function ofCondition({ place, choices }: Condition, items: readonly Item[]): str
 
 const ONLY_OBJECTS = 'recent items have an object there; name one of its members';
 
-function ofOrderKey(place: Place, items: readonly Item[]): string[] {
+function ofOrderKey(place: FieldSelector, items: readonly Item[]): string[] {
   const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
   if (missing !== null) return [`${missing}. Items without a key have no order`];
   const hasSeveral =
@@ -59,7 +59,7 @@ function ofOrderKey(place: Place, items: readonly Item[]): string[] {
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
 }
 
-function whyMissing(place: Place, items: readonly Item[]): string | null {
+function whyMissing(place: FieldSelector, items: readonly Item[]): string | null {
   if (items.some((item) => valuesAt(place, item).length > 0)) return null;
   const name = 'header' in place ? place.header : 'parameter' in place ? place.parameter : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
@@ -68,7 +68,7 @@ function whyMissing(place: Place, items: readonly Item[]): string | null {
   return `${which} value there`;
 }
 
-function isAlwaysObject(place: Place, items: readonly Item[]): boolean {
+function isAlwaysObject(place: FieldSelector, items: readonly Item[]): boolean {
   const values = items.flatMap((item) => valuesAt(place, item));
   return values.length > 0 && values.every(({ scalar }) => scalar === undefined);
 }

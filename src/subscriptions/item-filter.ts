@@ -7,7 +7,7 @@ import { messageOf } from '../access/schema-messages.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
 import { compareNumbers } from '../items/json/canonical-number.ts';
-import { A_PLACE, jsonAt, type Place, placeIn, type Value, valuesAt } from './item-places.ts';
+import { A_PLACE, jsonAt, type FieldSelector, placeIn, type Value, valuesAt } from './item-places.ts';
 
 const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
@@ -58,7 +58,7 @@ export type Choice = z.output<typeof choice>;
 export type Operators = Extract<Choice, object>;
 
 /** The place must meet one of the choices. */
-export type Condition = { readonly place: Place; readonly choices: readonly Choice[] };
+export type Condition = { readonly place: FieldSelector; readonly choices: readonly Choice[] };
 
 const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
 

@@ -5,7 +5,7 @@ import type { NewItem } from '../items/content.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 
 /** A member of the content, or a header or query parameter of a webhook. `text` is the place as it was written. */
-export type Place = { readonly text: string } & (
+export type FieldSelector = { readonly text: string } & (
   | { readonly path: readonly string[] }
   | { readonly header: string }
   | { readonly parameter: string }
@@ -17,7 +17,7 @@ export type Value = { readonly scalar: string | undefined };
 export const A_PLACE = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
 
 /** Parses `/type`, `body:/type`, `header:x-shopify-topic` or `query:shop`. Returns null if the text is invalid. */
-export function placeIn(text: string): Place | null {
+export function placeIn(text: string): FieldSelector | null {
   const header = /^header:([\w-]{1,100})$/.exec(text)?.[1];
   if (header !== undefined) return { text, header: header.toLowerCase() };
   const parameter = /^query:(\S{1,100})$/.exec(text)?.[1];
@@ -27,7 +27,7 @@ export function placeIn(text: string): Place | null {
 }
 
 /** All values at this place, but `null`. If a list is there, its elements. */
-export function valuesAt(place: Place, item: NewItem): readonly Value[] {
+export function valuesAt(place: FieldSelector, item: NewItem): readonly Value[] {
   if ('path' in place) {
     const found = jsonAt(place.path, item).flatMap((value) => (value.isList ? value.elements : [value]));
     return found.filter((value) => !value.isNull);

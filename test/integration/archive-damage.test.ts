@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
-import { Interrupted } from '../../src/redis/archiver-store/ledger.ts';
+import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { countsKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import {

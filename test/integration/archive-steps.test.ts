@@ -20,7 +20,7 @@ async function sealed() {
   const { files, keyspace: given } = newArchivePlace();
   const keyspace = { ...given, partitions: 1 };
   const store = await useFormat5(redis, await openStoreAt({ files, keyspace }));
-  const { archiver, ledger, states, journal, sealAll } = await openArchiver({ files, keyspace });
+  const { archiver, archiverStore, states, journal, sealAll } = await openArchiver({ files, keyspace });
   const positions = await saved(store, ...webhooks(0, 5));
   await sealAll();
   const look = async () => (await states())[0]!;
@@ -29,94 +29,96 @@ async function sealed() {
   const counts = countsKey(keyspace, 0);
   const inLog = () => redis.xlen(itemsKey(keyspace, 0));
   const ids = positions.map(({ ms, seq }) => `${ms}-${seq}`);
-  return { files, keyspace, archiver, ledger, journal, look, state, segment, counts, inLog, ids };
+  return { files, keyspace, archiver, archiverStore, journal, look, state, segment, counts, inLog, ids };
 }
 
 test('the first trim waits until instances of 0.3.0 have seen the new data version', async () => {
-  const { keyspace, ledger, look, state, segment, inLog } = await sealed();
+  const { keyspace, archiverStore, look, state, segment, inLog } = await sealed();
   const version = () => redis.hget(metaKey(keyspace, 0), 'version');
-  expect(await ledger.step(state, 'trim', segment)).toBe(false);
-  await ledger.step(state, 'raiseVersion', {});
+  expect(await archiverStore.step(state, 'trim', segment)).toBe(false);
+  await archiverStore.step(state, 'raiseVersion', {});
   expect(await version()).toBe('6');
-  await waitFor(() => ledger.step(state, 'trim', segment), { what: 'nothing was trimmed' });
+  await waitFor(() => archiverStore.step(state, 'trim', segment), { what: 'nothing was trimmed' });
   const [seconds, microseconds] = (await redis.time()).map(Number);
   expect(seconds! * 1_000 + microseconds! / 1_000 - (await look()).raised).toBeGreaterThanOrEqual(2_500);
   expect([await inLog(), await version()]).toEqual([0, '7']);
 });
 
 test('only a segment of the catalog is trimmed, and expired entries do not count as archived', async () => {
-  const { ledger, look, state, segment, counts, inLog, ids } = await sealed();
+  const { archiverStore, look, state, segment, counts, inLog, ids } = await sealed();
   await redis.hset(counts, { raised: 1, expired: ids[1] });
-  expect(await ledger.step(state, 'trim', { ...segment, member: `${segment.member}x` })).toBe(false);
+  expect(await archiverStore.step(state, 'trim', { ...segment, member: `${segment.member}x` })).toBe(false);
   expect(await inLog()).toBe(5);
-  expect(await ledger.step(state, 'trim', segment)).toBe(true);
+  expect(await archiverStore.step(state, 'trim', segment)).toBe(true);
   expect(await look()).toMatchObject({ archived: 3, trimmed: ids[4] });
 });
 
 test.each([0, 1])('a trim leaves no empty node before an erased item, with %i later entries', async (later) => {
-  const { keyspace, ledger, state, segment, counts } = await sealed();
+  const { keyspace, archiverStore, state, segment, counts } = await sealed();
   const key = itemsKey(keyspace, 0);
   await redis.del(key);
   await addBeforeErased(redis, key, later);
   await redis.hset(counts, 'raised', 1);
-  await patiently(() => ledger.step(state, 'trim', { ...segment, last: '1-0' }));
+  await patiently(() => archiverStore.step(state, 'trim', { ...segment, last: '1-0' }));
   expect(await entriesAndNodes(redis, key)).toEqual([later, later]);
 });
 
 test.each(['expired', 'trimmed'])('a reader learns that entries were %s after its state was read', async (mark) => {
-  const { ledger, state, counts, ids } = await sealed();
+  const { archiverStore, state, counts, ids } = await sealed();
   await redis.hset(counts, mark, ids[2]!);
-  expect(await new PartitionReader(ledger.keyspace, state).left()).toBe(ids[2]);
+  expect(await new PartitionReader(archiverStore.keyspace, state).left()).toBe(ids[2]);
 });
 
 test('of two archivers, only the first seals or replaces a segment', async () => {
-  const { ledger, look, state, segment } = await sealed();
+  const { archiverStore, look, state, segment } = await sealed();
   const rival = memberOf({ ...state.untrimmed!, size: 1 });
-  expect(await ledger.step(state, 'seal', { ...segment, after: NO_ID, member: rival, sealedItems: 5 })).toBe(false);
-  expect(await ledger.step(state, 'replace', { old: `${segment.member}x`, member: rival })).toBe(false);
+  expect(await archiverStore.step(state, 'seal', { ...segment, after: NO_ID, member: rival, sealedItems: 5 })).toBe(
+    false,
+  );
+  expect(await archiverStore.step(state, 'replace', { old: `${segment.member}x`, member: rival })).toBe(false);
   expect((await look()).untrimmed).toEqual(state.untrimmed);
 });
 
 test('a late archiver moves no mark back, and counts no erasure again', async () => {
-  const { ledger, look, state, counts, ids } = await sealed();
+  const { archiverStore, look, state, counts, ids } = await sealed();
   await redis.hset(counts, 'deleted', 2);
   for (const id of [ids[3]!, ids[1]!]) {
-    await ledger.step(state, 'journaled', { last: id });
-    await ledger.step(state, 'swept', { ids: [], cleared: id });
-    await ledger.step(state, 'note', { ids: [], unnoted: 2 });
+    await archiverStore.step(state, 'journaled', { last: id });
+    await archiverStore.step(state, 'swept', { ids: [], cleared: id });
+    await archiverStore.step(state, 'note', { ids: [], unnoted: 2 });
   }
   expect(await look()).toMatchObject({ journaled: ids[3], cleared: ids[3], noted: 2 });
 });
 
 test('a step is refused by a Redis that has become older since its state was read', async () => {
-  const { ledger, state, segment, counts, inLog } = await sealed();
+  const { archiverStore, state, segment, counts, inLog } = await sealed();
   await redis.hset(counts, { raised: 1, round: state.round - 1 });
-  await expect(ledger.step(state, 'trim', segment)).rejects.toThrow('refused');
+  await expect(archiverStore.step(state, 'trim', segment)).rejects.toThrow('refused');
   expect(await inLog()).toBe(5);
 });
 
 test('catching up is refused after another archiver has finished it', async () => {
-  const { ledger, look, state, segment } = await sealed();
-  const late = ledger.catchUp(state, state.round, 'catalog', { added: [], removed: [segment.member] });
+  const { archiverStore, look, state, segment } = await sealed();
+  const late = archiverStore.catchUp(state, state.round, 'catalog', { added: [], removed: [segment.member] });
   await expect(late).rejects.toThrow('refused');
   expect((await look()).untrimmed).toEqual(state.untrimmed);
 });
 
 test('nothing changes in a partition while it is moved', async () => {
-  const { keyspace, ledger, state, segment, counts, inLog } = await sealed();
+  const { keyspace, archiverStore, state, segment, counts, inLog } = await sealed();
   await redis.hset(counts, 'raised', 1);
   await redis.set(partitionLockKey(keyspace, 0), 'moving');
-  await expect(ledger.step(state, 'trim', segment)).rejects.toThrow('moved');
+  await expect(archiverStore.step(state, 'trim', segment)).rejects.toThrow('moved');
   expect(await inLog()).toBe(5);
 });
 
 test('a state counts only on the connection that has confirmed it', async () => {
-  const { ledger, state, segment, counts, inLog } = await sealed();
+  const { archiverStore, state, segment, counts, inLog } = await sealed();
   await redis.hset(counts, 'raised', 1);
   const former = { ...state, connection: { ...state.connection, stream: {} } };
-  await expect(ledger.step(former, 'trim', segment)).rejects.toThrow('the master has changed');
+  await expect(archiverStore.step(former, 'trim', segment)).rejects.toThrow('the master has changed');
   expect(await inLog()).toBe(5);
-  const reader = new PartitionReader(ledger.keyspace, former);
+  const reader = new PartitionReader(archiverStore.keyspace, former);
   const all = { after: NO_ID, last: state.tail };
   await expect(reader.items(all).next()).rejects.toThrow('has changed');
   await expect(reader.left()).rejects.toThrow('has changed');
@@ -125,13 +127,13 @@ test('a state counts only on the connection that has confirmed it', async () => 
 });
 
 test('saves that wait for room learn of each step that makes some, and the first trim waits only once', async () => {
-  const { ledger, look, state, segment, counts } = await sealed();
+  const { archiverStore, look, state, segment, counts } = await sealed();
   expect(state.sealedItems).toBe(5);
   expect(await redis.hdel(counts, 'relieved')).toBe(1);
   await redis.hset(counts, 'raised', 1);
-  await patiently(() => ledger.step(state, 'raiseVersion', {}));
+  await patiently(() => archiverStore.step(state, 'raiseVersion', {}));
   expect([await redis.hdel(counts, 'relieved'), (await look()).raised]).toEqual([1, 1]);
-  await patiently(() => ledger.step(state, 'trim', segment));
+  await patiently(() => archiverStore.step(state, 'trim', segment));
   expect(await redis.hdel(counts, 'relieved')).toBe(1);
 });
 
@@ -142,12 +144,12 @@ test('a segment whose contents have all expired is not the next one to trim', as
 });
 
 test('no file claims to have entries that were trimmed after the state was read', async () => {
-  const { files, archiver, ledger, journal, state, segment, counts } = await sealed();
+  const { files, archiver, archiverStore, journal, state, segment, counts } = await sealed();
   await redis.hset(counts, 'raised', 1);
-  await patiently(() => ledger.step(state, 'trim', segment));
-  const copy = copyFromRedis({ files, ledger } as Context, state, state.untrimmed!, { version: 1 });
+  await patiently(() => archiverStore.step(state, 'trim', segment));
+  const copy = copyFromRedis({ files, store: archiverStore } as Context, state, state.untrimmed!, { version: 1 });
   await expect(copy).rejects.toBeInstanceOf(Overtaken);
-  vi.spyOn(archiver.pairing, 'states').mockResolvedValue([{ ...state, sealed: NO_ID }]);
+  vi.spyOn(archiver.reconciler, 'states').mockResolvedValue([{ ...state, sealed: NO_ID }]);
   await journal();
   expect(await readNewestParts(files)).toMatchObject([{ after: state.tail, last: state.tail }]);
 });
@@ -161,10 +163,10 @@ test('an entry that the index does not name is an error, and not left out of the
 });
 
 test('catching up with an erasure leaves the item that was saved again', async () => {
-  const { keyspace, ledger, look, state, ids } = await sealed();
+  const { keyspace, archiverStore, look, state, ids } = await sealed();
   const { hex, digest } = webhook(0).identity;
   const bucket = bucketOf(keyspace, hex);
-  await patiently(() => ledger.catchUp(state, state.round + 1, 'erase', { items: [[`${bucket}`, hex, '1-0']] }));
+  await patiently(() => archiverStore.catchUp(state, state.round + 1, 'erase', { items: [[`${bucket}`, hex, '1-0']] }));
   expect(await redis.hget(indexKey(keyspace, 0, bucket), digest)).toBe(ids[0]);
   expect(await look()).toMatchObject({ deleted: 0, erasures: 1 });
 });

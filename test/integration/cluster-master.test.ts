@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
 import { MAX_ID, NO_ID } from '../../src/archive/ids.ts';
 import { requestToken } from '../../src/items/request-token.ts';
-import { Ledger } from '../../src/redis/archiver-store/ledger.ts';
+import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
 import { feedMarkKey, itemsKey, keysOfSubscription, partitionOf, partitionOfToken } from '../../src/redis/data/keys.ts';
 import { redisLogReader } from '../../src/redis/data/log-reader.ts';
@@ -128,7 +128,7 @@ describe.each([
 
   test('gives the archiver the states and the index of its partitions, although it also asks for another', async () => {
     await redis.config('SET', 'maxmemory', maxmemory);
-    const states = await new Ledger(shards, observer).states({ archive: null, roundOf: () => 0 });
+    const states = await new ArchiverStore(shards, observer).states({ archive: null, roundOf: () => 0 });
     const all = { after: NO_ID, last: MAX_ID };
     const indexed = await Promise.all(states.map((state) => new PartitionReader(keyspace, state).indexedKeys(all)));
     expect(states).toMatchObject([{ partition: 0 }, { partition: 2 }]);

@@ -9,13 +9,13 @@ import { FolderStore } from '../../src/archive/folder-store.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { type Context, LIMITS, type Limits } from '../../src/archiver/context.ts';
-import type { PairingOptions } from '../../src/archiver/pairing.ts';
+import type { ReconcilerOptions } from '../../src/archiver/reconciler.ts';
 import { identityOfEvent, type NewItem } from '../../src/items/content.ts';
 import type { Item } from '../../src/items/item.ts';
 import type { ListCursor, ListOptions, ListOrder, SaveCommand, Verdict } from '../../src/items/ports.ts';
 import { retryUntil } from '../../src/items/retry.ts';
-import { Interrupted } from '../../src/redis/archiver-store/ledger.ts';
-import { openLedger } from '../../src/redis/archiver-store/open-ledger.ts';
+import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { openArchiverStore } from '../../src/redis/archiver-store/open-archiver-store.ts';
 import { type Keyspace, StoredKeyspace } from '../../src/redis/data/keys.ts';
 import type { StoreSettings } from '../../src/redis/store.ts';
 import { openMasters } from '../../src/redis/topology/open-masters.ts';
@@ -55,7 +55,7 @@ export type TestArchiver = Awaited<ReturnType<typeof openArchiver>>;
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
   { files, keyspace: { prefix } }: ArchivePlace,
-  options: Partial<PairingOptions & Pick<Context, 'probe'> & { limits: Partial<Limits> }> = {},
+  options: Partial<ReconcilerOptions & Pick<Context, 'probe'> & { limits: Partial<Limits> }> = {},
 ) {
   const keyspace = new StoredKeyspace(prefix);
   const quiet = recordingObservers([]);
@@ -66,8 +66,8 @@ export async function openArchiver(
   atEnd(() => topology.close(1_000));
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
   const open = async () =>
-    topology.setup.obstacles?.length === 0 && (await openLedger(topology, keyspace, quiet, metaInArchive));
-  const ledger = await waitFor(open, { what: 'the archiver did not find the data' });
+    topology.setup.obstacles?.length === 0 && (await openArchiverStore(topology, keyspace, quiet, metaInArchive));
+  const store = await waitFor(open, { what: 'the archiver did not find the data' });
   const notices: string[] = [];
   const observer = {
     journaled: ignore,
@@ -79,10 +79,10 @@ export async function openArchiver(
   };
   const limits = { ...LIMITS, segmentBytes: 300_000, memoryShare: 0, ...options.limits };
   const archiver = new Archiver(
-    { files, ledger, limits, observer, probe: options.probe },
+    { files, store, limits, observer, probe: options.probe },
     { rebuilds: false, ...options },
   );
-  const states = () => patiently(() => archiver.pairing.allStates());
+  const states = () => patiently(() => archiver.reconciler.allStates());
   const sealAll = () =>
     patiently(async () => {
       for (const state of await states()) await archiver.sealer.sealAll(state);
@@ -93,7 +93,7 @@ export async function openArchiver(
   };
   return {
     archiver,
-    ledger,
+    archiverStore: store,
     notices,
     states,
     sealAll,

@@ -89,7 +89,7 @@ export async function memoryPartition(limits: Partial<Limits> = {}) {
       state.cleared = cleared;
     },
   };
-  const ledger = {
+  const store = {
     keyspace: { prefix: '', partitions: 1, buckets: 1 },
     connections: [state.connection.stream],
     states: async () => (state.round++, [stateNow()]),
@@ -106,7 +106,7 @@ export async function memoryPartition(limits: Partial<Limits> = {}) {
     caughtUp: (count) => reports.push(`caught up ${count}`),
     noticed: (level, text) => reports.push(`${level}: ${text}`),
   };
-  const context = { files, ledger, observer, limits: { ...LIMITS, ...limits } } as unknown as Context;
+  const context = { files, store, observer, limits: { ...LIMITS, ...limits } } as unknown as Context;
   const archiver = new Archiver(context, { rebuilds: false });
 
   function save(count: number): void {
@@ -138,6 +138,6 @@ export async function memoryPartition(limits: Partial<Limits> = {}) {
     return Promise.all(readers.map((one) => Array.fromAsync(one.allLines(), ({ id }) => msOf(id))));
   }
 
-  const redis = { state, stateNow, items, toSweep, catalog, steps, ledger, save, seal, erase };
+  const redis = { state, stateNow, items, toSweep, catalog, steps, store, save, seal, erase };
   return { ...redis, files, context, archiver, reports, contentsIn };
 }

@@ -1,7 +1,7 @@
 // What the table of docs/senders.md must say about a well-known sender.
 import type { KeyPlace } from '../../src/sources/dedup-key.ts';
 import { hasSlot } from '../../src/sources/signing/template.ts';
-import { isSignature, timesOf, type Way } from '../../src/sources/signing/way.ts';
+import { isSignature, timesOf, type AuthScheme } from '../../src/sources/signing/auth-scheme.ts';
 import type { Source } from '../../src/sources/source.ts';
 
 const code = (text: string): string => `\`${text}\``;
@@ -12,7 +12,7 @@ function durationOf(ms: number): string {
   return minutes < 1_440 ? `${minutes} min` : `${minutes / 1_440} d`;
 }
 
-function checkOf(way: Way): string {
+function checkOf(way: AuthScheme): string {
   if (!isSignature(way)) return way.kind === 'basic' ? 'password' : 'token';
   const covered = [
     hasSlot(way.signs, 'url') && 'address',

@@ -3,7 +3,7 @@ import { type Book, RichText, unescaped } from './book.ts';
 import { type Cell, isoCell, numberCell, textCell, textOf } from './cell-value.ts';
 import { NumberFormat } from './number-format.ts';
 import { type Attributes, damaged, isOn, tooLarge, wordOf } from './parts.ts';
-import { nameOf, type Place, type Range, type Rows, type Sheet } from './sheet.ts';
+import { nameOf, type CellAddress, type Range, type Rows, type Sheet } from './sheet.ts';
 
 /** All cells are in memory, because a sheet says only at its end which are merged. */
 const MAX_CELLS = 20_000_000;
@@ -13,14 +13,14 @@ const MAX_COLUMNS = 16_384;
 const GENERAL = new NumberFormat('General');
 const NO_RESULT = 'has a formula without a result. Open the workbook in a spreadsheet, recalculate it and save it';
 
-function placeOf(name: string): Place {
+function placeOf(name: string): CellAddress {
   const [, letters = '', digits = ''] = /^\$?([A-Z]+)\$?(\d+)$/i.exec(name) ?? [];
   let column = 0;
   for (const letter of letters.toUpperCase()) column = column * 26 + letter.charCodeAt(0) - 64;
   return { row: Number(digits) - 1, column: column - 1 };
 }
 
-const isOnSheet = ({ row, column }: Place): boolean =>
+const isOnSheet = ({ row, column }: CellAddress): boolean =>
   Number.isInteger(row) && row >= 0 && row < MAX_ROWS && column >= 0 && column < MAX_COLUMNS;
 
 function rangeOf(name: string): Range {
@@ -31,7 +31,7 @@ function rangeOf(name: string): Range {
 }
 
 /** A cell as the file has it. `formula` is the range that its formula fills. */
-type Stored = { place: Place; type: string; style: number; value: string | undefined; formula?: Range };
+type Stored = { place: CellAddress; type: string; style: number; value: string | undefined; formula?: Range };
 
 /** With `enoughRows`, it may stop after so many rows that have cells. Throws a `UsageError`. */
 export function readSheet(book: Book, path: string, enoughRows = Infinity): Sheet {
@@ -55,7 +55,7 @@ class SheetReader {
   /** Formulas whose result is 0 or empty, as long as no other result was found. */
   #placeholders: Range[] | null;
   /** Rows and cells without a name follow the one before. */
-  #place: Place = { row: -1, column: -1 };
+  #place: CellAddress = { row: -1, column: -1 };
   #cell: Stored | null = null;
   #isInValue = false;
   #cellCount = 0;
@@ -127,7 +127,7 @@ class SheetReader {
     return { rows: this.#rows, merged: this.#merged, hiddenRows: this.#hiddenRows, hiddenColumns: this.#hiddenColumns };
   }
 
-  #put({ row, column }: Place, cell: Cell): void {
+  #put({ row, column }: CellAddress, cell: Cell): void {
     if (++this.#cellCount > MAX_CELLS) throw tooLarge('20 million cells in one sheet');
     if (this.#rows[row] === undefined) this.usedRows++;
     (this.#rows[row] ??= [])[column] = cell;

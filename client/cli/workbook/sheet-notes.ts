@@ -1,6 +1,6 @@
 // What the user should know about the cells of a sheet.
 import type { CsvForm } from '../csv-form.ts';
-import { nameOf, type Place, type Rows, type Sheet, valuesIn } from './sheet.ts';
+import { nameOf, type CellAddress, type Rows, type Sheet, valuesIn } from './sheet.ts';
 
 /** Sentences about the rows below the header; null for one that does not apply. */
 export const notesAbout = (sheet: Sheet, { headerRow, header }: CsvForm): (string | null)[] => [
@@ -24,7 +24,7 @@ function plainValuesNote(rows: Rows, start: number): string | null {
 
 /** A spreadsheet replaces all digits after the 15th by zeros when they are typed. */
 function roundedIdsNote(rows: Rows, start: number): string | null {
-  const suspects = new Map<number, Place | null>();
+  const suspects = new Map<number, CellAddress | null>();
   for (const [{ text, isLong }, place] of valuesIn(rows, start)) {
     if (isLong !== true || suspects.get(place.column) === null) continue;
     const isRounded = /^0*\d{15}0+$/.test(text.replaceAll(/\D/g, ''));
@@ -53,7 +53,7 @@ function hiddenNote(
 
 function misreadNote(rows: Rows, start: number): string | null {
   const misread = new Set<number>();
-  let example: Place | undefined;
+  let example: CellAddress | undefined;
   for (const [{ wasMisread }, place] of valuesIn(rows, start)) {
     if (wasMisread !== true) continue;
     misread.add(place.row);

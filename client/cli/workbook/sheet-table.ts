@@ -5,7 +5,7 @@ import { type Cell, textOf, type Value, valueOf } from './cell-value.ts';
 import {
   columnName,
   nameOf,
-  type Place,
+  type CellAddress,
   type Range,
   rowOf,
   type Rows,
@@ -43,7 +43,7 @@ export function tableOf(sheet: Sheet, asShown: boolean): Table {
   };
 }
 
-function replaceCells(rows: Rows, start: number, replace: (value: Value, place: Place) => Value): void {
+function replaceCells(rows: Rows, start: number, replace: (value: Value, place: CellAddress) => Value): void {
   for (const [value, place] of valuesIn(rows, start)) (rows[place.row] ?? [])[place.column] = replace(value, place);
 }
 

@@ -3,8 +3,8 @@ import type { CsvRow } from '../csv-rows.ts';
 import { type Cell, textOf, type Value } from './cell-value.ts';
 
 /** From 0. */
-export type Place = { readonly row: number; readonly column: number };
-export type Range = { readonly first: Place; readonly last: Place };
+export type CellAddress = { readonly row: number; readonly column: number };
+export type Range = { readonly first: CellAddress; readonly last: CellAddress };
 
 /** Empty rows and cells are holes. */
 export type Rows = ((Cell | undefined)[] | undefined)[];
@@ -17,7 +17,7 @@ export type Sheet = {
 };
 
 /** Such as `B2`. */
-export const nameOf = ({ row, column }: Place): string => `${columnName(column)}${row + 1}`;
+export const nameOf = ({ row, column }: CellAddress): string => `${columnName(column)}${row + 1}`;
 
 export const columnName = (column: number): string =>
   (column < 26 ? '' : columnName(Math.floor(column / 26) - 1)) + String.fromCharCode(65 + (column % 26));
@@ -33,7 +33,7 @@ export function rowOf(cells: readonly (Cell | undefined)[], row: number): CsvRow
 }
 
 /** The cells from the row `start` on that are more than their text. */
-export function* valuesIn(rows: Rows, start: number): Generator<readonly [Value, Place]> {
+export function* valuesIn(rows: Rows, start: number): Generator<readonly [Value, CellAddress]> {
   for (let row = start; row < rows.length; row++) {
     const cells = rows[row] ?? [];
     for (let column = 0; column < cells.length; column++) {

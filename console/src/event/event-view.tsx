@@ -1,7 +1,7 @@
 // One event on one page.
 import { dateAndTime } from '../format.ts';
 import { titleOf } from '../events/event-table.tsx';
-import { eventsPath, pathTo, type Place } from '../router.ts';
+import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Action, copy, Copyable, type Message } from '../ui/actions.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -14,7 +14,7 @@ import { DeliveriesCard } from './deliveries-card.tsx';
 import { loadEvent, requestOf, type StoredEvent } from './stored-event.ts';
 import { TimelineCard } from './timeline-card.tsx';
 
-export function EventView({ id, place: { searched } }: { readonly id: string; readonly place: Place }) {
+export function EventView({ id, place: { searched } }: { readonly id: string; readonly place: Route }) {
   const session = useSession();
   const stored = useData(id, (signal) => loadEvent(session, id, signal), null);
   const timeline = useData(id, (signal) => session.client.timeline(id, { signal }), LIVE_MS);

@@ -4,7 +4,7 @@ import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { HeldNotice } from '../overview/holding.tsx';
 import { useStatus } from '../overview/use-status.ts';
-import { eventsPath, pathTo, type Place, SEARCH_AGAIN } from '../router.ts';
+import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { troublesOf } from '../sources/source-texts.ts';
 import { isInFile } from '../subscriptions/backlog.tsx';
@@ -19,7 +19,7 @@ import { SearchResults } from './search-results.tsx';
 const MAX_QUOTED = 60;
 const MAX_TROUBLED = 3;
 
-export function EventsView({ place: { query, searched } }: { readonly place: Place }) {
+export function EventsView({ place: { query, searched } }: { readonly place: Route }) {
   const { client } = useSession();
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
   const sources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value ?? [];

@@ -1,7 +1,7 @@
 // The details behind the overview's figures of Redis and of the instances.
 import type { Snapshot, StorageReport } from '../../../src/status/report.ts';
 import { bytes, duration, number } from '../format.ts';
-import { pathTo, type Place } from '../router.ts';
+import { pathTo, type Route } from '../router.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Card, Facts, Heading, Notice, Table } from '../ui/parts.tsx';
 import { MeaningsCard, type Topic } from './meanings.tsx';
@@ -11,7 +11,7 @@ import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
 
 const TITLES: Readonly<Record<Topic, string>> = { instances: 'Instances', redis: 'Redis' };
 
-export function DetailsView({ topic, place }: { readonly topic: Topic; readonly place: Place }) {
+export function DetailsView({ topic, place }: { readonly topic: Topic; readonly place: Route }) {
   const Details = topic === 'redis' ? RedisDetails : InstanceDetails;
   return (
     <>

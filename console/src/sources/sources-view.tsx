@@ -1,7 +1,7 @@
 // All sources, and one source.
 import type { SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
-import { eventsPath, pathTo, type Place } from '../router.ts';
+import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Copyable } from '../ui/actions.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -63,7 +63,7 @@ const NoSources = () => (
   </Empty>
 );
 
-export function SourceView({ name, place }: { readonly name: string; readonly place: Place }) {
+export function SourceView({ name, place }: { readonly name: string; readonly place: Route }) {
   const { client } = useSession();
   const data = useSources();
   const source = data.value?.find((one) => one.name === name);

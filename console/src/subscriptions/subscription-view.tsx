@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { SubscriptionState } from '../../../client/index.ts';
 import { counted, number } from '../format.ts';
-import { eventsPath, pathTo, type Place } from '../router.ts';
+import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -21,7 +21,7 @@ const CURVES = [
   ['failed', 'Failed', 'plot-bad'],
 ] as const;
 
-export function SubscriptionView({ name, place }: { readonly name: string; readonly place: Place }) {
+export function SubscriptionView({ name, place }: { readonly name: string; readonly place: Route }) {
   const { client, access } = useSession();
   const subscription = client.subscription(name);
   const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);

@@ -23,7 +23,7 @@ const PROGRESS_STEPS = { exact: 1_000, inSpace: 10 };
 type Deps = Pick<AppDeps, 'events' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret'>;
 
 /** Where a search is. `isWidened`: `whole` has found nothing, and it goes on with `anywhere`. */
-type Place = {
+type SearchCursor = {
   readonly before: readonly StreamPosition[];
   readonly covered: number;
   readonly hasFound: boolean;
@@ -62,7 +62,7 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
   const filter = filterOf(request, filters, visible);
   const { space } = filter;
   const cursors = await cursorsFor(space, () => deps.partitions() + 1, deps.cursorSecret);
-  const start = async (isWidened: boolean): Promise<Place> => ({
+  const start = async (isWidened: boolean): Promise<SearchCursor> => ({
     before: await finder.log.ends(),
     covered: 0,
     hasFound: false,
@@ -122,12 +122,12 @@ const HAS_FOUND = 1;
 const IS_WIDENED = 2;
 
 /** The rest of a place takes the room of one more position, so that it is encrypted for spaces too. */
-function cursorOf(cursors: Cursors, { before, covered, hasFound, isWidened }: Place): string {
+function cursorOf(cursors: Cursors, { before, covered, hasFound, isWidened }: SearchCursor): string {
   const flags = (hasFound ? HAS_FOUND : 0) | (isWidened ? IS_WIDENED : 0);
   return cursors.encode({ order: 'desc', positions: [...before, { ms: covered, seq: flags }] });
 }
 
-function placeIn(cursors: Cursors, text: string): Place {
+function placeIn(cursors: Cursors, text: string): SearchCursor {
   const before = positionsIn(cursors, 'cursor', text, 'desc');
   const { ms: covered, seq: flags } = before.pop() as StreamPosition;
   return { before, covered, hasFound: (flags & HAS_FOUND) !== 0, isWidened: (flags & IS_WIDENED) !== 0 };

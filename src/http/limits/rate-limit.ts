@@ -6,7 +6,7 @@ import { isIPv6 } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import ipaddr from 'ipaddr.js';
 import type { Check } from '../server/checks.ts';
-import { ClientPlaces } from './client-places.ts';
+import { ClientSlots } from './client-slots.ts';
 import { MAX_TRACKED_CLIENTS } from './limits.ts';
 import { ProblemError } from '../response/problems.ts';
 import { TokenBuckets } from './token-buckets.ts';
@@ -23,14 +23,14 @@ type RateLimitOptions = {
 
 export class RateLimit {
   readonly #buckets: TokenBuckets | null;
-  readonly #running: ClientPlaces | null;
+  readonly #running: ClientSlots | null;
   readonly #nowMs: () => number;
   readonly #policy: string;
   readonly #end = new AbortController();
 
   constructor({ perSecond, burst, maxConcurrent, nowMs }: RateLimitOptions) {
     this.#buckets = perSecond === null ? null : new TokenBuckets({ perSecond, burst, maxKeys: MAX_TRACKED_CLIENTS });
-    this.#running = maxConcurrent === null ? null : new ClientPlaces(Infinity, maxConcurrent);
+    this.#running = maxConcurrent === null ? null : new ClientSlots(Infinity, maxConcurrent);
     this.#nowMs = nowMs;
     this.#policy = `"default";q=${burst};w=${seconds(this.#buckets?.fillMs ?? 0)}`;
     // Each waiting line adds a listener.

@@ -14,14 +14,14 @@ import { recordRequest } from '../server/request-log.ts';
 import { EVENT_HEADERS, sendEvents } from '../response/responses.ts';
 import { feedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
-import { FeedPlaces } from './feed-places.ts';
+import { FeedSlots } from './feed-slots.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
 
 export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
-  const consumers = new FeedPlaces(maxFeedConsumers);
+  const consumers = new FeedSlots(maxFeedConsumers);
 
   app.get(
     '/v1/items/feed',

@@ -1,6 +1,6 @@
 // Limits the share of the save queue that batches and streams take.
 import { ServiceFailure } from '../../items/errors.ts';
-import { ClientPlaces } from '../limits/client-places.ts';
+import { ClientSlots } from '../limits/client-slots.ts';
 import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
 
 /** Concurrent streams of an instance. They share one window, so more would not be faster. */
@@ -14,7 +14,7 @@ export class BatchAdmission {
   /** Items of one JSON batch that are saved at once. */
   readonly batchWindow: number;
   readonly #streamShare: number;
-  readonly #places = new ClientPlaces(MAX_STREAMS);
+  readonly #slots = new ClientSlots(MAX_STREAMS);
 
   /** Streams use at most half of the save queue and one batch an eighth, so that other requests are not rejected. */
   constructor(maxPendingSaves: number) {
@@ -22,9 +22,9 @@ export class BatchAdmission {
     this.#streamShare = maxPendingSaves / 2;
   }
 
-  /** Reserves a place for a stream. The caller must call the returned function once, at its end. Throws `overloaded`. */
+  /** Reserves a slot for a stream. The caller must call the returned function once, at its end. Throws `overloaded`. */
   admitStream(client: string): () => void {
-    const leave = this.#places.take(client);
+    const leave = this.#slots.take(client);
     if (leave === null) throw new ServiceFailure('overloaded', 'too many streams are open');
     return leave;
   }
@@ -32,6 +32,6 @@ export class BatchAdmission {
   /** The size of the lines that may be unanswered in each stream. */
   get windowBytes(): number {
     const all = Math.min(MAX_WINDOW_BYTES, this.#streamShare * MIN_LINE_BYTES);
-    return all / Math.max(1, this.#places.taken);
+    return all / Math.max(1, this.#slots.taken);
   }
 }

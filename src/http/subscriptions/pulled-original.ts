@@ -1,13 +1,13 @@
 // The request that an item came with, for workers that pass it on.
 import type { Item } from '../../items/item.ts';
 import { type OriginalRequest, requestOf } from '../../items/original.ts';
-import type { Way } from '../../sources/signing/way.ts';
+import type { AuthScheme } from '../../sources/signing/auth-scheme.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { shownItem, sourceOfItem } from '../webhooks/shown-item.ts';
 
 export type PulledOriginal = Omit<OriginalRequest, 'body'> & {
   /** How its source checks signatures, so that a worker can sign with a secret of its own. */
-  readonly ways: readonly Way[];
+  readonly ways: readonly AuthScheme[];
   readonly bodyBase64: string;
 };
 

@@ -2,7 +2,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { ClientPlaces } from '../limits/client-places.ts';
+import { ClientSlots } from '../limits/client-slots.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 
 /** Each takes a connection and a few kilobytes. */
@@ -14,7 +14,7 @@ type Pull = { readonly request: FastifyRequest; readonly end: AbortController };
 export class WaitingPulls {
   readonly #deps: Pick<AppDeps, 'keys' | 'readiness'>;
   readonly #pulls = new Set<Pull>();
-  readonly #places = new ClientPlaces(MAX_PULLS);
+  readonly #slots = new ClientSlots(MAX_PULLS);
   #timer: NodeJS.Timeout | undefined;
 
   constructor(deps: Pick<AppDeps, 'keys' | 'readiness'>) {
@@ -23,7 +23,7 @@ export class WaitingPulls {
 
   /** Runs a pull with a signal that ends it. Rejects it if too many are waiting. */
   async run<T>(request: FastifyRequest, reply: FastifyReply, pull: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const leave = this.#places.take(clientOf(request));
+    const leave = this.#slots.take(clientOf(request));
     if (leave === null) throw new ServiceFailure('overloaded', 'too many pulls are waiting');
     const one: Pull = { request, end: new AbortController() };
     const abort = (): void => one.end.abort();

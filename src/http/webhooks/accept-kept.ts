@@ -6,7 +6,7 @@ import { inSpace } from '../../items/space.ts';
 import { answerToCheck } from '../../sources/echo.ts';
 import { type KeptWebhook, unpackWebhook } from '../../sources/kept-webhook.ts';
 import { verify } from '../../sources/signing/verify.ts';
-import { isSignature } from '../../sources/signing/way.ts';
+import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { itemsOf, type WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';

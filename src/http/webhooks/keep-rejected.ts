@@ -5,7 +5,7 @@ import { inSpace } from '../../items/space.ts';
 import { packWebhook } from '../../sources/kept-webhook.ts';
 import { isPresent } from '../../sources/signing/signed-text.ts';
 import { looksSigned, type Verifier } from '../../sources/signing/verify.ts';
-import { isSignature } from '../../sources/signing/way.ts';
+import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -5,7 +5,7 @@ import { cut } from '../../evidence/store.ts';
 import { inSpace } from '../../items/space.ts';
 import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
-import { isSignature, timesOf, type Way } from '../../sources/signing/way.ts';
+import { isSignature, timesOf, type AuthScheme } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -25,7 +25,12 @@ type Reason = { readonly reason: string; readonly detail: (source: Source) => st
 const refusals = new WeakMap<FastifyRequest, Reason>();
 
 /** Call it before the problem is thrown. */
-export function noteRefusal(request: FastifyRequest, refusal: Refusal, ways: readonly Way[], webhook: Webhook): void {
+export function noteRefusal(
+  request: FastifyRequest,
+  refusal: Refusal,
+  ways: readonly AuthScheme[],
+  webhook: Webhook,
+): void {
   refusals.set(request, reasonFor(refusal, ways, webhook));
 }
 
@@ -62,7 +67,7 @@ export function describeRequest(request: FastifyRequest, source: Source) {
   };
 }
 
-function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Reason {
+function reasonFor(refusal: Refusal, ways: readonly AuthScheme[], webhook: Webhook): Reason {
   if (refusal === 'stale') return { reason: 'signature-stale', detail: () => staleDetail(ways, webhook) };
   const present = ways.find((way) => !isOutdated(way) && isPresent(way, webhook));
   if (present === undefined) return { reason: 'signature-missing', detail: () => missingDetail(ways, webhook) };
@@ -75,9 +80,9 @@ function reasonFor(refusal: Refusal, ways: readonly Way[], webhook: Webhook): Re
   };
 }
 
-const isOutdated = (way: Way): boolean => isSignature(way) && way.isOutdated === true;
+const isOutdated = (way: AuthScheme): boolean => isSignature(way) && way.isOutdated === true;
 
-function missingDetail(ways: readonly Way[], webhook: Webhook): string {
+function missingDetail(ways: readonly AuthScheme[], webhook: Webhook): string {
   const expected = new Set(ways.filter((way) => !isOutdated(way)).map(placeOf));
   const outdated = ways.find((way) => isOutdated(way) && isPresent(way, webhook));
   const note = outdated === undefined ? '' : `; the outdated ${placeOf(outdated)} is not accepted`;
@@ -96,14 +101,14 @@ function slipIn({ signer }: Source, webhook: Webhook): string | undefined {
   return unusable && `does not fit the secret file: ${unusable}`;
 }
 
-function placeOf(way: Way): string {
+function placeOf(way: AuthScheme): string {
   if (way.kind === 'client-state') return 'clientState in the body';
   if (way.kind === 'basic') return 'password in the header authorization';
   const what = isSignature(way) ? 'signature' : 'token';
   return way.in.place === 'header' ? `${what} in the header ${way.in.name}` : `${what} in the ${way.in.place}`;
 }
 
-function staleDetail(ways: readonly Way[], webhook: Webhook): string {
+function staleDetail(ways: readonly AuthScheme[], webhook: Webhook): string {
   for (const way of ways.filter((one) => isSignature(one))) {
     for (const slot of timesOf(way)) {
       const ageSeconds = Math.round((Date.now() - timeMs(slotText(slot, way, webhook))) / 1_000);

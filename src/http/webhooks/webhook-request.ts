@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import { isPresent } from '../../sources/signing/signed-text.ts';
-import { isSignature } from '../../sources/signing/way.ts';
+import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -4,7 +4,7 @@
 --
 -- ARGV:
 --   1 step   the name of a function in `steps` or `catchUp`
---   2 calls  JSON: the arguments of the step for each partition, with `keys`; see ledger.ts
+--   2 calls  JSON: the arguments of the step for each partition, with `keys`; see archiver-store.ts
 --
 -- The keys of a partition, besides those of save-items.lua:
 --   catalog  sorted set  its segments, in the order of their ids; see catalog.ts

@@ -8,7 +8,7 @@ import { readEntries, savedItem, sourceIn, type StreamEntry } from '../data/stre
 import { archivedItemOf } from '../read-through/archived-entry.ts';
 import { Catalog } from '../read-through/catalog.ts';
 import { existing, indexEntries, isIndexed } from '../read-through/index-entries.ts';
-import { checkConnection } from './ledger.ts';
+import { checkConnection } from './archiver-store.ts';
 import { readArchivedRange } from '../read-through/marks.ts';
 import type { PartitionState } from './partition-state.ts';
 

@@ -26,10 +26,10 @@ const NUMBERS = [
 /** The fields of the counts; common.lua describes them. */
 export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS] as const;
 
-type Marks = Record<(typeof MARKS)[number], string>;
+type Watermarks = Record<(typeof MARKS)[number], string>;
 type Numbers = Record<(typeof NUMBERS)[number], number>;
 
-export type PartitionState = Readonly<Marks & Numbers> & {
+export type PartitionState = Readonly<Watermarks & Numbers> & {
   readonly partition: number;
   readonly status: Status;
   readonly archive: string | null;
@@ -74,7 +74,7 @@ export function stateIn(
   const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions] =
     description;
   const valueOf = (name: (typeof STATE_FIELDS)[number]): string | null => values[STATE_FIELDS.indexOf(name)] ?? null;
-  const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as Marks;
+  const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as Watermarks;
   const numbers = Object.fromEntries(NUMBERS.map((name) => [name, Number(valueOf(name))])) as Numbers;
   const { saved, deleted, duplicates, replayed, archived } = numbers;
   return {

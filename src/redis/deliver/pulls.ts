@@ -3,7 +3,7 @@ import type { Delivery, Subscription, TakeOptions } from '../../subscriptions/de
 import { parseAttempt } from './attempt.ts';
 import { NEWS, type News } from './delivery-calls.ts';
 import type { Master } from './delivery-masters.ts';
-import { Taking, type TakingDeps, type Wait } from './taking.ts';
+import { Leaser, type LeaserDeps, type Wait } from './leaser.ts';
 
 /** Bounds the work of one script. A round has at least one pull. */
 const MAX_ITEMS_IN_ROUND = 200;
@@ -22,8 +22,8 @@ const definitionOf = ({ subscription, options }: Pull): Subscription | undefined
   options.current === undefined ? subscription : options.current();
 
 export class Pulls {
-  readonly #deps: TakingDeps;
-  readonly #takings = new Map<Master, Taking>();
+  readonly #deps: LeaserDeps;
+  readonly #leasers = new Map<Master, Leaser>();
   /** In the order of their arrival. */
   readonly #pulls = new Set<Pull>();
   #isRunning = false;
@@ -33,7 +33,7 @@ export class Pulls {
   /** Only between rounds. */
   #sleep: { readonly endsAt: News; readonly end: (hasEntry: boolean) => void } | null = null;
 
-  constructor(deps: TakingDeps) {
+  constructor(deps: LeaserDeps) {
     this.#deps = deps;
   }
 
@@ -108,7 +108,7 @@ export class Pulls {
       const masters = inRandomRotation(this.#deps.masters.all);
       for (const master of masters) {
         const options = pulls.map((pull) => pull.options);
-        const { deliveries, wait, failure } = await this.#takingAt(master).round(subscription, options, hasEntry);
+        const { deliveries, wait, failure } = await this.#leaserAt(master).round(subscription, options, hasEntry);
         for (const [i, pull] of pulls.entries()) this.#deliver(pull, deliveries[i] ?? []);
         pulls = pulls.filter((pull) => this.#pulls.has(pull));
         if (failure !== null) throw failure;
@@ -134,10 +134,10 @@ export class Pulls {
     return pulls;
   }
 
-  #takingAt(master: Master): Taking {
-    const taking = this.#takings.get(master) ?? new Taking(this.#deps, master);
-    this.#takings.set(master, taking);
-    return taking;
+  #leaserAt(master: Master): Leaser {
+    const leaser = this.#leasers.get(master) ?? new Leaser(this.#deps, master);
+    this.#leasers.set(master, leaser);
+    return leaser;
   }
 
   #deliver(pull: Pull, deliveries: readonly Delivery[]): void {

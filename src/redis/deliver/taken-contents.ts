@@ -7,7 +7,7 @@ import { positionOf } from '../data/stream-entry.ts';
 import { formatAttempt } from './attempt.ts';
 import type { ScriptSettlement, Taken } from './delivery-calls.ts';
 import type { Entry, LogCache } from './log-cache.ts';
-import { nameOf } from './offer.ts';
+import { nameOf } from './candidates.ts';
 import { retryRead } from './retry-read.ts';
 
 /** Of the items that are read by their id, whose size is not known before. Those beyond it are given back. */

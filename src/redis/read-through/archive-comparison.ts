@@ -18,8 +18,8 @@ const UNPAIRED_INTERVAL_MS = 30_000;
 const SEE_MANUAL = 'see "Rebuild Redis" in docs/archive.md';
 
 /** What a partition in Redis says about its archive, see common.lua. */
-type Marks = { readonly archive: string | null; readonly round: number; readonly hasFiles: boolean };
-type Seen = Marks & { readonly atMs: number };
+type ArchiveStamp = { readonly archive: string | null; readonly round: number; readonly hasFiles: boolean };
+type Seen = ArchiveStamp & { readonly atMs: number };
 /** The id in the label, and the round of each partition in the newest journal file. */
 type Archive = { readonly id: string | null; readonly rounds: ReadonlyMap<number, number> };
 /** After a failure, `archive` is that of the look before. */
@@ -113,7 +113,7 @@ export class ArchiveComparison {
     this.#isPaired = true;
   }
 
-  #objection(partition: number, now: Marks, before: Seen | undefined, archive: Archive | null): string | null {
+  #objection(partition: number, now: ArchiveStamp, before: Seen | undefined, archive: Archive | null): string | null {
     const { place } = this.#files;
     const lost = `Redis has lost its data: saves and reads wait until the archiver has rebuilt it from ${place}. If it does not, ${SEE_MANUAL}`;
     const isOurs = now.archive !== null && now.archive === archive?.id;
@@ -128,8 +128,8 @@ export class ArchiveComparison {
   }
 
   /** Leaves out the partitions that are on another master, or on their way there. */
-  async #read(redis: GatedRedis, partitions: readonly number[]): Promise<[partition: number, marks: Marks][]> {
-    const readOne = async (partition: number): Promise<[number, Marks][]> => {
+  async #read(redis: GatedRedis, partitions: readonly number[]): Promise<[partition: number, marks: ArchiveStamp][]> {
+    const readOne = async (partition: number): Promise<[number, ArchiveStamp][]> => {
       const [[archive = null, round, journaled, sealed], lock] = await Promise.all([
         redis.hmget(countsKey(this.#keyspace, partition), 'archive', 'round', 'journaled', 'sealed'),
         redis.get(partitionLockKey(this.#keyspace, partition)),
@@ -143,7 +143,7 @@ export class ArchiveComparison {
   }
 }
 
-const isBehind = (now: Marks, before: Marks | undefined): boolean =>
+const isBehind = (now: ArchiveStamp, before: ArchiveStamp | undefined): boolean =>
   before !== undefined && before.archive !== null && (now.archive !== before.archive || now.round < before.round);
 
 function noneIfMoved(error: Error): [] {

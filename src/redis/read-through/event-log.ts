@@ -36,7 +36,7 @@ type Deps = {
 };
 
 /** Contents up to `expired` are gone. Segments have those up to `sealed`, and the log those after `trimmed`. */
-type Marks = { readonly expired: string; readonly trimmed: string; readonly sealed: string };
+type Watermarks = { readonly expired: string; readonly trimmed: string; readonly sealed: string };
 
 /** A slice, after which the ids up to `last` are left. */
 type Step = Omit<Slice, 'before'> & { readonly last: string };
@@ -186,11 +186,11 @@ export class RedisEventLog implements EventLog {
     return found;
   }
 
-  #marks(partition: number): Promise<Marks> {
+  #marks(partition: number): Promise<Watermarks> {
     return this.#read(partition, (redis) => this.#marksOn(redis, partition));
   }
 
-  async #marksOn(redis: Redis, partition: number): Promise<Marks> {
+  async #marksOn(redis: Redis, partition: number): Promise<Watermarks> {
     const { keyspace } = this.#deps.shards;
     const [expired, trimmed, sealed] = await readKeptCounts(redis, keyspace, partition, 'expired', 'trimmed', 'sealed');
     return { expired: expired ?? NO_ID, trimmed: trimmed ?? NO_ID, sealed: sealed ?? NO_ID };

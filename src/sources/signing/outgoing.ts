@@ -4,7 +4,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import type { OriginalRequest } from '../../items/original.ts';
 import { filteredQuery, spellingsOf, type Webhook } from '../webhook.ts';
-import type { Place } from './template.ts';
+import type { FieldSelector } from './template.ts';
 
 /** They describe the connection and the proxies of the first request. */
 const OF_FIRST_REQUEST = /^(?:host|accept-encoding|forwarded|via|x-real-ip|x-forwarded-.*)$/;
@@ -45,14 +45,14 @@ export class Outgoing implements Webhook {
   }
 
   /** Whether the request had a value at this place that was not stored. */
-  lacks(at: Place): boolean {
+  lacks(at: FieldSelector): boolean {
     if (at.place === 'body') return false;
     const names = at.place === 'header' ? spellingsOf(at.name) : [at.name];
     return names.some((name) => this.#withheld.includes(`${at.place}:${name}`));
   }
 
   /** `text` must be ASCII for a place in the body. */
-  set(at: Place, text: string): void {
+  set(at: FieldSelector, text: string): void {
     if (at.place === 'header') {
       const came = (name: string): boolean => name in this.headers || this.#withheld.includes(`header:${name}`);
       this.headers[spellingsOf(at.name).find(came) ?? at.name] = text;

@@ -5,9 +5,18 @@ import type { OriginalRequest } from '../../items/original.ts';
 import { Outgoing } from './outgoing.ts';
 import { digestOf, signaturesOf, signedPieces, slotText, textAt } from './signed-text.ts';
 import type { Slot } from './template.ts';
-import { appliesTo, fieldOf, fits, isSignature, nameOf, type Signature, timesOf, type Way } from './way.ts';
+import {
+  appliesTo,
+  fieldOf,
+  fits,
+  isSignature,
+  nameOf,
+  type Signature,
+  timesOf,
+  type AuthScheme,
+} from './auth-scheme.ts';
 
-export type Signer = { readonly ways: readonly Way[]; readonly secrets: readonly string[] };
+export type Signer = { readonly ways: readonly AuthScheme[]; readonly secrets: readonly string[] };
 
 export type SignedRequest = {
   readonly method: string;
@@ -43,7 +52,7 @@ function sign(outgoing: Outgoing, proof: Proof | undefined, { ways, secrets }: S
   if (proven.kind === 'public-key') return 'only the sender has the private key';
 
   // Some senders sign in several ways at once, and a handler can check any of them.
-  const isBeside = (way: Way): boolean =>
+  const isBeside = (way: AuthScheme): boolean =>
     JSON.stringify(fieldOf(way)) !== JSON.stringify(fieldOf(proven)) && appliesTo(way, outgoing) && came(way, outgoing);
   const signed = [proven, ...ways.filter(isBeside)].filter((way) => {
     const secret = secretFor(way, secrets, proof);
@@ -52,19 +61,19 @@ function sign(outgoing: Outgoing, proof: Proof | undefined, { ways, secrets }: S
   return signed.length > 0 ? null : 'the secret does not fit the scheme, or the request lacks what the scheme signs';
 }
 
-function came(way: Way, outgoing: Outgoing): boolean {
+function came(way: AuthScheme, outgoing: Outgoing): boolean {
   const [first = way] = isSignature(way) ? signaturesOf(way, outgoing) : [];
   return outgoing.lacks(fieldOf(first)) || textAt(outgoing, fieldOf(first)) !== undefined;
 }
 
 /** While a secret is replaced, the one that the sender used. Otherwise the newest. */
-function secretFor(way: Way, secrets: readonly string[], proof: Proof): string | undefined {
+function secretFor(way: AuthScheme, secrets: readonly string[], proof: Proof): string | undefined {
   const used = proof.secret === undefined ? undefined : secrets[proof.secret];
   return used !== undefined && fits(way, used) ? used : secrets.findLast((secret) => fits(way, secret));
 }
 
 /** Returns whether it could. */
-function prove(way: Way, secret: string, outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
+function prove(way: AuthScheme, secret: string, outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
   switch (way.kind) {
     case 'hmac':
       return signaturesOf(way, outgoing)

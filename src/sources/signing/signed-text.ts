@@ -4,8 +4,8 @@ import { crc32 } from 'node:zlib';
 import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
-import { hasSlot, type Place, type Slot } from './template.ts';
-import { isSignature, keyOf, type Signature, type Way } from './way.ts';
+import { hasSlot, type FieldSelector, type Slot } from './template.ts';
+import { isSignature, keyOf, type Signature, type AuthScheme } from './auth-scheme.ts';
 
 /** These limit the work for a body that is read before its signature is checked. */
 const MAX_VALUES = 65_536;
@@ -24,7 +24,7 @@ export function membersOf(body: Body): JsonValue | null {
 }
 
 /** The text at a place; undefined if it is missing. */
-export function textAt(webhook: Webhook, at: Place): string | undefined {
+export function textAt(webhook: Webhook, at: FieldSelector): string | undefined {
   if (at.place === 'header') return headerOf(webhook, at.name);
   if (at.place === 'query') return parameterOf(webhook, at.name);
   const members = membersOf(webhook.body);
@@ -48,7 +48,7 @@ export function signaturesOf(way: Signature, { body }: Webhook): Signature[] {
 }
 
 /** Whether the webhook has a signature, password or token in this way, right or wrong. */
-export function isPresent(way: Way, webhook: Webhook): boolean {
+export function isPresent(way: AuthScheme, webhook: Webhook): boolean {
   if (way.kind === 'client-state') return true;
   if (way.kind === 'basic') return headerOf(webhook, 'authorization') !== undefined;
   const places = isSignature(way) ? signaturesOf(way, webhook) : [way];

@@ -3,14 +3,14 @@ import { pathOf } from '../../items/json/json-pointer.ts';
 import { HEADER_NAME, PARAMETER_NAME } from '../webhook.ts';
 
 /** Where a text is in a webhook. */
-export type Place =
+export type FieldSelector =
   | { readonly place: 'header'; readonly name: string }
   | { readonly place: 'query'; readonly name: string }
   | { readonly place: 'body'; readonly path: readonly string[] };
 
 /** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
 export type Slot = (
-  | Place
+  | FieldSelector
   | { readonly place: 'url' | 'method' | 'whole' | 'crc32' | 'form' | 'secret' }
   | { readonly place: 'part'; readonly name: string }
   | { readonly place: 'literal'; readonly text: string }
@@ -26,7 +26,7 @@ const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
 
 /** Parses `header:x-token`, `query:token` or `body:/token`. Returns null if the text is invalid. */
-export function placeIn(text: string): Place | null {
+export function placeIn(text: string): FieldSelector | null {
   const [, place, name = ''] = /^(query|header|body):(.{1,200})$/.exec(text) ?? [];
   if (place === 'body') {
     const path = pathOf(name);
@@ -36,7 +36,7 @@ export function placeIn(text: string): Place | null {
   return place === 'header' && HEADER_NAME.test(name) ? { place, name: name.toLowerCase() } : null;
 }
 
-export const placeText = (at: Place): string =>
+export const placeText = (at: FieldSelector): string =>
   `${at.place}:${at.place === 'body' ? `/${at.path.join('/')}` : at.name}`;
 
 /** Returns null for an invalid template, or one without placeholders. */

@@ -6,7 +6,7 @@ import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
 import { isSignedBy } from './public-keys.ts';
 import { digestOf, membersOf, type Pieces, signaturesOf, signedPieces, slotText, textAt } from './signed-text.ts';
 import { hasSlot } from './template.ts';
-import { appliesTo, isSignature, nameOf, type Signature, timesOf, type Way } from './way.ts';
+import { appliesTo, isSignature, nameOf, type Signature, timesOf, type AuthScheme } from './auth-scheme.ts';
 
 /** A sender signs with two keys while it replaces one. */
 const MAX_SIGNATURES = 8;
@@ -15,7 +15,7 @@ const DIGEST_BYTES = { sha1: 20, sha256: 32, sha512: 64 };
 const MIN_PUBLIC_SIGNATURE_BYTES = 64;
 
 export type Verifier = {
-  readonly ways: readonly Way[];
+  readonly ways: readonly AuthScheme[];
   /** The lines of the secret file. */
   readonly secrets: readonly string[];
   readonly publicKeys: readonly KeyObject[];
@@ -28,7 +28,7 @@ export type Refusal = 'wrong' | 'stale';
 export function verify(verifier: Verifier, webhook: Webhook, nowMs: number): Proof | Refusal {
   let refusal: Refusal = 'wrong';
   for (const way of verifier.ways) {
-    const result = appliesTo(way, webhook) ? verifyWay(way, verifier, webhook, nowMs) : 'wrong';
+    const result = appliesTo(way, webhook) ? verifyScheme(way, verifier, webhook, nowMs) : 'wrong';
     if (typeof result !== 'string') return { way: nameOf(way), ...result };
     if (result === 'stale') refusal = result;
   }
@@ -39,7 +39,7 @@ type Result = Omit<Proof, 'way'> | Refusal;
 
 const resultFor = (secret: number, more?: Partial<Proof>): Result => (secret === -1 ? 'wrong' : { secret, ...more });
 
-function verifyWay(way: Way, verifier: Verifier, webhook: Webhook, nowMs: number): Result {
+function verifyScheme(way: AuthScheme, verifier: Verifier, webhook: Webhook, nowMs: number): Result {
   const { secrets } = verifier;
   switch (way.kind) {
     case 'hmac':

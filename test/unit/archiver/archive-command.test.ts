@@ -7,7 +7,7 @@ import { ARCHIVE_HELP, runArchiveCommand } from '../../../src/archiver/archive-c
 import * as connections from '../../../src/archiver/connect-archiver.ts';
 import { Sweeper } from '../../../src/archiver/sweep.ts';
 import * as archiveFiles from '../../../src/process/open-archive-files.ts';
-import { Interrupted } from '../../../src/redis/archiver-store/ledger.ts';
+import { Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { SENTINELS } from '../../support/load-config.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';
@@ -18,7 +18,7 @@ beforeEach(useFakeTime);
 async function command() {
   const partition = await memoryPartition();
   const redis = {
-    ledger: vi.fn<connections.RedisConnection['ledger']>().mockResolvedValue(partition.context.ledger),
+    store: vi.fn<connections.RedisConnection['store']>().mockResolvedValue(partition.context.store),
     close: vi.fn<() => Promise<void>>(),
   };
   vi.spyOn(connections, 'connectToRedis').mockReturnValue(redis);
@@ -72,7 +72,7 @@ test.each([
 
 test('the command waits for Redis, and says so if there is no data at all', async () => {
   const { run, redis } = await command();
-  redis.ledger.mockImplementationOnce(() => failAfter(25_000, new Error('no master'))).mockResolvedValue(null);
+  redis.store.mockImplementationOnce(() => failAfter(25_000, new Error('no master'))).mockResolvedValue(null);
   expect(await run('sweep')).toBe('Error: Neither Redis nor memory has any data.');
 });
 
@@ -103,13 +103,13 @@ test('repair replaces a damaged label, but never that of another archive', async
 });
 
 test('only a rebuild lets an older Redis catch up with a loss, even with --accept-loss', async () => {
-  const { run, archiver, files, state, seal, ledger, catalog } = await command();
+  const { run, archiver, files, state, seal, store, catalog } = await command();
   await seal(2);
   await archiver.journal.write();
   await files.remove(catalog()[0]!.name);
   Object.assign(state, { status: 'behind', tail: '0-0', sealed: '0-0', journaled: '0-0' });
   expect(await run('repair', '--accept-loss')).toContain('run "rebuild --accept-loss"');
-  expect(ledger.catchUp).not.toHaveBeenCalled();
+  expect(store.catchUp).not.toHaveBeenCalled();
 });
 
 test('a check shows its progress at the beginning, every two seconds, and at the end', async () => {

@@ -10,11 +10,11 @@ import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
 import * as archivers from '../../../src/archiver/archiver.ts';
 import { Journal } from '../../../src/archiver/journal.ts';
-import { Pairing } from '../../../src/archiver/pairing.ts';
+import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
 import { Sweeper } from '../../../src/archiver/sweep.ts';
 import { Trimmer } from '../../../src/archiver/trim.ts';
-import { Interrupted, type Ledger } from '../../../src/redis/archiver-store/ledger.ts';
-import * as ledgers from '../../../src/redis/archiver-store/open-ledger.ts';
+import { Interrupted, type ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import * as stores from '../../../src/redis/archiver-store/open-archiver-store.ts';
 import * as masters from '../../../src/redis/topology/open-masters.ts';
 import * as migrations from '../../../src/redis/topology/open-migration.ts';
 import { atEnd } from '../../support/ending.ts';
@@ -25,7 +25,7 @@ import { listenOn } from '../../support/push.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
-const LEDGER = { keyspace: { partitions: 0 } } as Ledger;
+const LEDGER = { keyspace: { partitions: 0 } } as ArchiverStore;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const after = <T>(ms: number, value: T) => new Promise<T>((resolve) => void setTimeout(() => resolve(value), ms));
 
@@ -42,11 +42,11 @@ function mockRedisAndJobs() {
   const spies = {
     openMasters: vi.spyOn(masters, 'openMasters').mockReturnValue(topology),
     openMigration: vi.spyOn(migrations, 'openMigration').mockReturnValue(topology),
-    openLedger: vi.spyOn(ledgers, 'openLedger').mockResolvedValue(LEDGER),
+    openArchiverStore: vi.spyOn(stores, 'openArchiverStore').mockResolvedValue(LEDGER),
     journal: vi.spyOn(Journal.prototype, 'write').mockResolvedValue({ states: [], isComplete: true }),
     trim: vi.spyOn(Trimmer.prototype, 'relieve').mockResolvedValue(false),
   };
-  vi.spyOn(Pairing.prototype, 'states').mockResolvedValue([]);
+  vi.spyOn(ArchiveReconciler.prototype, 'states').mockResolvedValue([]);
   vi.spyOn(Sweeper.prototype, 'sweep').mockResolvedValue();
   return { ...spies, setup, closeRedis };
 }
@@ -102,23 +102,23 @@ test('it follows the items from a Sentinel set to a cluster', async () => {
 });
 
 test('it leaves an unchecked or unsafe Redis alone, and logs the reason once it lasts', async () => {
-  const { setup, openLedger, lines, readiness } = await start();
+  const { setup, openArchiverStore, lines, readiness } = await start();
   await pass(1_000);
   setup.obstacles = [{ text: 'Redis evicts keys' }];
   await pass(8_000);
   expect([await readiness(), lines]).toEqual([expect.stringContaining('Redis evicts keys'), []]);
   await pass(5_000);
   expect(lines).toMatchObject([{ level: 'error', task: 'start', reason: 'Redis evicts keys' }]);
-  expect(openLedger).not.toHaveBeenCalled();
+  expect(openArchiverStore).not.toHaveBeenCalled();
 });
 
 test('it waits for the first instance, and then begins its jobs once', async () => {
-  const { setup, openLedger, journal, readiness } = await start();
+  const { setup, openArchiverStore, journal, readiness } = await start();
   setup.obstacles = [];
-  openLedger.mockResolvedValue(null);
+  openArchiverStore.mockResolvedValue(null);
   await pass(1_000);
   expect(await readiness()).toContain('"starting"');
-  openLedger.mockResolvedValue(LEDGER);
+  openArchiverStore.mockResolvedValue(LEDGER);
   await pass(5_000);
   expect([await readiness(), journal.mock.calls.length]).toEqual([expect.stringContaining('"ready"'), 1]);
 });
@@ -202,7 +202,7 @@ test('if its port is taken, it closes Redis and no longer waits for it', async (
   await expect(start({ PORT: String(await listenOn(other)) }, mocks)).rejects.toThrow('EADDRINUSE');
   mocks.setup.obstacles = [];
   await pass(5_000);
-  expect([mocks.closeRedis, mocks.openLedger].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
+  expect([mocks.closeRedis, mocks.openArchiverStore].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
 });
 
 test('at a shutdown, it is not ready, and keeps Redis open for its last journal and for a running job', async () => {
@@ -219,10 +219,10 @@ test('at a shutdown, it is not ready, and keeps Redis open for its last journal 
 });
 
 test('no job begins if Redis responds only during the shutdown', async () => {
-  const { setup, openLedger, trim, close } = await start();
+  const { setup, openArchiverStore, trim, close } = await start();
   setup.obstacles = [];
-  openLedger.mockImplementation(() => after(1_500, LEDGER));
+  openArchiverStore.mockImplementation(() => after(1_500, LEDGER));
   await pass(1_000);
   await Promise.all([close(), pass(5_000)]);
-  expect([openLedger, trim].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
+  expect([openArchiverStore, trim].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
 });

@@ -19,7 +19,7 @@ beforeEach(useFakeTime);
 
 /** It has two partitions, and its jobs do nothing. */
 function idleArchiver() {
-  const context = { files: new MemoryFiles(), ledger: { keyspace: { partitions: 2 } }, limits: LIMITS };
+  const context = { files: new MemoryFiles(), store: { keyspace: { partitions: 2 } }, limits: LIMITS };
   const archiver = new Archiver(context as unknown as Context, { rebuilds: false });
   const states = [IDLE, IDLE];
   onTestFinished(() => void archiver.close());
@@ -27,7 +27,7 @@ function idleArchiver() {
     archiver,
     states,
     start: () => archiver.start(() => {}),
-    read: vi.spyOn(archiver.pairing, 'states').mockResolvedValue(states),
+    read: vi.spyOn(archiver.reconciler, 'states').mockResolvedValue(states),
     journal: vi.spyOn(archiver.journal, 'write').mockResolvedValue({ states, isComplete: true }),
     seal: vi.spyOn(archiver.sealer, 'seal').mockResolvedValue(null),
     // Each run takes a while, so that an hour has few.
@@ -176,7 +176,7 @@ test('a reason that stops several jobs is one problem, and so is one that stops 
   const { archiver, start, journal, read } = idleArchiver();
   const error = new Error('the archive cannot write', { cause: new Error('no space left') });
   for (const job of [journal, read]) job.mockRejectedValue(error);
-  archiver.pairing.problem = 'Redis does not know some items';
+  archiver.reconciler.problem = 'Redis does not know some items';
   start();
   await pass(0);
   expect(archiver.problems).toEqual(['the archive cannot write: no space left', 'Redis does not know some items']);

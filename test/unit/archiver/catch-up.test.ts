@@ -15,8 +15,8 @@ const ROUND = 9;
 /** Redis takes each item that it is given for the index. */
 async function behind(limits?: Partial<Limits>) {
   const partition = await memoryPartition(limits);
-  const { files, ledger, context, stateNow } = partition;
-  ledger.catchUp.mockImplementation(async (_state, _round, step, args) =>
+  const { files, store, context, stateNow } = partition;
+  store.catchUp.mockImplementation(async (_state, _round, step, args) =>
     step === 'index' ? (args as { items: [] }).items.length : 0,
   );
 
@@ -41,7 +41,7 @@ async function behind(limits?: Partial<Limits>) {
     addJournal,
     run: (states = [stateNow()], acceptsLoss = false) =>
       catchUp(context, 'ours', states, { acceptsLoss, isUnexpected: false }),
-    argsOf: (step: string) => ledger.catchUp.mock.calls.filter((call) => call[2] === step).map((call) => call[3]),
+    argsOf: (step: string) => store.catchUp.mock.calls.filter((call) => call[2] === step).map((call) => call[3]),
     segments: () => Array.fromAsync(listSegments(files, 0), shortName),
   };
 }
@@ -49,11 +49,11 @@ async function behind(limits?: Partial<Limits>) {
 const BOTH = [EMPTY_STATE, { ...EMPTY_STATE, partition: 1 }];
 
 test('all partitions are read before one is finished, and the clock gets the newest id of all', async () => {
-  const { addJournal, run, ledger, argsOf, reports } = await behind();
+  const { addJournal, run, store, argsOf, reports } = await behind();
   await addJournal(0, 2);
   await addJournal(0, 3, { partition: 1 });
   await run(BOTH);
-  expect(ledger.catchUp.mock.calls.map(([{ partition }, round, step]) => `${step} ${partition} ${round}`)).toEqual(
+  expect(store.catchUp.mock.calls.map(([{ partition }, round, step]) => `${step} ${partition} ${round}`)).toEqual(
     ['catalog 0', 'index 0', 'catalog 1', 'index 1', 'finish 0', 'finish 1'].map((step) => `${step} ${ROUND + 1}`),
   );
   expect(argsOf('finish')).toMatchObject([
@@ -91,10 +91,10 @@ test('the reported number of items is that of all segments together', async () =
 });
 
 test('nothing changes if no journal file describes a partition', async () => {
-  const { addJournal, run, ledger } = await behind();
+  const { addJournal, run, store } = await behind();
   await addJournal(0, 2);
   await expect(run(BOTH, true)).rejects.toThrow('no journal file describes partition 1');
-  expect(ledger.catchUp).not.toHaveBeenCalled();
+  expect(store.catchUp).not.toHaveBeenCalled();
 });
 
 test('an accepted loss is logged, with the damaged file and the lost items', async () => {
@@ -139,13 +139,13 @@ test('a backup gets the newer version of a segment in place of its own, and only
 test.each(['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step]))(
   'catching up ends at once if its step %i fails, which is %s',
   async (count, failing) => {
-    const { run, ledger } = await restoredBackup();
-    ledger.catchUp.mockImplementation(async (_state, _round, step) => {
-      if (ledger.catchUp.mock.calls.length === count) throw new Error(`${step} is not confirmed`);
+    const { run, store } = await restoredBackup();
+    store.catchUp.mockImplementation(async (_state, _round, step) => {
+      if (store.catchUp.mock.calls.length === count) throw new Error(`${step} is not confirmed`);
       return 0;
     });
     await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
-    expect(ledger.catchUp).toHaveBeenCalledTimes(count);
+    expect(store.catchUp).toHaveBeenCalledTimes(count);
   },
 );
 
@@ -154,11 +154,11 @@ test.each([
   ['a Redis of the same round keeps its own', ROUND, ROUND + 1, 'Redis'],
   ['a newer Redis keeps its own, and its round goes on', 20, 21, 'Redis'],
 ])('of the notes about the service, %s', async (_, round, nextRound, from) => {
-  const { state, addJournal, run, ledger } = await behind();
+  const { state, addJournal, run, store } = await behind();
   await addJournal(0, 1, { meta: { ...state.meta, from: 'archive', version: '7' } });
   Object.assign(state, { round, meta: { from: 'Redis', version: '5' } });
   await run();
-  expect(ledger.catchUp.mock.lastCall?.slice(1)).toMatchObject([nextRound, 'finish', { meta: { from, version: '7' } }]);
+  expect(store.catchUp.mock.lastCall?.slice(1)).toMatchObject([nextRound, 'finish', { meta: { from, version: '7' } }]);
 });
 
 test.each([
@@ -226,11 +226,11 @@ test('an old segment is not read whole, and is a loss if its keys cannot be read
 });
 
 test('a segment that cannot be stored stops the catching up before Redis changes', async () => {
-  const { files, addJournal, run, ledger } = await behind({ segmentBytes: 1 });
+  const { files, addJournal, run, store } = await behind({ segmentBytes: 1 });
   await addJournal(0, 2);
   const { write } = files;
   files.write = (name, bytes) =>
     name.includes('/000000000000001-') ? Promise.reject(new Error('no space left')) : write(name, bytes);
   await expect(run()).rejects.toThrow('no space left');
-  expect(ledger.catchUp).not.toHaveBeenCalled();
+  expect(store.catchUp).not.toHaveBeenCalled();
 });

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { segmentFolder } from '../../../src/archive/names.ts';
-import { Interrupted } from '../../../src/redis/archiver-store/ledger.ts';
+import { Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { memoryPartition, shortName } from '../../support/memory-partition.ts';
 

@@ -73,7 +73,7 @@ test('a file describes a partition that is away, and does not claim to have its 
   save(2);
   await archiver.journal.write();
   const [written] = await readNewestParts(files);
-  archiver.pairing.remember([{ ...written!, partition: 1 }]);
+  archiver.reconciler.remember([{ ...written!, partition: 1 }]);
   save(1);
   await archiver.journal.write();
   expect(await readNewestParts(files)).toMatchObject([

@@ -21,7 +21,7 @@ test.each([
       yield Array.from({ length: COUNT / 2 }, (_key, n): ItemKey => keyOf(n));
     }
   });
-  const context = { files: new MemoryFiles(), ledger: { keyspace: { prefix: '' } } } as unknown as Context;
+  const context = { files: new MemoryFiles(), store: { keyspace: { prefix: '' } } } as unknown as Context;
   const state = { partition: 0, expired: LAST, left: LAST, connection: {} } as PartitionState;
   const found = [];
   for (let after = '0-0'; after !== LAST;) {

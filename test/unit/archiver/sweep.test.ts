@@ -6,7 +6,7 @@ import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/archive/ids.ts';
 import { storeJournal } from '../../../src/archive/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder, UNFINISHED } from '../../../src/archive/names.ts';
-import { Interrupted } from '../../../src/redis/archiver-store/ledger.ts';
+import { Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';
 import type { MemoryFiles } from '../../support/memory-files.ts';
 import { itemOf, memoryPartition, shortName } from '../../support/memory-partition.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
 import { Trimmer } from '../../../src/archiver/trim.ts';
-import { Ledger } from '../../../src/redis/archiver-store/ledger.ts';
+import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
 import type { Shards } from '../../../src/redis/data/shards.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
@@ -16,8 +16,8 @@ test.each([
   const shards = { all: [{ name: 'only', commands: { info } }] } as unknown as Shards;
   const notices: string[] = [];
   const observer = { noticed: (_level: string, text: string) => void notices.push(text) };
-  const ledger = new Ledger(shards, { acknowledged() {}, unconfirmed() {} });
-  const trimmer = new Trimmer({ ledger, observer } as unknown as Context, {} as never);
+  const store = new ArchiverStore(shards, { acknowledged() {}, unconfirmed() {} });
+  const trimmer = new Trimmer({ store, observer } as unknown as Context, {} as never);
   expect([await trimmer.relieve(), await trimmer.relieve()]).toEqual([false, false]);
   expect(notices.filter((text) => text.includes('only a backup'))).toHaveLength(warnings);
 });
@@ -42,12 +42,12 @@ function trimmerOf(states: readonly object[], isTrimAllowed = true): (usedBytes:
     return isTrimAllowed;
   };
   const context = {
-    ledger: { memory: async () => [a, b], step: note },
+    store: { memory: async () => [a, b], step: note },
     observer: { noticed() {}, trimmed() {} },
     limits: LIMITS,
   };
   const deps = {
-    pairing: { states: async () => states },
+    reconciler: { states: async () => states },
     sealer: { unsealedBytes: (state: { unsealedBytes: number }) => state.unsealedBytes, seal: note },
     damage: { lost: new Map(), check: async () => true },
   };
@@ -117,9 +117,9 @@ function shortOfMemory() {
   const trimmed = vi.fn<() => void>();
   const damage = { lost: new Map<string, object>(), check: async () => true };
   const noticed = vi.fn<() => void>();
-  const context = { ledger: { memory: async () => memory, step }, observer: { trimmed, noticed }, limits: LIMITS };
+  const context = { store: { memory: async () => memory, step }, observer: { trimmed, noticed }, limits: LIMITS };
   const seal = vi.fn<() => Promise<null>>();
-  const deps = { pairing: { states: async () => states }, sealer: { unsealedBytes: () => 20 * MB, seal }, damage };
+  const deps = { reconciler: { states: async () => states }, sealer: { unsealedBytes: () => 20 * MB, seal }, damage };
   const trimmer = new Trimmer(context as unknown as Context, deps as never);
   return { memory, states, step, trimmed, noticed, damage, seal, trimmer };
 }
@@ -169,6 +169,6 @@ test('the memory of a master is without the buffers of its replicas, and one tha
     { name: 'a', commands: { info: () => Promise.reject(new Error('Connection is closed.')) } },
     { name: 'b', commands: { info: async () => text } },
   ];
-  const ledger = new Ledger({ all } as unknown as Shards, { acknowledged() {}, unconfirmed() {} });
-  expect(await ledger.memory()).toEqual([{ shard: 'b', usedBytes: 7_000, limitBytes: 10_000 }]);
+  const store = new ArchiverStore({ all } as unknown as Shards, { acknowledged() {}, unconfirmed() {} });
+  expect(await store.memory()).toEqual([{ shard: 'b', usedBytes: 7_000, limitBytes: 10_000 }]);
 });

@@ -15,7 +15,7 @@ import * as tracing from '../../../src/observability/tracing-export.ts';
 import { start } from '../../../src/process/runtime.ts';
 import * as stores from '../../../src/redis/store.ts';
 import type { SetReport, Snapshot } from '../../../src/status/report.ts';
-import { boardDeps } from '../../support/board-deps.ts';
+import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { atEnd } from '../../support/ending.ts';
 import { FakeRedis, FakeStore } from '../../support/fake-store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -53,7 +53,7 @@ function memoryStore() {
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),
     evidence: { ...NO_EVIDENCE, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
-    reports: boardDeps('unused'),
+    reports: aggregatorDeps('unused'),
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
     lastBackup: () => 1_234,
     subscriptionProblem: async () => null,

@@ -6,24 +6,24 @@ import { waitFor } from '../../../../stack/wait.ts';
 import { buildApp, buildOpsApp } from '../../../../src/http/app.ts';
 import { MAX_STATUS_VIEWERS } from '../../../../src/http/pages/status-routes.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
-import { StatusBoard } from '../../../../src/status/board.ts';
+import { StatusAggregator } from '../../../../src/status/aggregator.ts';
 import { readReport, type Snapshot } from '../../../../src/status/report.ts';
 import { EventStream } from '../../../support/event-stream.ts';
-import { boardDeps } from '../../../support/board-deps.ts';
+import { aggregatorDeps } from '../../../support/aggregator-deps.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, type TestApp } from '../../../support/test-app.ts';
 
-let board: StatusBoard;
+let aggregator: StatusAggregator;
 let service: TestApp;
 let url: string;
 
 async function start(times = ENDLESS_TIMES, version = '1'): Promise<void> {
-  board = new StatusBoard(boardDeps('a', version));
-  service = await createTestApp({ status: board, allowedHosts: ['status.example'], times });
+  aggregator = new StatusAggregator(aggregatorDeps('a', version));
+  service = await createTestApp({ status: aggregator, allowedHosts: ['status.example'], times });
   url = `${await service.app.listen({ host: '127.0.0.1', port: 0 })}/status/events`;
 }
 async function stop(): Promise<void> {
-  board.stop();
+  aggregator.stop();
   await service[Symbol.asyncDispose]();
 }
 beforeEach(() => start());
@@ -71,10 +71,10 @@ test('events arrive in order, each with the complete state', async () => {
 });
 
 test('other instances can read a report with a very long problem', async () => {
-  const deps = boardDeps('b');
+  const deps = aggregatorDeps('b');
   const { promise: published, resolve: publish } = Promise.withResolvers<string>();
   const measure = async () => ({ ...(await deps.measure()), problems: ['x'.repeat(2_000)] });
-  const other = new StatusBoard({ ...deps, measure, channel: { ...deps.channel, publish } });
+  const other = new StatusAggregator({ ...deps, measure, channel: { ...deps.channel, publish } });
   const text = await published;
   other.stop();
   expect(readReport(text)?.problems).toEqual(['x'.repeat(512)]);
@@ -84,7 +84,7 @@ test('one viewer too many is rejected as overloaded, until another one leaves', 
   const viewers = await Promise.all(Array.from({ length: MAX_STATUS_VIEWERS }, () => EventStream.open(url)));
   problemOf(await service.get('/status/events'), 503, 'overloaded');
   viewers.pop()?.close();
-  await becomes(() => board.viewers < MAX_STATUS_VIEWERS, 'the place was not given back');
+  await becomes(() => aggregator.viewers < MAX_STATUS_VIEWERS, 'the place was not given back');
   viewers.push(await EventStream.open(url));
   expect(viewers.map(({ response }) => response.statusCode)).toEqual(viewers.map(() => 200));
   for (const viewer of viewers) viewer.close();
@@ -93,7 +93,7 @@ test('one viewer too many is rejected as overloaded, until another one leaves', 
 test('when the instance drains, the response ends with a retry time, and new viewers are rejected', async () => {
   await using stream = await EventStream.open(url);
   await stream.next();
-  board.drain();
+  aggregator.drain();
   for (let block = await stream.next(); block?.retry !== '3000'; block = await stream.next()) {
     expect(block).toHaveProperty('data');
   }
@@ -107,8 +107,8 @@ test('a viewer that reads nothing misses updates, and is disconnected after a wh
   await start({ ...ENDLESS_TIMES, stallMs: 50 }, 'x'.repeat(100_000));
   await using stream = await EventStream.open(url);
   stream.response.pause();
-  await becomes(() => board.viewers === 1, 'it does not watch');
-  await becomes(() => board.viewers === 0, 'it was not cut');
+  await becomes(() => aggregator.viewers === 1, 'it does not watch');
+  await becomes(() => aggregator.viewers === 0, 'it was not cut');
   expect(stream.response.complete).toBe(false);
 });
 
@@ -120,7 +120,7 @@ const PORTS: [string, typeof buildApp][] = [
 test.each(PORTS)('the port of %s has it only if configured', async (_name, build) => {
   const paths = ['/status', '/status/events'];
   await using without = await createTestApp({ status: null }, build);
-  await using withIt = await createTestApp({ status: board }, build);
+  await using withIt = await createTestApp({ status: aggregator }, build);
   expect((await withIt.get('/status')).statusCode).toBe(200);
   for (const path of paths) {
     expect((await without.get(path)).statusCode).toBe(404);
@@ -129,7 +129,7 @@ test.each(PORTS)('the port of %s has it only if configured', async (_name, build
 });
 
 test.each(PORTS)('the port of %s has the fonts of the page, which a browser keeps for a day', async (_name, build) => {
-  await using port = await createTestApp({ status: board }, build);
+  await using port = await createTestApp({ status: aggregator }, build);
   const { body } = await port.get('/status');
   const names = body.match(/(?<=url\('\/assets\/)\w+\.woff2/g) ?? [];
   expect(names).toEqual(['text.woff2', 'code.woff2']);
@@ -154,7 +154,7 @@ test('a font is neither logged nor measured', async () => {
 });
 
 test('HEAD returns the headers of the events, and is no viewer', async () => {
-  using watch = vi.spyOn(board, 'watch').mockReturnValue(null);
+  using watch = vi.spyOn(aggregator, 'watch').mockReturnValue(null);
   const { statusCode, headers } = await service.app.inject({ method: 'HEAD', url: '/status/events' });
   expect([statusCode, headers['content-type']]).toEqual([200, 'text/event-stream']);
   expect(watch).not.toHaveBeenCalled();

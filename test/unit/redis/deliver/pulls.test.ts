@@ -9,7 +9,7 @@ import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
 import { NEWS, type TakeArgs, type TakeReply } from '../../../../src/redis/deliver/delivery-calls.ts';
 import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
 import { Pulls } from '../../../../src/redis/deliver/pulls.ts';
-import type { TakingDeps } from '../../../../src/redis/deliver/taking.ts';
+import type { LeaserDeps } from '../../../../src/redis/deliver/leaser.ts';
 import type { Awaited } from '../../../../src/redis/deliver/work-watch.ts';
 import type { Delivery, Subscription, TakeOptions } from '../../../../src/subscriptions/deliveries.ts';
 import { event } from '../../../../stack/events.ts';
@@ -72,10 +72,10 @@ function masterOf(partition: number) {
 }
 
 function pullsAt(...all: ReturnType<typeof masterOf>[]) {
-  const settle = vi.fn<TakingDeps['settle']>(async () => {});
-  const create = vi.fn<TakingDeps['create']>(async () => {});
+  const settle = vi.fn<LeaserDeps['settle']>(async () => {});
+  const create = vi.fn<LeaserDeps['create']>(async () => {});
   const deps = { shards: { all, partitionsOf: () => [0] }, masters: { all, deadlineMs: () => 0 }, create, settle };
-  const pulls = new Pulls(deps as unknown as TakingDeps);
+  const pulls = new Pulls(deps as unknown as LeaserDeps);
   onTestFinished(() => pulls.close());
   /** The result is empty until the pull has ended. */
   const pull = (options: Partial<TakeOptions> = {}) => {

@@ -1,7 +1,7 @@
-// The arguments of a status board for an idle instance with one Redis node.
-import type { BoardDeps } from '../../src/status/board.ts';
+// The arguments of a status aggregator for an idle instance with one Redis node.
+import type { AggregatorDeps } from '../../src/status/aggregator.ts';
 
-export const boardDeps = (name: string, version = '1.2.3'): BoardDeps => ({
+export const aggregatorDeps = (name: string, version = '1.2.3'): AggregatorDeps => ({
   measure: async () => ({
     id: name,
     name,

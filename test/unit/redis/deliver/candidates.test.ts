@@ -4,7 +4,7 @@ import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
 import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
-import { makeOffer } from '../../../../src/redis/deliver/offer.ts';
+import { readCandidates } from '../../../../src/redis/deliver/candidates.ts';
 import { event } from '../../../../stack/events.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
@@ -30,8 +30,15 @@ function cacheOf(...logs: number[][]) {
     cache.observe(logs.map(({ length }, partition) => ({ ...state, partition, saved: length, deleted })));
   observe(0);
   const positions = logs.map((_, partition) => at(partition, 0));
-  const offer = (more: Partial<Parameters<typeof makeOffer>[1]> = {}) =>
-    makeOffer(cache, { positions, decide: () => ({ key: '' }), needed: 1, isOrdered: false, isAlone: false, ...more });
+  const offer = (more: Partial<Parameters<typeof readCandidates>[1]> = {}) =>
+    readCandidates(cache, {
+      positions,
+      decide: () => ({ key: '' }),
+      needed: 1,
+      isOrdered: false,
+      isAlone: false,
+      ...more,
+    });
   return { logs, cache, observe, offer, endWait: waited.resolve };
 }
 
@@ -130,5 +137,5 @@ test('an offer of large items ends after a few, however many are needed', async 
   ];
   const cache = new LogCache({ deliveries: { redis: {} } } as Shard, { after } as LogReader);
   const request = { positions: [at(0, 0)], decide: () => ({ key: '' }), needed: 100, isOrdered: false, isAlone: true };
-  expect((await makeOffer(cache, request)).entries.size).toBeLessThan(8);
+  expect((await readCandidates(cache, request)).entries.size).toBeLessThan(8);
 });

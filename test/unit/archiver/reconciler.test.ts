@@ -5,15 +5,15 @@ import { NO_ID } from '../../../src/archive/ids.ts';
 import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';
 import type { Context } from '../../../src/archiver/context.ts';
-import { Pairing } from '../../../src/archiver/pairing.ts';
-import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/ledger.ts';
+import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
+import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';
 
 /** Redis has two partitions, and responds for those that are given. Their round is the one that it was asked about. */
-function pairingWith(...partitions: readonly object[]) {
+function reconcilerWith(...partitions: readonly object[]) {
   const files = new MemoryFiles();
-  const ledger = {
+  const store = {
     keyspace: { partitions: 2 },
     connections: [{}],
     chooseArchive: async (archive: string) => archive,
@@ -25,12 +25,12 @@ function pairingWith(...partitions: readonly object[]) {
         journaled: NO_ID,
         sealed: NO_ID,
         round: roundOf(partition),
-        connection: { stream: ledger.connections[0] },
+        connection: { stream: store.connections[0] },
         ...more,
       })),
   };
-  const context = { files, ledger, observer: { noticed() {} } } as unknown as Context;
-  return { files, ledger, pairing: new Pairing(context, { rebuilds: false }) };
+  const context = { files, store, observer: { noticed() {} } } as unknown as Context;
+  return { files, store, reconciler: new ArchiveReconciler(context, { rebuilds: false }) };
 }
 
 async function addJournal(files: MemoryFiles, round: number): Promise<void> {
@@ -40,45 +40,45 @@ async function addJournal(files: MemoryFiles, round: number): Promise<void> {
 }
 
 test('after a reconnect, Redis is compared with what other archivers have written meanwhile', async () => {
-  const { files, ledger, pairing } = pairingWith({});
+  const { files, store, reconciler } = reconcilerWith({});
   await addJournal(files, 5);
-  expect(await pairing.states()).toMatchObject([{ round: 5 }]);
+  expect(await reconciler.states()).toMatchObject([{ round: 5 }]);
   await addJournal(files, 9);
-  ledger.connections = [{}];
-  expect(await pairing.states()).toMatchObject([{ round: 9 }]);
+  store.connections = [{}];
+  expect(await reconciler.states()).toMatchObject([{ round: 9 }]);
 });
 
 test('a round that was seen still counts when its file is gone', async () => {
-  const { files, ledger, pairing } = pairingWith({});
+  const { files, store, reconciler } = reconcilerWith({});
   await addJournal(files, 9);
-  await pairing.states();
+  await reconciler.states();
   files.bytes.clear();
   await addJournal(files, 5);
-  ledger.connections = [{}];
-  expect(await pairing.states()).toMatchObject([{ round: 9 }]);
+  store.connections = [{}];
+  expect(await reconciler.states()).toMatchObject([{ round: 9 }]);
 });
 
 test('a partition on a connection that is newer than the look at the journal is left out', async () => {
-  const { files, pairing } = pairingWith({}, { connection: { stream: {} } });
+  const { files, reconciler } = reconcilerWith({}, { connection: { stream: {} } });
   await addJournal(files, 5);
-  expect(await pairing.states()).toMatchObject([{ partition: 0 }]);
-  await expect(pairing.allStates()).rejects.toBeInstanceOf(Interrupted);
+  expect(await reconciler.states()).toMatchObject([{ partition: 0 }]);
+  await expect(reconciler.allStates()).rejects.toBeInstanceOf(Interrupted);
 });
 
 test('a Redis that was never seen with this archive is not filled', async () => {
-  const { files, pairing } = pairingWith({ status: 'unknown' }, { status: 'unknown' });
+  const { files, reconciler } = reconcilerWith({ status: 'unknown' }, { status: 'unknown' });
   await addJournal(files, 5);
-  for (let n = 0; n < 2; n++) await expect(pairing.states()).rejects.toThrow('has items that Redis does not know');
+  for (let n = 0; n < 2; n++) await expect(reconciler.states()).rejects.toThrow('has items that Redis does not know');
 });
 
 test('a partition that only waits for its layout is no problem', async () => {
-  const { pairing } = pairingWith({}, { status: 'unknown' });
-  expect([await pairing.states(), pairing.problem]).toMatchObject([[{ partition: 0 }], null]);
+  const { reconciler } = reconcilerWith({}, { status: 'unknown' });
+  expect([await reconciler.states(), reconciler.problem]).toMatchObject([[{ partition: 0 }], null]);
 });
 
 test('one partition of another archive stops all', async () => {
-  const { pairing } = pairingWith({}, { status: 'foreign' });
-  await expect(pairing.states()).rejects.toThrow('belongs to another archive');
+  const { reconciler } = reconcilerWith({}, { status: 'foreign' });
+  await expect(reconciler.states()).rejects.toThrow('belongs to another archive');
 });
 
 test.each([
@@ -86,38 +86,38 @@ test.each([
   ['has a segment', [{}, { sealed: '5-0' }], 'Redis has an archive'],
   ['is in a journal', [{}, { journaled: '5-0' }], 'Redis has an archive'],
 ])('no archive begins while a partition %s', async (_, partitions, why) => {
-  const { files, pairing } = pairingWith(...partitions);
-  await expect(pairing.states()).rejects.toThrow(why);
+  const { files, reconciler } = reconcilerWith(...partitions);
+  await expect(reconciler.states()).rejects.toThrow(why);
   expect(files.bytes.size).toBe(0);
 });
 
 test('a new archive gets the id that a partition has, or the one that Redis chooses', async () => {
-  const [begun, raced] = [pairingWith({}, { archive: 'begun' }), pairingWith({}, {})];
-  raced.ledger.chooseArchive = async () => 'of the faster one';
-  for (const { pairing } of [begun, raced]) await pairing.states();
+  const [begun, raced] = [reconcilerWith({}, { archive: 'begun' }), reconcilerWith({}, {})];
+  raced.store.chooseArchive = async () => 'of the faster one';
+  for (const { reconciler } of [begun, raced]) await reconciler.states();
   expect([await readLabel(begun.files), await readLabel(raced.files)]).toEqual(['begun', 'of the faster one']);
 });
 
 test('no job works before the label of a new archive is stored', async () => {
-  const { files, pairing } = pairingWith({}, {});
+  const { files, reconciler } = reconcilerWith({}, {});
   files.write = () => Promise.reject(new Error('read-only volume'));
-  await expect(pairing.states()).rejects.toThrow('read-only volume');
+  await expect(reconciler.states()).rejects.toThrow('read-only volume');
 });
 
 test('the journal is listed once for each connection, because a bucket charges for that', async () => {
-  const { files, pairing } = pairingWith({}, {});
+  const { files, reconciler } = reconcilerWith({}, {});
   await addJournal(files, 5);
   using list = vi.spyOn(files, 'list');
-  for (let n = 0; n < 3; n++) await pairing.states();
+  for (let n = 0; n < 3; n++) await reconciler.states();
   expect(list).toHaveBeenCalledOnce();
 });
 
 test('a running archiver does not let an older Redis catch up with a loss', async () => {
-  const { archiver, files, state, seal, ledger } = await memoryPartition();
+  const { archiver, files, state, seal, store } = await memoryPartition();
   const [segment] = await seal(2);
   await archiver.journal.write();
   await files.remove(segment!.name);
   Object.assign(state, { status: 'behind', tail: NO_ID, sealed: NO_ID, journaled: NO_ID });
-  await expect(archiver.pairing.states()).rejects.toThrow('--accept-loss');
-  expect(ledger.catchUp).not.toHaveBeenCalled();
+  await expect(archiver.reconciler.states()).rejects.toThrow('--accept-loss');
+  expect(store.catchUp).not.toHaveBeenCalled();
 });

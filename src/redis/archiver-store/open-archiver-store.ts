@@ -3,7 +3,7 @@ import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { decideLayout, type Meta } from '../data/data-version.ts';
 import { metaKey, type StoredKeyspace } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import { Ledger } from './ledger.ts';
+import { ArchiverStore } from './archiver-store.ts';
 
 type Masters = {
   readonly shards: Shards;
@@ -14,17 +14,17 @@ type Masters = {
  * Null while Redis has no data, unless `whenEmpty` returns the description of some. The archiver never chooses a layout: that
  * is for the instances. Throws the errors of ioredis, or why this version cannot use the data.
  */
-export async function openLedger(
+export async function openArchiverStore(
   { shards, setup }: Masters,
   keyspace: StoredKeyspace,
   observer: AckObserver,
   whenEmpty: () => Promise<Meta>,
-): Promise<Ledger | null> {
+): Promise<ArchiverStore | null> {
   const stored = await shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0));
   const layout = decideLayout([stored], {}) ?? decideLayout([await whenEmpty()], {});
   if (typeof layout === 'string') throw new Error(layout);
   if (layout === null) return null;
   keyspace.layout = layout;
   setup.hasLayout(null);
-  return new Ledger(shards, observer);
+  return new ArchiverStore(shards, observer);
 }

@@ -1,12 +1,12 @@
 // The ways in which a sender proves who it is. They are plain JSON and contain no secret.
 import { headerOf, type Webhook } from '../webhook.ts';
-import { type Place, placeText, type Slot, type Template, templateOf, WHOLE_BODY } from './template.ts';
+import { type FieldSelector, placeText, type Slot, type Template, templateOf, WHOLE_BODY } from './template.ts';
 
 export type Signature = {
   /** `hmac` is also the plain hash of a text that contains the secret. */
   readonly kind: 'hmac' | 'public-key';
   /** The field with the signature. */
-  readonly in: Place;
+  readonly in: FieldSelector;
   /** The text before the signature. A field can have several, separated by commas, semicolons or spaces. */
   readonly prefix: string;
   readonly encoding: 'hex' | 'base64';
@@ -21,9 +21,9 @@ export type Signature = {
 
   // The others are habits of single senders.
   /** A time in the signed body. */
-  readonly timeAt?: Place;
+  readonly timeAt?: FieldSelector;
   /** A copy of the time that is not signed. It is only renewed, for handlers that check it. */
-  readonly timeCopyAt?: Place;
+  readonly timeCopyAt?: FieldSelector;
   /** How times are written where no earlier one shows it; by default in seconds. */
   readonly timeFormat?: 'ms' | 'iso';
   /** Between the parts of the field, where no earlier one shows it; by default a comma. */
@@ -42,31 +42,31 @@ export type Signature = {
   readonly isOutdated?: boolean;
 };
 
-export type Way =
+export type AuthScheme =
   | Signature
   /** `Authorization: Basic` (RFC 7617); the secret is `user:password`. */
   | { readonly kind: 'basic' }
   /** The secret itself, in a header with or without `Bearer`. */
-  | { readonly kind: 'token'; readonly in: Extract<Place, { name: string }> }
+  | { readonly kind: 'token'; readonly in: Extract<FieldSelector, { name: string }> }
   /** Microsoft Graph: each notification in the body contains the secret of its subscription. */
   | { readonly kind: 'client-state' };
 
 /** The tolerance for signed times, as Stripe, Slack and Standard Webhooks recommend. */
 export const USUAL_TOLERANCE_MS = 300_000;
 
-export const isSignature = (way: Way): way is Signature => way.kind === 'hmac' || way.kind === 'public-key';
+export const isSignature = (way: AuthScheme): way is Signature => way.kind === 'hmac' || way.kind === 'public-key';
 
 /** Where the signature, password or token is. */
-export function fieldOf(way: Way): Place {
+export function fieldOf(way: AuthScheme): FieldSelector {
   if (way.kind === 'basic') return { place: 'header', name: 'authorization' };
   return way.kind === 'client-state' ? { place: 'body', path: ['value', '*', 'clientState'] } : way.in;
 }
 
 /** Items remember this name, so it must not change. */
-export const nameOf = (way: Way): string =>
+export const nameOf = (way: AuthScheme): string =>
   `${way.kind} ${placeText(fieldOf(way))}${isSignature(way) ? ` ${way.algorithm}` : ''}`;
 
-export const appliesTo = (way: Way, webhook: Pick<Webhook, 'headers'>): boolean =>
+export const appliesTo = (way: AuthScheme, webhook: Pick<Webhook, 'headers'>): boolean =>
   !isSignature(way) || way.when === undefined || (headerOf(webhook, way.when.header) ?? null) === way.when.is;
 
 /** Where the signed times are. */
@@ -87,13 +87,13 @@ export function keyOf({ secretEncoding }: Signature, secret: string): Buffer | n
 }
 
 /** Whether a line of the secret file is meant for this way. */
-export function fits(way: Way, secret: string): boolean {
+export function fits(way: AuthScheme, secret: string): boolean {
   if (way.kind === 'basic') return secret.includes(':');
   return !isSignature(way) || keyOf(way, secret) !== null;
 }
 
 /** By default the SHA-256 HMAC of the body, in hex. */
-export const hmacIn = (at: Place, more: Partial<Signature> = {}): Signature => ({
+export const hmacIn = (at: FieldSelector, more: Partial<Signature> = {}): Signature => ({
   kind: 'hmac',
   in: at,
   prefix: '',
@@ -105,7 +105,7 @@ export const hmacIn = (at: Place, more: Partial<Signature> = {}): Signature => (
   ...more,
 });
 
-const standardWay = (prefix: string): Signature =>
+const standardScheme = (prefix: string): Signature =>
   hmacIn(
     { place: 'header', name: `${prefix}-signature` },
     {
@@ -118,6 +118,6 @@ const standardWay = (prefix: string): Signature =>
 
 /** https://www.standardwebhooks.com, also with the names of Svix. If `svix-id` is there, it is the key and must be signed. */
 export const STANDARD_WAYS: readonly Signature[] = [
-  { ...standardWay('webhook'), when: { header: 'svix-id', is: null } },
-  standardWay('svix'),
+  { ...standardScheme('webhook'), when: { header: 'svix-id', is: null } },
+  standardScheme('svix'),
 ];

@@ -1,12 +1,12 @@
-// Divides the places for feed consumers among clients. One client can have all of them while no other needs one.
+// Divides the slots for feed consumers among clients. One client can have all of them while no other needs one.
 
-/** A client gives up a place if it has more than this many times what another would have. */
+/** A client gives up a slot if it has more than this many times what another would have. */
 const MOST_PER_OTHER = 3;
 
 /** Ends a feed. Its consumer connects again with its last id, and misses nothing. */
 type Disconnect = () => void;
 
-export class FeedPlaces {
+export class FeedSlots {
   readonly #max: number;
   readonly #feeds = new Map<string, Set<Disconnect>>();
   #taken = 0;
@@ -19,7 +19,7 @@ export class FeedPlaces {
     return this.#taken;
   }
 
-  /** Takes a place, or returns null if there is none for this client. Call the returned function to free it. */
+  /** Takes a slot, or returns null if there is none for this client. Call the returned function to free it. */
   take(client: string, disconnect: Disconnect): (() => void) | null {
     const own = this.#feeds.get(client) ?? new Set();
     if (this.#taken >= this.#max && !this.#makeRoom(MOST_PER_OTHER * (own.size + 1))) return null;

@@ -26,7 +26,7 @@ export type StoreReports = {
   readonly channel: StatusChannel;
 };
 
-export type BoardDeps = StoreReports & {
+export type AggregatorDeps = StoreReports & {
   /** This instance now. `totals` are the items since its start. */
   readonly measure: () => Promise<Omit<InstanceReport, 'rates' | 'failover' | 'past'> & { totals: PerOutcome }>;
   readonly subscriptions: () => readonly SubscriptionCounts[];
@@ -52,8 +52,8 @@ export type Watch = {
 };
 
 /** Runs until stopped. Without viewers, it only sends one small message a second. */
-export class StatusBoard {
-  readonly #deps: BoardDeps;
+export class StatusAggregator {
+  readonly #deps: AggregatorDeps;
   readonly #ticks: PollLoop;
   /** The last message of each instance while there are viewers, including our own. */
   readonly #received = new Map<string, { readonly report: InstanceReport; readonly atMs: number }>();
@@ -66,7 +66,7 @@ export class StatusBoard {
   #stopListening = (): void => {};
   #isDraining = false;
 
-  constructor(deps: BoardDeps) {
+  constructor(deps: AggregatorDeps) {
     this.#deps = deps;
     this.#ticks = new PollLoop((atMs) => this.#tick(atMs), deps.intervalMs);
   }

@@ -15,7 +15,7 @@ import {
 } from './delivery-calls.ts';
 import type { DeliveryMasters, Master } from './delivery-masters.ts';
 import type { Entry } from './log-cache.ts';
-import { makeOffer, nameOf, type Offer } from './offer.ts';
+import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
 import { readFailure } from './retry-read.ts';
 import { withContents } from './taken-contents.ts';
 import type { Awaited } from './work-watch.ts';
@@ -26,7 +26,7 @@ const MAX_REACH = 256;
 /** After so many offers in a row whose first item was handed out here, no other instance seems to take any. */
 const OFFERS_UNTIL_ALONE = 16;
 
-export type TakingDeps = {
+export type LeaserDeps = {
   readonly shards: Shards;
   readonly masters: DeliveryMasters;
   readonly create: (subscription: Subscription) => Promise<unknown>;
@@ -63,8 +63,8 @@ type Reply = {
 
 const isEarlier = (id: string, other: string): boolean => isBefore(positionOf(id, 0), positionOf(other, 0));
 
-export class Taking {
-  readonly #deps: TakingDeps;
+export class Leaser {
+  readonly #deps: LeaserDeps;
   readonly #master: Master;
   #definition: Definition | null = null;
   /** As of the last reply. Other instances may have moved on. */
@@ -76,7 +76,7 @@ export class Taking {
   #offersTakenFirst = 0;
   #failedReads = 0;
 
-  constructor(deps: TakingDeps, master: Master) {
+  constructor(deps: LeaserDeps, master: Master) {
     this.#deps = deps;
     this.#master = master;
   }
@@ -151,14 +151,14 @@ export class Taking {
       return decisions.get(entry) ?? null;
     };
     try {
-      return await makeOffer(this.#master.cache, { positions, decide: decideOnce, needed, isOrdered, isAlone });
+      return await readCandidates(this.#master.cache, { positions, decide: decideOnce, needed, isOrdered, isAlone });
     } catch (error) {
       return error as Error;
     }
   }
 
   /** The script was confirmed after a failed read, so Redis is back, and the next read should succeed. */
-  #failureAfter(offered: Offer | Error): ServiceFailure | null {
+  #failureAfter(offered: CandidateBatch | Error): ServiceFailure | null {
     this.#failedReads = offered instanceof Error ? this.#failedReads + 1 : 0;
     if (!(offered instanceof Error)) return null;
     return offered instanceof ServiceFailure || this.#failedReads > 2 ? readFailure(offered) : null;
@@ -204,7 +204,7 @@ export class Taking {
     { name, orderKey }: Subscription,
     pulls: readonly TakeOptions[],
     { leased = 0 }: Pick<TakeArgs, 'leased'>,
-    { before, offer, reply }: { before: readonly LogState[]; offer: Offer | null; reply: Reply },
+    { before, offer, reply }: { before: readonly LogState[]; offer: CandidateBatch | null; reply: Reply },
   ): Wait | null {
     const { logs, limit, waitMs } = reply;
     if (limit === 'pause' || limit === 'rate') return { awaited: null, forMs: Math.min(waitMs, RECHECK_MS) };
@@ -225,7 +225,7 @@ export class Taking {
   }
 }
 
-function isAtEndOf({ logs }: Offer, { partition, id }: LogState): boolean {
+function isAtEndOf({ logs }: CandidateBatch, { partition, id }: LogState): boolean {
   const offered = logs.find((log) => log.partition === partition);
   return offered !== undefined && !isEarlier(id, offered.last);
 }

@@ -21,7 +21,7 @@ type View = Pick<Poll, 'askedAtMs' | 'confirmed' | 'known' | 'required' | 'answe
  * may have missed an acknowledged save. The master has 0, because it lags when it returns after a failover. Decides
  * nothing without a fresh view that the master confirms.
  */
-export class Marks {
+export class PromotionPolicy {
   readonly #formerMasters = new Set<string>();
   readonly #missed = new Set<string>();
   /** The number of polls in a row in which a node followed a wrong master or none. */

@@ -16,7 +16,7 @@ const SPARE = 8;
 /** An instance that is alone reads for so many offers at once. Beside others, it would read their items, too. */
 const READ_AHEAD = 8;
 
-export type Offer = {
+export type CandidateBatch = {
   readonly logs: readonly OfferedLog[];
   readonly steps: readonly OfferStep[];
   /** The wanted entries, by `nameOf`. */
@@ -140,7 +140,7 @@ function earliestOf(cursors: readonly Cursor[]): Cursor | undefined {
 }
 
 /** Throws the errors of `LogReader`. */
-export async function makeOffer(cache: LogCache, request: Request): Promise<Offer> {
+export async function readCandidates(cache: LogCache, request: Request): Promise<CandidateBatch> {
   const { positions, decide, needed, isOrdered, isAlone } = request;
   const startedAt = cache.now();
   const cursors = positions.map((position) => new Cursor(position));

@@ -1,6 +1,6 @@
 // The decisions of the keeper: priorities and demotions.
 import { describe, expect, test } from 'vitest';
-import { type Action, Marks } from '../../../src/keeper/marks.ts';
+import { type Action, PromotionPolicy } from '../../../src/keeper/promotion-policy.ts';
 import type { VoterAnswer } from '../../../src/redis/masters/set-view.ts';
 import type { NodeState } from '../../../src/keeper/set-nodes.ts';
 
@@ -45,7 +45,7 @@ function seen(look: PollReplies) {
 
 /** The action for the node after the last of these checks. */
 function afterLooks(node: string, state: NodeState | null, ...looks: PollReplies[]): Action[] {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   return looks
     .map((look) => {
       const poll = seen(look);
@@ -98,7 +98,7 @@ describe('the priority', () => {
     const behind = { inSync: { c: 0 } };
     /** The action for b after it lagged for two seconds, if c has this priority. */
     const later = (priorityOfC: number, laterMs = 2_000): Action[] => {
-      const marks = new Marks();
+      const marks = new PromotionPolicy();
       const first = seen(behind);
       marks.update(first);
       marks.decide('c', replica(priorityOfC), first);
@@ -147,7 +147,7 @@ describe('a former master', () => {
   });
 
   test('is counted from 0 again after a check without a response', () => {
-    const marks = new Marks();
+    const marks = new PromotionPolicy();
     const acts = [before, now, now, now].map((look, i) => {
       const poll = seen(look);
       marks.update(poll);
@@ -176,7 +176,7 @@ test.each<[string, PollReplies[], boolean]>([
   ['is master again', [{}, { master: 'b' }, { named: [] }], false],
   ['may be promoted just now', [{}, { master: 'b', isFailingOver: true }], false],
 ])('whether a node that %s is a former master', (_name, looks, isFormer) => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   for (const look of looks) marks.update(seen(look));
   expect(marks.isFormerMaster('a', seen(looks.at(-1) ?? {}))).toBe(isFormer);
 });
@@ -190,7 +190,7 @@ test.each<[string, PollReplies[], number[]]>([
     [100, 100, 100],
   ],
 ])('a late replica can still be promoted if %s', (_name, looks, prioritiesOfC) => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   for (const [second, look] of looks.entries()) {
     const poll = { ...seen(look), askedAtMs: NOW_MS + second * 1_000 };
     marks.update(poll);
@@ -200,7 +200,7 @@ test.each<[string, PollReplies[], number[]]>([
 });
 
 test('without a confirmed master, nothing is decided or forgotten', () => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   for (const look of [{}, { master: 'b', inSync: { a: 0 }, connected: ['a'] }]) marks.update(seen(look));
   const unconfirmed = { ...seen({ named: [] }), confirmed: null };
   marks.update(unconfirmed);
@@ -209,7 +209,7 @@ test('without a confirmed master, nothing is decided or forgotten', () => {
 });
 
 test('a node that the Sentinels no longer list is forgotten', () => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
   expect([...marks.missed]).toEqual(['c']);
   marks.update({ ...seen({}), known: new Set(['a', 'b']) });
@@ -217,7 +217,7 @@ test('a node that the Sentinels no longer list is forgotten', () => {
 });
 
 test('a late replica loses its mark if one of several others can replace the master', () => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   for (const askedAtMs of [NOW_MS, NOW_MS + 2_000]) {
     const poll = { ...seen({ inSync: { c: 0, d: 0 } }), known: new Set([...NODES, 'd']), askedAtMs };
     marks.update(poll);
@@ -227,7 +227,7 @@ test('a late replica loses its mark if one of several others can replace the mas
 });
 
 test('a node that becomes master no longer counts as one that missed writes', () => {
-  const marks = new Marks();
+  const marks = new PromotionPolicy();
   marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
   marks.update(seen({ master: 'c', inSync: {} }));
   expect([...marks.missed]).toEqual([]);

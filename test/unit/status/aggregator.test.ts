@@ -1,11 +1,11 @@
 // The data of the status page: rates, instances, and no work without viewers.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type BoardDeps, StatusBoard } from '../../../src/status/board.ts';
+import { type AggregatorDeps, StatusAggregator } from '../../../src/status/aggregator.ts';
 import { PAST_SECONDS, readReport, type SetReport, type Snapshot } from '../../../src/status/report.ts';
-import { boardDeps } from '../../support/board-deps.ts';
+import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
-type Figures = Partial<Awaited<ReturnType<BoardDeps['measure']>>>;
+type Figures = Partial<Awaited<ReturnType<AggregatorDeps['measure']>>>;
 
 const NO_SAVES = { saved: 0, duplicate: 0, replayed: 0, invalid: 0, failed: 0 };
 const SHOP = { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 };
@@ -23,7 +23,7 @@ const step = (waiting: number): number[] => [0, 0, 0, 0, 0, waiting];
 
 const listeners = new Set<(text: string) => void>();
 let published: string[];
-const channel: BoardDeps['channel'] = {
+const channel: AggregatorDeps['channel'] = {
   publish(text) {
     published.push(text);
     for (const listener of listeners) listener(text);
@@ -39,17 +39,17 @@ beforeEach(() => {
   published = [];
 });
 
-function open(name: string, figures: () => Figures = () => ({}), more: Partial<BoardDeps> = {}): StatusBoard {
-  const deps = boardDeps(name);
+function open(name: string, figures: () => Figures = () => ({}), more: Partial<AggregatorDeps> = {}): StatusAggregator {
+  const deps = aggregatorDeps(name);
   const measure = async () => ({ ...(await deps.measure()), ...figures() });
-  const board = new StatusBoard({ ...deps, measure, channel, intervalMs: 1_000, ...more });
-  onTestFinished(() => board.stop());
-  return board;
+  const aggregator = new StatusAggregator({ ...deps, measure, channel, intervalMs: 1_000, ...more });
+  onTestFinished(() => aggregator.stop());
+  return aggregator;
 }
 
 /** Adds a viewer. Returns a function that lets so many seconds pass, and returns the last snapshot. */
-function view(board: StatusBoard): (seconds: number) => Promise<Snapshot> {
-  const watch = board.watch();
+function view(aggregator: StatusAggregator): (seconds: number) => Promise<Snapshot> {
+  const watch = aggregator.watch();
   return async (seconds) => {
     await vi.advanceTimersByTimeAsync((seconds - 1) * 1_000);
     const next = watch?.next();
@@ -118,11 +118,11 @@ test('the problems are those of all instances, sources and subscriptions', async
 });
 
 test('a new viewer does not see an instance that has stopped while nobody watched', async () => {
-  const board = open('a');
-  const watch = board.watch();
+  const aggregator = open('a');
+  const watch = aggregator.watch();
   channel.publish(reportOf('other'));
   watch?.close();
-  expect(namesIn(await view(board)(1))).toEqual(['a']);
+  expect(namesIn(await view(aggregator)(1))).toEqual(['a']);
 });
 
 test('the last failover is the latest that any instance saw', async () => {
@@ -137,7 +137,7 @@ test('an instance reports the latest failover of any shard', async () => {
   expect(readReport(published[0] ?? '')?.failover).toEqual(failoverAt(300));
 });
 
-test('a board that is stopped during a reading sends nothing, because its connections may be closed', async () => {
+test('a aggregator that is stopped during a reading sends nothing, because its connections may be closed', async () => {
   open('a').stop();
   await vi.advanceTimersByTimeAsync(0);
   expect(published).toEqual([]);
@@ -153,17 +153,17 @@ test('the history stays two minutes long beside an instance that has fallen sile
 
 test('a new viewer gets the last two minutes of all instances', async () => {
   open('a', () => ({ waiting: 2 }));
-  const board = open('b', () => ({ waiting: 3 }));
+  const aggregator = open('b', () => ({ waiting: 3 }));
   await vi.advanceTimersByTimeAsync(2 * PAST_SECONDS * 1_000);
-  expect((await view(board)(1)).past).toEqual(Array.from({ length: PAST_SECONDS }, () => step(5)));
+  expect((await view(aggregator)(1)).past).toEqual(Array.from({ length: PAST_SECONDS }, () => step(5)));
 });
 
 test('asks Redis for its memory every five seconds while there are viewers, and shows none if that fails', async () => {
-  const storage = vi.fn<BoardDeps['storage']>(boardDeps('a').storage);
-  const board = open('a', undefined, { storage });
+  const storage = vi.fn<AggregatorDeps['storage']>(aggregatorDeps('a').storage);
+  const aggregator = open('a', undefined, { storage });
   await vi.advanceTimersByTimeAsync(10_000);
   expect(storage).not.toHaveBeenCalled();
-  const after = view(board);
+  const after = view(aggregator);
   expect((await after(10)).storage).toMatchObject({ items: 7 });
   expect(storage).toHaveBeenCalledTimes(2);
   storage.mockRejectedValue(new Error('Redis is down'));
@@ -176,15 +176,15 @@ test('shows its own instance while Redis is down', async () => {
 });
 
 test('without viewers it receives no reports, but still sends its own', async () => {
-  const board = open('a');
+  const aggregator = open('a');
   await vi.advanceTimersByTimeAsync(1_000);
   expect([published.length, listeners.size]).toEqual([2, 0]);
-  const [first, second] = [board.watch(), board.watch()];
-  expect([listeners.size, board.viewers]).toEqual([1, 2]);
+  const [first, second] = [aggregator.watch(), aggregator.watch()];
+  expect([listeners.size, aggregator.viewers]).toEqual([1, 2]);
   first?.close();
-  expect([listeners.size, board.viewers]).toEqual([1, 1]);
+  expect([listeners.size, aggregator.viewers]).toEqual([1, 1]);
   second?.close();
-  expect([listeners.size, board.viewers]).toEqual([0, 0]);
+  expect([listeners.size, aggregator.viewers]).toEqual([0, 0]);
 });
 
 test('a silent instance is not in the sums, but what it did stays in the history', async () => {
@@ -246,15 +246,15 @@ test('it shows held webhooks, but keeps them out of its message, which 0.4.0 wou
 });
 
 test('while draining it accepts no viewers, but still reports to the others', async () => {
-  const board = open('a', () => ({ state: 'draining' }));
+  const aggregator = open('a', () => ({ state: 'draining' }));
   await vi.advanceTimersByTimeAsync(0);
-  const watch = board.watch();
+  const watch = aggregator.watch();
   const waiting = watch?.next();
-  board.drain();
-  expect([await waiting, await watch?.next(), board.watch()]).toEqual([null, null, null]);
+  aggregator.drain();
+  expect([await waiting, await watch?.next(), aggregator.watch()]).toEqual([null, null, null]);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(published.map((text) => readReport(text)?.state)).toEqual(['draining', 'draining']);
-  board.stop();
+  aggregator.stop();
   await vi.advanceTimersByTimeAsync(5_000);
   expect([published.length, listeners.size]).toEqual([2, 0]);
 });

@@ -69,7 +69,7 @@ export type StateQuery = {
 
 export type Memory = { readonly shard: string; readonly usedBytes: number; readonly limitBytes: number };
 
-export class Ledger {
+export class ArchiverStore {
   readonly #shards: Shards;
   readonly #script: ConfirmedScript;
 

@@ -1,9 +1,9 @@
-// Divides a limited number of places among clients.
+// Divides a limited number of slots among clients.
 
-/** A client can have three times as many places as are left, so that there is always one for the next client. */
-const MOST_PER_FREE_PLACE = 3;
+/** A client can have three times as many slots as are left, so that there is always one for the next client. */
+const MOST_PER_FREE_SLOT = 3;
 
-export class ClientPlaces {
+export class ClientSlots {
   readonly #max: number;
   readonly #maxPerClient: number;
   readonly #taken = new Map<string, number>();
@@ -18,9 +18,9 @@ export class ClientPlaces {
     return this.#total;
   }
 
-  /** Takes a place, or returns null if this client may have no more. Call the returned function once to free it. */
+  /** Takes a slot, or returns null if this client may have no more. Call the returned function once to free it. */
   take(client: string): (() => void) | null {
-    const limit = Math.min(this.#maxPerClient, MOST_PER_FREE_PLACE * (this.#max - this.#total));
+    const limit = Math.min(this.#maxPerClient, MOST_PER_FREE_SLOT * (this.#max - this.#total));
     if ((this.#taken.get(client) ?? 0) >= limit) return null;
     this.#add(client, 1);
     return () => this.#add(client, -1);

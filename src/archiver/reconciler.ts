@@ -6,12 +6,12 @@ import { latest, NO_ID } from '../archive/ids.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';
-import { Interrupted } from '../redis/archiver-store/ledger.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { catchUp } from './catch-up.ts';
 import type { Context } from './context.ts';
 
-export type PairingOptions = {
+export type ReconcilerOptions = {
   /** Whether to fill a Redis that was never seen with this archive. It could be another installation, so a person decides. */
   readonly rebuilds: boolean;
   /** Whether to catch up although some files are lost. */
@@ -20,13 +20,13 @@ export type PairingOptions = {
 
 const refusal = (text: string): ArchiveError => new ArchiveError('refused', text);
 
-export class Pairing {
+export class ArchiveReconciler {
   /** The newest journal entry of each partition that this archiver has written or seen. */
   readonly journaled = new Map<number, JournalPart>();
   /** Why some partitions are left out, or null. */
   problem: string | null = null;
   readonly #context: Context;
-  readonly #options: PairingOptions;
+  readonly #options: ReconcilerOptions;
   /** Connections since whose start the journal was read. After a reconnect, the same address can have older data. */
   readonly #surveyed = new WeakSet<object>();
   readonly #turns = pLimit(1);
@@ -34,7 +34,7 @@ export class Pairing {
   /** The archive with which this process has worked on this Redis. If Redis then loses its data, no person is needed. */
   #pairedWith: string | null = null;
 
-  constructor(context: Context, options: PairingOptions) {
+  constructor(context: Context, options: ReconcilerOptions) {
     this.#context = context;
     this.#options = options;
   }
@@ -67,7 +67,7 @@ export class Pairing {
   /** The same, but throws unless all partitions can be worked on. */
   async allStates(isForJournal = false): Promise<PartitionState[]> {
     const states = await this.states(isForJournal);
-    if (states.length === this.#context.ledger.keyspace.partitions) return states;
+    if (states.length === this.#context.store.keyspace.partitions) return states;
     throw this.problem === null ? new Interrupted('some partitions are not available') : refusal(this.problem);
   }
 
@@ -90,20 +90,20 @@ export class Pairing {
     status === 'unknown' && this.#roundOf(partition) > 0;
 
   async #read(isForJournal: boolean): Promise<PartitionState[]> {
-    const { ledger, files } = this.#context;
+    const { store, files } = this.#context;
     const archive = (this.#archive ??= (await readLabel(files)) ?? (await this.#begin()));
-    const { connections } = ledger;
+    const { connections } = store;
     if (!connections.every((connection) => this.#surveyed.has(connection))) this.remember(await readNewestParts(files));
     for (const connection of connections) this.#surveyed.add(connection);
-    const states = await ledger.states({ archive, roundOf: this.#roundOf, isForJournal });
+    const states = await store.states({ archive, roundOf: this.#roundOf, isForJournal });
     return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
   }
 
   /** Begins an archive in an empty place, unless Redis has written to one. */
   async #begin(): Promise<string> {
-    const { ledger, files, observer } = this.#context;
-    const look = await ledger.states({ archive: null, roundOf: () => 0 });
-    if (look.length < ledger.keyspace.partitions) throw new Interrupted('some partitions are not available');
+    const { store, files, observer } = this.#context;
+    const look = await store.states({ archive: null, roundOf: () => 0 });
+    if (look.length < store.keyspace.partitions) throw new Interrupted('some partitions are not available');
     if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
       throw refusal(
         `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "The archive is lost" in docs/archive.md`,
@@ -112,7 +112,7 @@ export class Pairing {
     if ((await readNewestParts(files)).length > 0)
       throw refusal(`${files.place} has files of an archive, but no ${LABEL}`);
     // Redis chooses between archivers that begin at the same time.
-    const archive = await ledger.chooseArchive(look.find((state) => state.archive !== null)?.archive ?? randomUUID());
+    const archive = await store.chooseArchive(look.find((state) => state.archive !== null)?.archive ?? randomUUID());
     await writeLabel(files, archive);
     observer.noticed('info', `a new archive begins in ${files.place}`);
     return archive;

@@ -1,7 +1,7 @@
 // The archiver works only with what a master has confirmed, and with data that it knows.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Interrupted, Ledger } from '../../../../src/redis/archiver-store/ledger.ts';
-import { openLedger } from '../../../../src/redis/archiver-store/open-ledger.ts';
+import { Interrupted, ArchiverStore } from '../../../../src/redis/archiver-store/archiver-store.ts';
+import { openArchiverStore } from '../../../../src/redis/archiver-store/open-archiver-store.ts';
 import { ConfirmedScript, type ScriptResult } from '../../../../src/redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
@@ -27,49 +27,49 @@ function twoMasters() {
   };
   const run = vi.spyOn(ConfirmedScript.prototype, 'run').mockResolvedValue(STATE);
   onTestFinished(() => run.mockRestore());
-  return { all, run, ledger: new Ledger(shards as unknown as Shards, QUIET) };
+  return { all, run, store: new ArchiverStore(shards as unknown as Shards, QUIET) };
 }
 
 test('the states of all masters are in the order of their partitions', async () => {
-  expect(await twoMasters().ledger.states(QUERY)).toMatchObject([
+  expect(await twoMasters().store.states(QUERY)).toMatchObject([
     { partition: 0, shard: 'of 0' },
     { partition: 1, shard: 'of 1' },
   ]);
 });
 
 test('a master that does not confirm is left out, and the work is interrupted if none does', async () => {
-  const { run, ledger } = twoMasters();
+  const { run, store } = twoMasters();
   run.mockResolvedValueOnce(UNCONFIRMED);
-  expect(await ledger.states(QUERY)).toMatchObject([{ partition: 0 }]);
+  expect(await store.states(QUERY)).toMatchObject([{ partition: 0 }]);
 
   run.mockResolvedValue(UNCONFIRMED);
-  await expect(ledger.states(QUERY)).rejects.toThrow(new Interrupted('Redis did not confirm the step state: timeout'));
+  await expect(store.states(QUERY)).rejects.toThrow(new Interrupted('Redis did not confirm the step state: timeout'));
 });
 
 test('a master whose connection changes while it is asked is left out', async () => {
-  const { all, run, ledger } = twoMasters();
+  const { all, run, store } = twoMasters();
   run.mockImplementationOnce(async () => {
     all[0]!.feeds.redis.stream = {};
     return STATE;
   });
-  expect(await ledger.states(QUERY)).toMatchObject([{ partition: 0 }]);
+  expect(await store.states(QUERY)).toMatchObject([{ partition: 0 }]);
 });
 
 test('a step that is not confirmed is not taken for one that another archiver has done', async () => {
-  const { run, ledger } = twoMasters();
-  const [state] = await ledger.states(QUERY);
+  const { run, store } = twoMasters();
+  const [state] = await store.states(QUERY);
   run.mockResolvedValue(UNCONFIRMED);
-  await expect(ledger.step(state!, 'journaled', { last: '1-0' })).rejects.toBeInstanceOf(Interrupted);
+  await expect(store.step(state!, 'journaled', { last: '1-0' })).rejects.toBeInstanceOf(Interrupted);
 });
 
 const LAYOUT = { partitions: '2', buckets: '8' };
 
-function ledgerFor(inRedis: Record<string, string>, inArchive: Record<string, string>) {
+function storeFor(inRedis: Record<string, string>, inArchive: Record<string, string>) {
   const shards = singleShard({ commands: { hgetall: async () => inRedis } } as unknown as Shard, KEYSPACE);
   const keyspace = new StoredKeyspace('');
   return {
     keyspace,
-    opened: openLedger({ shards, setup: { hasLayout() {} } }, keyspace, QUIET, async () => inArchive),
+    opened: openArchiverStore({ shards, setup: { hasLayout() {} } }, keyspace, QUIET, async () => inArchive),
   };
 }
 
@@ -77,13 +77,13 @@ test.each([
   ['Redis', { ...LAYOUT, version: '999' }, LAYOUT],
   ['the archive of an empty Redis', {}, { ...LAYOUT, version: '999' }],
 ])('the archiver does not begin if %s has data of a newer version', async (_, inRedis, inArchive) => {
-  await expect(ledgerFor(inRedis, inArchive).opened).rejects.toThrow('start the newer version');
+  await expect(storeFor(inRedis, inArchive).opened).rejects.toThrow('start the newer version');
 });
 
 test('the archiver chooses no layout, and takes that of Redis before that of the archive', async () => {
-  expect(await ledgerFor({}, {}).opened).toBeNull();
+  expect(await storeFor({}, {}).opened).toBeNull();
 
-  const { keyspace, opened } = ledgerFor(LAYOUT, { ...LAYOUT, partitions: '4' });
+  const { keyspace, opened } = storeFor(LAYOUT, { ...LAYOUT, partitions: '4' });
   await opened;
   expect(keyspace.partitions).toBe(2);
 });
