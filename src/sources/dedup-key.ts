@@ -2,18 +2,13 @@
 import { hash } from 'node:crypto';
 import type { Body } from '../items/body/body.ts';
 import type { JsonValue } from '../items/body/json-value.ts';
+import { type FieldSelector, parseSelector } from '../items/field-selector.ts';
 import { canonicalJson } from '../items/json/canonical-json.ts';
-import { pathOf } from '../items/json/json-pointer.ts';
 import { partsOf } from '../items/json/json-scan.ts';
-import { HEADER_NAME, headerOf, PARAMETER_NAME, parameterOf, type Webhook } from './webhook.ts';
+import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
 /** A part of the key: a member of the body, a header, a query parameter, the whole body, or the id of the webhook. */
-export type KeyPlace =
-  | { readonly path: readonly string[] }
-  | { readonly header: string }
-  | { readonly parameter: string }
-  | { readonly isBody: true }
-  | { readonly isWebhookId: true };
+export type KeyPlace = FieldSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
 
 /** What a key can take from a webhook besides its body. */
 export type Head = Pick<Webhook, 'id' | 'headers' | 'query'>;
@@ -24,14 +19,8 @@ const DIGEST = 'sha256:';
 
 /** Parses `body:/order/id`, `header:x-request-id`, `query:id`, `body` or `delivery`. Returns null if the text is invalid. */
 export function keyPlace(text: string): KeyPlace | null {
-  if (text === 'delivery') return { isWebhookId: true };
-  if (text === 'body') return { isBody: true };
-  const colon = text.indexOf(':');
-  const [kind, at] = [text.slice(0, colon), text.slice(colon + 1)];
-  if (kind === 'header') return HEADER_NAME.test(at) ? { header: at.toLowerCase() } : null;
-  if (kind === 'query') return PARAMETER_NAME.test(at) ? { parameter: at } : null;
-  const path = kind === 'body' ? pathOf(at) : null;
-  return path && { path };
+  if (text === 'delivery') return { place: 'delivery' };
+  return text === 'body' ? { place: 'whole' } : parseSelector(text);
 }
 
 /** Not those of a multipart form with U+FFFD, which stands for invalid bytes and would make different values equal. */
@@ -50,18 +39,19 @@ export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index
     if (part === undefined || part === '') return null;
     parts.push(part);
   }
-  if (index !== undefined && !places.some((place) => 'path' in place || 'isBody' in place)) parts.push(String(index));
+  if (index !== undefined && !places.some(({ place }) => place === 'body' || place === 'whole'))
+    parts.push(String(index));
   const [only = ''] = parts;
   const key = parts.length === 1 ? only : JSON.stringify(parts);
   const isPlain = key.length <= MAX_KEY_LENGTH && key.isWellFormed() && !key.startsWith(DIGEST);
   return isPlain ? key : digestOf('key', JSON.stringify(key));
 }
 
-function partAt(place: KeyPlace, head: Head, body: Body): string | undefined {
-  if ('path' in place) return comparedMembers(body)?.scalarAt(place.path);
-  if ('header' in place) return headerOf(head, place.header);
-  if ('parameter' in place) return parameterOf(head, place.parameter);
-  if ('isWebhookId' in place) return head.id;
+function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
+  if (at.place === 'body') return comparedMembers(body)?.scalarAt(at.path);
+  if (at.place === 'header') return headerOf(head, at.name);
+  if (at.place === 'query') return parameterOf(head, at.name);
+  if (at.place === 'delivery') return head.id;
   return keyOfParts(body) ?? (body.json && keyOfRest(body.text, [])) ?? digestOf('text', body.text);
 }
 

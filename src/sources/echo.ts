@@ -1,8 +1,8 @@
 // Tells a sender's check of the address from an event, and what the sender expects back from each.
 import type { JsonValue } from '../items/body/json-value.ts';
 import { isCredentialName } from '../items/credentials.ts';
+import type { FieldSelector } from '../items/field-selector.ts';
 import { isPresent, membersOf, textAt } from './signing/signed-text.ts';
-import type { FieldSelector } from './signing/template.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, headerOf, parameterOf, type Webhook } from './webhook.ts';
 
@@ -97,7 +97,7 @@ function hasMoreInQuery({ takesQueries, secretParameter }: Source, { query }: We
 }
 
 function hasEventInHeaders({ headers, key }: Source, webhook: Webhook, from: FieldSelector): boolean {
-  const names = [...headers, ...(key ?? []).flatMap((at) => ('header' in at ? at.header : []))];
+  const names = [...headers, ...(key ?? []).flatMap((at) => (at.place === 'header' ? at.name : []))];
   const isOther = (name: string): boolean => from.place !== 'header' || name !== from.name;
   return webhook.method !== 'GET' && names.some((name) => isOther(name) && headerOf(webhook, name) !== undefined);
 }

@@ -27,9 +27,8 @@ export function importedItem(source: Source, { content, details }: NewItem): Web
 function originalOf({ content, details: { dedupKey = '' } }: NewItem, source: Source): Original {
   const isJson = content.kind === 'json';
   const headers: Record<string, string> = { 'content-type': isJson ? 'application/json' : typeOfText(content.text) };
-  const [place, ...others] = source.key ?? [];
-  if (place !== undefined && 'header' in place && others.length === 0 && /^[!-~]+$/.test(dedupKey))
-    headers[place.header] = dedupKey;
+  const [at, ...others] = source.key ?? [];
+  if (at?.place === 'header' && others.length === 0 && /^[!-~]+$/.test(dedupKey)) headers[at.name] = dedupKey;
   const original = { method: 'POST', query: '', headers, proof: { way: IMPORTED } };
   const list = source.keepsEnvelope ? null : source.items;
   return isJson && list !== null ? { ...original, around: envelopeOf(list) } : original;

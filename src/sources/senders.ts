@@ -1,9 +1,10 @@
 // The habits of well-known senders that an entry of the sources file cannot express. Their entries are in senders.json.
 import { createHmac } from 'node:crypto';
 import type { JsonValue } from '../items/body/json-value.ts';
+import type { FieldSelector } from '../items/field-selector.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import { membersOf } from './signing/signed-text.ts';
-import { type FieldSelector, templateOf } from './signing/template.ts';
+import { templateOf } from './signing/template.ts';
 import { hmacIn, type Signature, type AuthScheme } from './signing/auth-scheme.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
@@ -85,7 +86,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   // https://docs.gitlab.com/user/project/integrations/webhooks: a signing token, or the older secret token.
   gitlab: {
     otherWays: () => [{ kind: 'token', in: { place: 'header', name: 'x-gitlab-token' } }],
-    spareKey: [{ header: 'idempotency-key' }],
+    spareKey: [inHeader('idempotency-key')],
   },
   // https://developers.google.com/workspace/drive/api/guides/push: no body; everything is in the headers.
   google: { takesQueries: false },
@@ -152,7 +153,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   monday: { wants200: true },
   notion: { wants200: true },
   // https://developer.okta.com/docs/concepts/event-hooks: `eventId` names the webhook, `uuid` an event in it.
-  okta: { events: ['data', 'events'], spareKey: [{ path: ['eventId'] }], earlierKey: [{ path: ['eventId'] }] },
+  okta: { events: ['data', 'events'], spareKey: [inBody('eventId')], earlierKey: [inBody('eventId')] },
   paddle: { signature: { separator: ';' }, wants200: true },
   quickbooks: { wants200: true },
   shopify: { wants200: true },

@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { readBy, writtenAs } from '../access/json-file.ts';
 import { ANONYMOUS, clientName } from '../access/key-file.ts';
+import { type FieldSelector, HEADER_NAME } from '../items/field-selector.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { keyPlace } from './dedup-key.ts';
 import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
-import { type FieldSelector, placeIn, templateOf } from './signing/template.ts';
-import { HEADER_NAME } from './webhook.ts';
+import { placeIn, templateOf } from './signing/template.ts';
 
 const MAX_SOURCES = 200;
 

@@ -1,10 +1,11 @@
 // A source: the address for the webhooks of one sender, as its entry in the sources file describes it.
 import { FileError, type ReadFile, secretsIn } from '../access/json-file.ts';
 import { isCredentialName } from '../items/credentials.ts';
+import { type FieldSelector, selectorText } from '../items/field-selector.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import type { Sender } from './senders.ts';
 import { publicKeysIn } from './signing/public-keys.ts';
-import { hasSlot, type FieldSelector, placeText, WHOLE_BODY } from './signing/template.ts';
+import { hasSlot, WHOLE_BODY } from './signing/template.ts';
 import type { Verifier } from './signing/verify.ts';
 import {
   fieldOf,
@@ -95,7 +96,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     space: entry.space,
     ...comparison,
     earlier: earlierComparison(entry),
-    hasEventId: hasPresetKey || comparison.key?.some((at) => 'header' in at || 'isWebhookId' in at) === true,
+    hasEventId: hasPresetKey || comparison.key?.some((at) => at.place === 'header' || at.place === 'delivery') === true,
     headers,
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     signer,
@@ -183,7 +184,7 @@ const neverExpires = (way: AuthScheme): boolean =>
   way.kind === 'hmac' && timesOf(way).length === 0 && !hasSlot(way.signs, 'part');
 
 const spelt = (at: FieldSelector): string[] =>
-  at.place === 'header' ? spellingsOf(at.name).map((name) => `header:${name}`) : [placeText(at)];
+  at.place === 'header' ? spellingsOf(at.name).map((name) => `header:${name}`) : [selectorText(at)];
 
 const placesOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
 
@@ -191,7 +192,7 @@ function usedPlacesOf(headers: readonly string[], key: readonly KeyPlace[], ways
   const signed = ways.filter(isSignature).flatMap((way) => [way.in, ...way.signs]);
   return new Set([
     ...headers.map((name) => `header:${name}`),
-    ...key.flatMap((at) => ('header' in at ? `header:${at.header}` : 'parameter' in at ? `query:${at.parameter}` : [])),
+    ...key.flatMap((at) => (at.place === 'header' || at.place === 'query' ? selectorText(at) : [])),
     ...signed.flatMap((slot) => (slot.place === 'header' || slot.place === 'query' ? spelt(slot) : [])),
   ]);
 }
@@ -206,9 +207,9 @@ function warningsOf(entry: SourceEntry, signer: Verifier | null, headers: readon
   if (ways[0]?.kind === 'hmac' && !secrets.every((secret) => ways.some((way) => fits(way, secret))))
     warnings.push('a secret is not written in its secretEncoding, so no signature matches it');
   if (headers.length < (entry.headers?.length ?? 0)) warnings.push('headers with passwords or tokens are not stored');
-  if (entry.dedupKey?.some((at) => 'path' in at && at.path.includes('*')) === true)
+  if (entry.dedupKey?.some((at) => at.place === 'body' && at.path.includes('*')) === true)
     warnings.push('a dedupKey with * is found only in lists of one element; "items" makes an item of each element');
-  if (entry.dedupKey?.some((at) => 'parameter' in at && isCredentialName(at.parameter)) === true)
+  if (entry.dedupKey?.some((at) => at.place === 'query' && isCredentialName(at.name)) === true)
     warnings.push('its dedupKey names a parameter that looks like a credential; everybody who reads items sees it');
   return warnings;
 }

@@ -20,9 +20,12 @@ export type WebhookEvent = NewItem & {
 /** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
 const MAX_EVENTS_IN_ENVELOPES = 100;
 /** Each webhook is another event. */
-const EACH = [{ isWebhookId: true }] as const;
+const EACH = [{ place: 'delivery' }] as const;
 /** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
-const CLOUD_EVENT = [{ header: 'ce-source' }, { header: 'ce-id' }];
+const CLOUD_EVENT = [
+  { place: 'header', name: 'ce-source' },
+  { place: 'header', name: 'ce-id' },
+] as const;
 
 /** The elements that become items. None if the whole body is one. */
 export function listedIn({ items, keepsEnvelope }: Comparison, body: Body): readonly Element[] {
@@ -55,7 +58,7 @@ function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, bod
   const dedupKey =
     ownKey ??
     (members === null || ignored.length === 0 ? null : keyOfRest(members.text, ignored)) ??
-    keyAt([{ header: `${webhookPrefix(head)}-id` }], head, body, index) ??
+    keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
     keyAt(CLOUD_EVENT, head, body, index) ??
     (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
     keyOfParts(body) ??
@@ -72,7 +75,7 @@ function asSavedBySecondRelease(
   presentKey: string | null,
   lacksKey: boolean,
 ): NewItem | null {
-  const hasStar = rules.key?.some((place) => 'path' in place && place.path.includes('*')) === true;
+  const hasStar = rules.key?.some((at) => at.place === 'body' && at.path.includes('*')) === true;
   if (rules.key !== null && !lacksKey && !hasStar) return null;
   const rest = rules.ignored.length < 2 ? null : comparedMembers(body);
   const dedupKey =

@@ -18,9 +18,6 @@ export type Webhook = {
   readonly body: Body;
 };
 
-export const HEADER_NAME = /^[A-Za-z0-9_-]{1,100}$/;
-export const PARAMETER_NAME = /^[\w.[\]-]{1,100}$/;
-
 /** The prefix of the headers of Standard Webhooks. Svix, which sends for many others, has its own names. */
 export const webhookPrefix = (webhook: Pick<Webhook, 'headers'>): 'svix' | 'webhook' =>
   headerOf(webhook, 'svix-id') === undefined ? 'webhook' : 'svix';

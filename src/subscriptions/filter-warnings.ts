@@ -1,9 +1,10 @@
 // Finds sources, filters and order keys of a subscription that cannot match, or that probably mean something else.
 import { isCredentialName } from '../items/credentials.ts';
+import type { FieldSelector } from '../items/field-selector.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
-import { type FieldSelector, placeIn, valuesAt } from './item-places.ts';
+import { placeIn, valuesAt } from './item-places.ts';
 
 type Selection = {
   readonly space?: string | undefined;
@@ -26,9 +27,7 @@ export function warningsOf(selection: Selection, senders: readonly string[], rec
     ...(sources ?? [])
       .filter((source) => !isKnown(source))
       .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
-    ...where.flatMap((condition) =>
-      ofCondition(condition, items).map((text) => `where "${condition.place.text}": ${text}`),
-    ),
+    ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
     ...(orderPlace === null
       ? []
       : ofOrderKey(
@@ -61,7 +60,7 @@ function ofOrderKey(place: FieldSelector, items: readonly Item[]): string[] {
 
 function whyMissing(place: FieldSelector, items: readonly Item[]): string | null {
   if (items.some((item) => valuesAt(place, item).length > 0)) return null;
-  const name = 'header' in place ? place.header : 'parameter' in place ? place.parameter : null;
+  const name = 'name' in place ? place.name : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
   if (items.length === 0) return null;
   const which = items.length === 1 ? 'the newest item has no' : `none of the newest ${items.length} items has a`;

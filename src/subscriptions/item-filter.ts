@@ -6,8 +6,9 @@ import { isLongNumber } from '../access/json-syntax.ts';
 import { messageOf } from '../access/schema-messages.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
+import type { FieldSelector } from '../items/field-selector.ts';
 import { compareNumbers } from '../items/json/canonical-number.ts';
-import { A_PLACE, jsonAt, type FieldSelector, placeIn, type Value, valuesAt } from './item-places.ts';
+import { A_PLACE, jsonAt, placeIn, type Value, valuesAt } from './item-places.ts';
 
 const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
@@ -57,8 +58,8 @@ const choice = valueOr(
 export type Choice = z.output<typeof choice>;
 export type Operators = Extract<Choice, object>;
 
-/** The place must meet one of the choices. */
-export type Condition = { readonly place: FieldSelector; readonly choices: readonly Choice[] };
+/** The place must meet one of the choices. `text` is the place as it was written. */
+export type Condition = { readonly place: FieldSelector; readonly text: string; readonly choices: readonly Choice[] };
 
 const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
 
@@ -66,7 +67,7 @@ const placeText = z.string().refine((text) => placeIn(text) !== null, `must be $
 export const where = z.record(placeText, oneOrMore(choice)).transform((entries) =>
   Object.entries(entries).flatMap(([text, choices]): Condition[] => {
     const place = placeIn(text);
-    return place === null ? [] : [{ place, choices }];
+    return place === null ? [] : [{ place, text, choices }];
   }),
 );
 
@@ -126,9 +127,9 @@ export function orderKeyOf(key: string, item: NewItem): string {
  * fractions and long numbers, which it read as doubles; it is empty where that release found no key.
  */
 export function formerOrderKeyOf(key: string, item: NewItem): string {
-  const place = placeIn(key);
-  if (place === null || !('path' in place) || item.content.kind !== 'json') return '';
-  const [found] = jsonAt(place.path, item);
+  const at = placeIn(key);
+  if (at?.place !== 'body' || item.content.kind !== 'json') return '';
+  const [found] = jsonAt(at.path, item);
   if (found?.isString === true) return digestOf(found.scalar ?? '');
   return found !== undefined && DECIMAL.test(found.text) ? digestOf(with17Digits(Number(found.text))) : '';
 }

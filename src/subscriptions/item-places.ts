@@ -2,14 +2,7 @@
 import { Body } from '../items/body/body.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
-import { pathOf } from '../items/json/json-pointer.ts';
-
-/** A member of the content, or a header or query parameter of a webhook. `text` is the place as it was written. */
-export type FieldSelector = { readonly text: string } & (
-  | { readonly path: readonly string[] }
-  | { readonly header: string }
-  | { readonly parameter: string }
-);
+import { type FieldSelector, parseSelector } from '../items/field-selector.ts';
 
 /** What stands at a place. A `JsonValue` fits; objects and lists have no `scalar`. */
 export type Value = { readonly scalar: string | undefined };
@@ -17,24 +10,18 @@ export type Value = { readonly scalar: string | undefined };
 export const A_PLACE = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
 
 /** Parses `/type`, `body:/type`, `header:x-shopify-topic` or `query:shop`. Returns null if the text is invalid. */
-export function placeIn(text: string): FieldSelector | null {
-  const header = /^header:([\w-]{1,100})$/.exec(text)?.[1];
-  if (header !== undefined) return { text, header: header.toLowerCase() };
-  const parameter = /^query:(\S{1,100})$/.exec(text)?.[1];
-  if (parameter !== undefined) return { text, parameter };
-  const path = pathOf(text.replace(/^body:/, ''));
-  return path && { text, path };
-}
+export const placeIn = (text: string): FieldSelector | null =>
+  parseSelector(text, { allowsBarePointer: true, allowsAnyParameter: true });
 
 /** All values at this place, but `null`. If a list is there, its elements. */
-export function valuesAt(place: FieldSelector, item: NewItem): readonly Value[] {
-  if ('path' in place) {
-    const found = jsonAt(place.path, item).flatMap((value) => (value.isList ? value.elements : [value]));
+export function valuesAt(at: FieldSelector, item: NewItem): readonly Value[] {
+  if (at.place === 'body') {
+    const found = jsonAt(at.path, item).flatMap((value) => (value.isList ? value.elements : [value]));
     return found.filter((value) => !value.isNull);
   }
-  if ('parameter' in place)
-    return new URLSearchParams(item.original?.query).getAll(place.parameter).map((scalar) => ({ scalar }));
-  const scalar = ownValue(item.details.headers, place.header) ?? ownValue(item.original?.headers, place.header);
+  if (at.place === 'query')
+    return new URLSearchParams(item.original?.query).getAll(at.name).map((scalar) => ({ scalar }));
+  const scalar = ownValue(item.details.headers, at.name) ?? ownValue(item.original?.headers, at.name);
   return scalar === undefined ? [] : [{ scalar }];
 }
 

@@ -30,7 +30,7 @@ export const filterText = ({ space, sources, where = [] }: Filter): string =>
   JSON.stringify({
     space,
     sources,
-    where: Object.fromEntries(where.map(({ place, choices }) => [place.text, choices])),
+    where: Object.fromEntries(where.map(({ text, choices }) => [text, choices])),
   });
 
 /** `where` has the form of the subscriptions file, which every later version can read. Null if it is of a later one. */

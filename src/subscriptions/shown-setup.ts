@@ -40,8 +40,7 @@ function choiceText(choice: Choice): string {
   ].join(' and ');
 }
 
-const conditionText = ({ place, choices }: Condition): string =>
-  `${place.text} ${choices.map(choiceText).join(', or ')}`;
+const conditionText = ({ text, choices }: Condition): string => `${text} ${choices.map(choiceText).join(', or ')}`;
 
 export function shownSetup({ push, where, orderKey, whenParked, leaseMs, retryAfterMs, parkAfter }: Consumer) {
   return {

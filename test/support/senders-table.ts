@@ -22,11 +22,11 @@ function checkOf(way: AuthScheme): string {
   return `${way.kind === 'hmac' ? 'HMAC' : 'public key'}: ${covered.filter(Boolean).join(', ')}`;
 }
 
-function placeOf(place: KeyPlace): string {
-  if ('path' in place) return pointer(place.path);
-  if ('header' in place) return code(place.header);
-  if ('parameter' in place) return code(`?${place.parameter}`);
-  return 'isBody' in place ? 'content' : 'nothing: always new';
+function placeOf(at: KeyPlace): string {
+  if (at.place === 'body') return pointer(at.path);
+  if (at.place === 'header') return code(at.name);
+  if (at.place === 'query') return code(`?${at.name}`);
+  return at.place === 'whole' ? 'content' : 'nothing: always new';
 }
 
 function comparisonOf({ key, ignored, items, signer }: Source): string {

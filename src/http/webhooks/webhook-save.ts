@@ -27,7 +27,7 @@ const HOLD_AFTER_MS = 1_000;
 const OUTAGE_AFTER_MS = 2_000;
 
 /** Whether each webhook is another event. */
-export const isAlwaysNew = ({ key }: Source): boolean => key?.some((place) => 'isWebhookId' in place) === true;
+export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
 
 type Stored = readonly StoredOutcome[];
 

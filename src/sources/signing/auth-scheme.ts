@@ -1,6 +1,7 @@
 // The ways in which a sender proves who it is. They are plain JSON and contain no secret.
+import { type FieldSelector, selectorText } from '../../items/field-selector.ts';
 import { headerOf, type Webhook } from '../webhook.ts';
-import { type FieldSelector, placeText, type Slot, type Template, templateOf, WHOLE_BODY } from './template.ts';
+import { type Slot, type Template, templateOf, WHOLE_BODY } from './template.ts';
 
 export type Signature = {
   /** `hmac` is also the plain hash of a text that contains the secret. */
@@ -64,7 +65,7 @@ export function fieldOf(way: AuthScheme): FieldSelector {
 
 /** Items remember this name, so it must not change. */
 export const nameOf = (way: AuthScheme): string =>
-  `${way.kind} ${placeText(fieldOf(way))}${isSignature(way) ? ` ${way.algorithm}` : ''}`;
+  `${way.kind} ${selectorText(fieldOf(way))}${isSignature(way) ? ` ${way.algorithm}` : ''}`;
 
 export const appliesTo = (way: AuthScheme, webhook: Pick<Webhook, 'headers'>): boolean =>
   !isSignature(way) || way.when === undefined || (headerOf(webhook, way.when.header) ?? null) === way.when.is;

@@ -4,7 +4,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import type { OriginalRequest } from '../../items/original.ts';
 import { filteredQuery, spellingsOf, type Webhook } from '../webhook.ts';
-import type { FieldSelector } from './template.ts';
+import type { FieldSelector } from '../../items/field-selector.ts';
 
 /** They describe the connection and the proxies of the first request. */
 const OF_FIRST_REQUEST = /^(?:host|accept-encoding|forwarded|via|x-real-ip|x-forwarded-.*)$/;

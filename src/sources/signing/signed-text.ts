@@ -3,8 +3,9 @@ import { createHash, createHmac, hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
+import type { FieldSelector } from '../../items/field-selector.ts';
 import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
-import { hasSlot, type FieldSelector, type Slot } from './template.ts';
+import { hasSlot, type Slot } from './template.ts';
 import { isSignature, keyOf, type Signature, type AuthScheme } from './auth-scheme.ts';
 
 /** These limit the work for a body that is read before its signature is checked. */

@@ -1,12 +1,5 @@
 // Parses the places and templates of the sources file, such as `header:x-token` and `{t}.{body}`.
-import { pathOf } from '../../items/json/json-pointer.ts';
-import { HEADER_NAME, PARAMETER_NAME } from '../webhook.ts';
-
-/** Where a text is in a webhook. */
-export type FieldSelector =
-  | { readonly place: 'header'; readonly name: string }
-  | { readonly place: 'query'; readonly name: string }
-  | { readonly place: 'body'; readonly path: readonly string[] };
+import { type FieldSelector, parseSelector } from '../../items/field-selector.ts';
 
 /** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
 export type Slot = (
@@ -26,18 +19,7 @@ const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
 
 /** Parses `header:x-token`, `query:token` or `body:/token`. Returns null if the text is invalid. */
-export function placeIn(text: string): FieldSelector | null {
-  const [, place, name = ''] = /^(query|header|body):(.{1,200})$/.exec(text) ?? [];
-  if (place === 'body') {
-    const path = pathOf(name);
-    return path && { place, path };
-  }
-  if (place === 'query') return PARAMETER_NAME.test(name) ? { place, name } : null;
-  return place === 'header' && HEADER_NAME.test(name) ? { place, name: name.toLowerCase() } : null;
-}
-
-export const placeText = (at: FieldSelector): string =>
-  `${at.place}:${at.place === 'body' ? `/${at.path.join('/')}` : at.name}`;
+export const placeIn = (text: string): FieldSelector | null => parseSelector(text, { maxPointerLength: 200 });
 
 /** Returns null for an invalid template, or one without placeholders. */
 export function templateOf(text: string): Template | null {

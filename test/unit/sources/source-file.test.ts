@@ -18,23 +18,29 @@ test('a source has its rule and check, and its secret can be elsewhere', () => {
     sensors: { ignore: ['/sentAt', '/a/b'] },
   };
   const sources = sourcesIn(JSON.stringify({ sources: entries }), { '/run/secrets/code': 'a\nb\n' });
-  expect(sources.get('code')?.key).toEqual([{ header: 'x-id' }, { path: ['order', 'id'] }]);
+  expect(sources.get('code')?.key).toEqual([
+    { place: 'header', name: 'x-id' },
+    { place: 'body', path: ['order', 'id'] },
+  ]);
   expect(sources.get('sensors')).toMatchObject({ key: null, ignored: [['sentAt'], ['a', 'b']] });
 });
 
 test('a well-known sender has its own rule and headers, and the file can override them', () => {
   const verify = { scheme: 'github', secretFile: 'secret' };
   expect(sourceWith({ verify })).toMatchObject({
-    key: [{ header: 'x-github-delivery' }],
+    key: [{ place: 'header', name: 'x-github-delivery' }],
     headers: ['x-github-event'],
   });
   expect(sourceWith({ verify, dedupKey: 'body:/a~1b/~0', headers: ['Date'] })).toMatchObject({
-    key: [{ path: ['a/b', '~'] }],
+    key: [{ place: 'body', path: ['a/b', '~'] }],
     headers: ['date'],
   });
   expect(sourceWith({ verify, ignore: ['/sentAt'] }).key).toBeNull();
   const linear = { verify: { scheme: 'linear', secretFile: 'secret' } };
-  expect(sourceWith(linear)).toMatchObject({ key: [{ header: 'linear-delivery' }], headers: ['linear-event'] });
+  expect(sourceWith(linear)).toMatchObject({
+    key: [{ place: 'header', name: 'linear-delivery' }],
+    headers: ['linear-event'],
+  });
   expect(sourceWith({ ...linear, ignore: ['/sentAt'] })).toMatchObject({ key: null, headers: ['linear-event'] });
   expect(sourceWith({ ...linear, headers: [] }).headers).toEqual([]);
 });

@@ -1,0 +1,22 @@
+// The selectors that signatures, deduplication keys and filters accept.
+import { expect, test } from 'vitest';
+import { keyPlace } from '../../../src/sources/dedup-key.ts';
+import { placeIn as signedPlace } from '../../../src/sources/signing/template.ts';
+import { placeIn as filterPlace } from '../../../src/subscriptions/item-places.ts';
+
+const LONG = 'a'.repeat(200);
+
+test.each([
+  ['header:X-Topic', { place: 'header', name: 'x-topic' }, 'signature key filter'],
+  ['query:hub.mode', { place: 'query', name: 'hub.mode' }, 'signature key filter'],
+  ['body:/a~1b/0', { place: 'body', path: ['a/b', '0'] }, 'signature key filter'],
+  [`body:/${LONG}`, { place: 'body', path: [LONG] }, 'key filter'],
+  ['/query:a', { place: 'body', path: ['query:a'] }, 'filter'],
+  ['query:$größe', { place: 'query', name: '$größe' }, 'filter'],
+  ...['', 'id', 'body:', 'body:id', 'body:/~2', 'header:', 'header:a b', 'query:a b', 'cookie:a'].map(
+    (text): [string, null, string] => [text, null, ''],
+  ),
+])('%s is %j for: %s', (text, selector, users) => {
+  const expected = ['signature', 'key', 'filter'].map((user) => (users.includes(user) ? selector : null));
+  expect([signedPlace(text), keyPlace(text), filterPlace(text)]).toEqual(expected);
+});
