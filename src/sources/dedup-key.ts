@@ -65,21 +65,12 @@ export function keyOfParts(body: Body): string | null {
 
 /** The key from a whole JSON body without these paths, where `*` is every element. Null if the body has no canonical form. */
 export function keyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
-  const rest = canonicalJson(ignored.length === 0 ? json : without(json, removalsOf(ignored)));
+  const rest = canonicalJson(withoutPaths(json, ignored));
   return rest === null ? null : digestOf('rest', rest);
 }
 
-/**
- * The same key as release 0.2.0 made it, which removed one path after the other: after `/0`, the path `/1` meant the third
- * element. Null if that cannot differ.
- */
-export function earlierKeyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
-  if (!ignored.slice(0, -1).some((path) => /^\d+$/.test(path.at(-1) ?? ''))) return null;
-  return keyOfRest(
-    ignored.reduce((rest, path) => without(rest, removalsOf([path])), json),
-    [],
-  );
-}
+export const withoutPaths = (json: string, paths: readonly (readonly string[])[]): string =>
+  paths.length === 0 ? json : without(json, removalsOf(paths));
 
 const digestOf = (kind: string, text: string): string => DIGEST + hash('sha256', `${kind}\n${text}`);
 

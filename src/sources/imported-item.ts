@@ -1,9 +1,10 @@
 // Creates the item of an event that an operator has fetched from its sender, and imports into a source.
 import { Body, typeOfText } from '../items/body/body.ts';
 import { IMPORTED, type NewItem, type Original } from '../items/content.ts';
+import { legacyImportOf } from './legacy-identity.ts';
 import type { Source } from './source.ts';
 import { eventsOf, listedIn } from './webhook-events.ts';
-import { otherForms, type WebhookItem } from './webhook-items.ts';
+import type { WebhookItem } from './webhook-items.ts';
 
 const NO_HEAD = { id: '', headers: {}, query: '' };
 
@@ -16,11 +17,9 @@ export function importedItem(source: Source, { content, details }: NewItem): Web
   // An import has single events, and they have their envelope only if the items of the source keep it.
   const listed = source.keepsEnvelope ? listedIn(source, body) : [];
   const [present] = eventsOf(source, NO_HEAD, body, listed.length === 1 ? listed : []);
-  const [before] = source.earlier === null ? [] : eventsOf(source.earlier, NO_HEAD, body, []);
-  const event = present?.lacksKey === true ? (before ?? present) : present;
-  if (event === undefined) throw new Error('a body has at least one event');
-  const item = withOriginal({ content, details: event.details });
-  return { item, lacksKey: event.lacksKey, earlier: otherForms(event, before) };
+  if (present === undefined) throw new Error('a body has at least one event');
+  const { event, earlier } = legacyImportOf(present, source, NO_HEAD, body);
+  return { item: withOriginal({ content, details: event.details }), lacksKey: event.lacksKey, earlier };
 }
 
 /** What a handler of the sender's webhooks needs, as far as it is known. */

@@ -2,7 +2,7 @@
 import { isAscii } from 'node:buffer';
 import { Body } from '../items/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
-import { comparedMembers, earlierKeyOfRest, type Head, keyAt, keyOfParts, keyOfRest } from './dedup-key.ts';
+import { comparedMembers, type Head, keyAt, keyOfParts, keyOfRest } from './dedup-key.ts';
 import { type Element, elementsOf } from './elements.ts';
 import type { Comparison } from './source.ts';
 import { webhookPrefix } from './webhook.ts';
@@ -13,8 +13,6 @@ export type WebhookEvent = NewItem & {
   readonly element: Element | null;
   /** The key of the source is missing, so that the next rule compares the event. */
   readonly lacksKey: boolean;
-  /** The event as release 0.2.0 saved it, if its identity was another one. */
-  readonly earlier: NewItem | null;
 };
 
 /** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
@@ -39,8 +37,7 @@ export function eventsOf(rules: Comparison, head: Head, body: Body, elements = l
     const content = contentOf(shown);
     const hasRawBytes = body.hasRawBytes && !isAscii(content.bytes);
     const details = { ...(dedupKey !== null && { dedupKey }), ...(hasRawBytes && { hasRawBytes }) };
-    const earlier = element === null ? asSavedBySecondRelease(rules, head, body, dedupKey, lacksKey) : null;
-    return { content, details, element, lacksKey, earlier };
+    return { content, details, element, lacksKey };
   };
   if (elements.length === 0) return [eventOf(body, body, null)];
   return elements.map((element, index) => {
@@ -51,7 +48,7 @@ export function eventsOf(rules: Comparison, head: Head, body: Body, elements = l
 }
 
 /** The first rule that applies gives the key. Without one, the content is compared. */
-function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, body: Body, index?: number) {
+export function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, body: Body, index?: number) {
   const members = isNotice === undefined && ignored.length === 0 ? null : comparedMembers(body);
   const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
   const ownKey = places && keyAt(places, head, body, index);
@@ -67,30 +64,11 @@ function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, bod
   return { dedupKey, lacksKey: key !== null && ownKey === null };
 }
 
-/** Release 0.2.0 knew no `*` in a key, ignored elements in another way, and kept deep JSON as JSON. */
-function asSavedBySecondRelease(
-  rules: Comparison,
-  head: Head,
-  body: Body,
-  presentKey: string | null,
-  lacksKey: boolean,
-): NewItem | null {
-  const hasStar = rules.key?.some((at) => at.place === 'body' && at.path.includes('*')) === true;
-  if (rules.key !== null && !lacksKey && !hasStar) return null;
-  const rest = rules.ignored.length < 2 ? null : comparedMembers(body);
-  const dedupKey =
-    (rest && earlierKeyOfRest(rest.text, rules.ignored)) ??
-    (hasStar ? keyOf({ ...rules, key: null }, head, body).dedupKey : presentKey);
-  if (dedupKey === presentKey && !isTooDeep(body)) return null;
-  const content = isTooDeep(body) ? new EncodedContent('json', body.utf8) : contentOf(body);
-  return { content, details: dedupKey === null ? {} : { dedupKey } };
-}
-
-const isTooDeep = (body: Body): boolean =>
+export const isTooDeep = (body: Body): boolean =>
   body.kind === 'json' && (body.json?.outline.levels ?? 0) > MAX_CONTENT_LEVELS;
 
 /** Stores invalid and too deeply nested JSON as text, because the sender cannot correct it. */
-function contentOf(body: Body): EncodedContent {
+export function contentOf(body: Body): EncodedContent {
   const json = body.kind === 'json' && !isTooDeep(body) ? body.json : null;
   const text = json?.isString === true ? json.scalar : undefined;
   if (text?.isWellFormed() === true) return new EncodedContent('string', Buffer.from(text));

@@ -1,8 +1,8 @@
 // Creates the items of a webhook.
-import type { Body } from '../items/body/body.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import type { Head } from './dedup-key.ts';
 import type { Element } from './elements.ts';
+import { legacyFormsOf } from './legacy-identity.ts';
 import { headOfCut, headOfPartial, requestHeadOf, withBody } from './original.ts';
 import type { Source } from './source.ts';
 import { eventsOf, listedIn, type WebhookEvent } from './webhook-events.ts';
@@ -31,18 +31,13 @@ export function itemsOf(
   const head: Head = { id: webhook.id, headers: webhook.headers, query: request.query };
   const events = eventsOf(source, head, webhook.body, elements);
   const originals = originalsOf(events, request, webhook);
-  const earlier = earlierEventsOf(source, head, webhook.body);
+  const legacyForms = legacyFormsOf(events, source, head, webhook.body);
   const headers = shownHeaders(source, webhook);
-  return events.map((event, index) => {
-    const { content, details, lacksKey } = event;
-    // If the whole webhook was one item, that has all events.
-    const before = earlier.length === events.length ? earlier[index] : earlier.length === 1 ? earlier[0] : undefined;
-    return {
-      item: { content, details: { ...details, ...headers }, original: originals[index] as Original },
-      lacksKey,
-      earlier: otherForms(event, before),
-    };
-  });
+  return events.map(({ content, details, lacksKey }, index) => ({
+    item: { content, details: { ...details, ...headers }, original: originals[index] as Original },
+    lacksKey,
+    earlier: legacyForms[index] ?? [],
+  }));
 }
 
 function shownHeaders({ headers: names }: Source, webhook: Webhook): Pick<NewItem['details'], 'headers'> {
@@ -64,21 +59,3 @@ function originalsOf(events: readonly WebhookEvent[], request: Original, { bytes
     return withBody(head, alone, content.bytes);
   });
 }
-
-/** None if releases up to 0.3.0 read and compared this webhook as we do. */
-function earlierEventsOf(source: Source, head: Head, body: Body): readonly WebhookEvent[] {
-  const { asReadEarlier } = body;
-  if (source.earlier === null && asReadEarlier === null) return [];
-  return eventsOf(source.earlier ?? source, head, asReadEarlier ?? body);
-}
-
-/** See `WebhookItem.earlier`. `before` is the same event by the rules of release 0.3.0. */
-export const otherForms = (event: WebhookEvent, before: WebhookEvent | undefined): NewItem[] =>
-  [before, before?.earlier, event.earlier]
-    .filter((other) => other != null)
-    .filter((other) => !hasSameIdentity(other, event))
-    .map(({ content, details }) => ({ content, details }));
-
-const hasSameIdentity = (a: NewItem, b: NewItem): boolean =>
-  a.details.dedupKey === b.details.dedupKey &&
-  (a.details.dedupKey !== undefined || (a.content.kind === b.content.kind && a.content.text === b.content.text));

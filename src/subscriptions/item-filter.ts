@@ -8,9 +8,9 @@ import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
 import type { FieldSelector } from '../items/field-selector.ts';
 import { compareNumbers } from '../items/json/canonical-number.ts';
-import { A_PLACE, jsonAt, placeIn, type Value, valuesAt } from './item-places.ts';
+import { A_PLACE, placeIn, type Value, valuesAt } from './item-places.ts';
 
-const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
+export const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
 const A_VALUE = 'must be a text, a number, true or false';
 const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
@@ -113,32 +113,11 @@ export function difference(one: string | number | undefined, other: string | num
 }
 
 /** A digest, because a key can be long or personal data. */
-const digestOf = (key: string): string => hash('sha1', key).slice(0, 16);
+export const digestOf = (key: string): string => hash('sha1', key).slice(0, 16);
 
 /** The order key of an item; empty if it has none. Of several values, the first one counts. */
 export function orderKeyOf(key: string, item: NewItem): string {
   const place = placeIn(key);
   const text = place === null ? undefined : valuesAt(place, item)[0]?.scalar;
   return text === undefined ? '' : digestOf(text);
-}
-
-/**
- * The order key that release 0.3.0 gave to this item, for queues that it has opened. It differs from `orderKeyOf` for
- * fractions and long numbers, which it read as doubles; it is empty where that release found no key.
- */
-export function formerOrderKeyOf(key: string, item: NewItem): string {
-  const at = placeIn(key);
-  if (at?.place !== 'body' || item.content.kind !== 'json') return '';
-  const [found] = jsonAt(at.path, item);
-  if (found?.isString === true) return digestOf(found.scalar ?? '');
-  return found !== undefined && DECIMAL.test(found.text) ? digestOf(with17Digits(Number(found.text))) : '';
-}
-
-const withoutZeros = (text: string): string => (text.includes('.') ? text.replace(/\.?0*$/, '') : text);
-
-/** The format `%.17g` of C. */
-function with17Digits(number: number): string {
-  const [digits = '', exponent = '0'] = number.toExponential(16).split('e');
-  if (Number(exponent) >= -4 && Number(exponent) < 17) return withoutZeros(number.toFixed(16 - Number(exponent)));
-  return `${withoutZeros(digits)}e${exponent.slice(0, 1)}${exponent.slice(1).padStart(2, '0')}`;
 }

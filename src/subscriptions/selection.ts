@@ -2,12 +2,13 @@
 import type { ExpiredItem, Item } from '../items/item.ts';
 import { spaceOf } from '../items/space.ts';
 import type { Outcome, ResendOutcome, Subscription } from './deliveries.ts';
-import { formerOrderKeyOf, meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
+import { meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
+import { legacyOrderKeyOf } from './legacy-order-key.ts';
 
 type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
 
-/** The digest of the order key of a wanted item, or empty. `formerKey` is that of version 0.3.0, if it is another one. */
-export type Wanted = { readonly key: string; readonly formerKey?: string };
+/** The digest of the order key of a wanted item, or empty. `legacyKey` is that of version 0.3.0, if it is another one. */
+export type Wanted = { readonly key: string; readonly legacyKey?: string };
 
 export const wants = ({ space = '', sources, where = [] }: Filter, item: Item): boolean =>
   spaceOf(item.source) === space && sources?.includes(item.source) !== false && meets(where, item);
@@ -21,8 +22,8 @@ export function decide(subscription: Subscription, item: Item): Wanted | null {
   const { orderKey } = subscription;
   if (orderKey === undefined) return { key: '' };
   const key = orderKeyOf(orderKey, item);
-  const formerKey = formerOrderKeyOf(orderKey, item);
-  return key === '' || formerKey === '' || formerKey === key ? { key } : { key, formerKey };
+  const legacyKey = legacyOrderKeyOf(orderKey, item);
+  return key === '' || legacyKey === '' || legacyKey === key ? { key } : { key, legacyKey };
 }
 
 /** The filter as it is stored, once for each change. That costs less than a note about each item. */

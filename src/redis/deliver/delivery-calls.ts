@@ -13,7 +13,7 @@ export type ScriptSettlement = Attempt & {
 /** Moves the position of a partition from one id to another: over unwanted items, or to one wanted item with its order key. */
 export type OfferStep = { readonly partition: number; readonly from: string; readonly id: string } & (
   | { readonly unwanted: number }
-  | { readonly key: string; readonly formerKey?: string }
+  | { readonly key: string; readonly legacyKey?: string }
 );
 
 /** What an offer covers of one log. */

@@ -88,8 +88,8 @@ end
 
 -- Version 0.3.0 rounded long numbers. While such a queue exists, later items of that number must join it.
 local function keyOf(take, step)
-  local hasFormerQueue = step.formerKey and memberWith(queuesOf(take.call.name), step.formerKey)
-  return hasFormerQueue and step.formerKey or step.key
+  local hasLegacyQueue = step.legacyKey and memberWith(queuesOf(take.call.name), step.legacyKey)
+  return hasLegacyQueue and step.legacyKey or step.key
 end
 
 -- Follows one step of the offer. Returns an item to lease or nil, and whether the offer ends here.

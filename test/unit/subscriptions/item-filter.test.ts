@@ -7,7 +7,8 @@ import type { Item } from '../../../src/items/item.ts';
 import type { ItemStore } from '../../../src/items/ports.ts';
 import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
-import { formerOrderKeyOf, meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
+import { meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
+import { legacyOrderKeyOf } from '../../../src/subscriptions/legacy-order-key.ts';
 import { decide, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
@@ -156,8 +157,8 @@ describe('an order key', () => {
 
   test('of release 0.3.0 is missing for a header, and for what is neither a text nor a number', () => {
     const item = json('{}', { details: { headers: { 'x-order': '17' } } });
-    expect(formerOrderKeyOf('header:x-order', item)).toBe('');
-    expect(['true', '{}', '[17]'].map((id) => keyOf(id, formerOrderKeyOf))).toEqual(['', '', '']);
+    expect(legacyOrderKeyOf('header:x-order', item)).toBe('');
+    expect(['true', '{}', '[17]'].map((id) => keyOf(id, legacyOrderKeyOf))).toEqual(['', '', '']);
   });
 
   // The results of string.format('%.17g', …) in the Lua of Redis.
@@ -175,7 +176,7 @@ describe('an order key', () => {
     ['1e20', '1e+20'],
     ['"a"', 'a'],
   ])('of release 0.3.0 for %s is that of %s', (id, written) => {
-    expect(keyOf(id, formerOrderKeyOf)).toBe(hash('sha1', written).slice(0, 16));
+    expect(keyOf(id, legacyOrderKeyOf)).toBe(hash('sha1', written).slice(0, 16));
   });
 });
 
@@ -403,5 +404,5 @@ const keysOf = (item: Item) => Object.keys(decide(subscriptionWith({ orderKey: '
 
 test('an item has the order key of 0.3.0 as well, if that is another one', () => {
   const items = [json('{"id":9007199254740993}'), json('{"id":7}'), json('{}'), text('{"id":9007199254740993}')];
-  expect(items.map(keysOf)).toEqual(['key,formerKey', 'key', 'key', 'key']);
+  expect(items.map(keysOf)).toEqual(['key,legacyKey', 'key', 'key', 'key']);
 });

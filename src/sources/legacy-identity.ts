@@ -1,0 +1,72 @@
+// Finds the identities that earlier releases gave to an event. Identities are kept for ever, so this code can never go.
+import type { Body } from '../items/body/body.ts';
+import { EncodedContent, type NewItem } from '../items/content.ts';
+import { comparedMembers, type Head, keyOfRest, withoutPaths } from './dedup-key.ts';
+import type { Comparison, Source } from './source.ts';
+import { contentOf, eventsOf, isTooDeep, keyOf, type WebhookEvent } from './webhook-events.ts';
+
+/** For each event of a webhook, its `WebhookItem.earlier`. */
+export function legacyFormsOf(events: readonly WebhookEvent[], source: Source, head: Head, body: Body): NewItem[][] {
+  // Releases up to 0.3.0 compared the webhooks of some senders in another way, and misread some charsets.
+  const [rules, read] = [source.earlier ?? source, body.asReadEarlier ?? body];
+  const legacy = rules === source && read === body ? [] : eventsOf(rules, head, read);
+  return events.map((event, index) => {
+    // If the whole webhook was one item, that has all events.
+    const before = legacy.length === events.length ? legacy[index] : legacy.length === 1 ? legacy[0] : undefined;
+    return otherForms(event, [
+      before,
+      before && asSavedBySecondRelease(before, rules, head, read),
+      asSavedBySecondRelease(event, source, head, body),
+    ]);
+  });
+}
+
+/** The same for an imported event. If it lacks the present key of its source, it takes that of release 0.3.0. */
+export function legacyImportOf(present: WebhookEvent, source: Source, head: Head, body: Body) {
+  const rules = source.earlier;
+  const [before] = rules === null ? [] : eventsOf(rules, head, body, []);
+  const event = present.lacksKey ? (before ?? present) : present;
+  const earlier = otherForms(event, [
+    before,
+    before && rules && asSavedBySecondRelease(before, rules, head, body),
+    event === present ? asSavedBySecondRelease(present, source, head, body) : null,
+  ]);
+  return { event, earlier };
+}
+
+const otherForms = (event: WebhookEvent, forms: readonly (NewItem | null | undefined)[]): NewItem[] =>
+  forms
+    .filter((other) => other != null)
+    .filter((other) => !hasSameIdentity(other, event))
+    .map(({ content, details }) => ({ content, details }));
+
+const hasSameIdentity = (a: NewItem, b: NewItem): boolean =>
+  a.details.dedupKey === b.details.dedupKey &&
+  (a.details.dedupKey !== undefined || (a.content.kind === b.content.kind && a.content.text === b.content.text));
+
+/** Release 0.2.0 knew no `*` in a key, ignored elements in another way, and kept deep JSON as JSON. Null if that changes nothing. */
+function asSavedBySecondRelease(event: WebhookEvent, rules: Comparison, head: Head, body: Body): NewItem | null {
+  if (event.element !== null) return null;
+  const hasStar = rules.key?.some((at) => at.place === 'body' && at.path.includes('*')) === true;
+  if (rules.key !== null && !event.lacksKey && !hasStar) return null;
+  const presentKey = event.details.dedupKey ?? null;
+  const rest = rules.ignored.length < 2 ? null : comparedMembers(body);
+  const dedupKey =
+    (rest && legacyKeyOfRest(rest.text, rules.ignored)) ??
+    (hasStar ? keyOf({ ...rules, key: null }, head, body).dedupKey : presentKey);
+  if (dedupKey === presentKey && !isTooDeep(body)) return null;
+  const content = isTooDeep(body) ? new EncodedContent('json', body.utf8) : contentOf(body);
+  return { content, details: dedupKey === null ? {} : { dedupKey } };
+}
+
+/**
+ * `keyOfRest` as release 0.2.0 made it, which removed one path after the other: after `/0`, the path `/1` meant the third
+ * element. Null if that cannot differ.
+ */
+function legacyKeyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
+  if (!ignored.slice(0, -1).some((path) => /^\d+$/.test(path.at(-1) ?? ''))) return null;
+  return keyOfRest(
+    ignored.reduce((rest, path) => withoutPaths(rest, [path]), json),
+    [],
+  );
+}
