@@ -1,4 +1,4 @@
-// The commands of docs/runbook.md on a real compose stack: no client notices them, no alert fires, and no item is lost.
+// The commands of docs/operations.md on a real compose stack: no client notices them, no alert fires, and no item is lost.
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// Sections of docs/runbook.md word for word, one after the other on one real compose stack.
+// Sections of the runbook, production.md and operations.md word for word, one after the other on one real compose stack.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -20,7 +20,7 @@ const { run, attempt, write, url, dir, env } = await operatorsClone({
   INSTANCES: '1',
   COMPOSE_PROFILES: 'push',
 });
-const follow = (heading: string): Promise<string> => run(commandsOf('runbook.md', heading));
+const follow = (page: string, heading: string): Promise<string> => run(commandsOf(`${page}.md`, heading));
 const becomes = (condition: () => Promise<boolean>, what: string) => waitFor(condition, { what, everyMs: 500 });
 const answers = (status: number, headers = {}) =>
   becomes(async () => (await fetch(`${url}/v1/items`, { headers })).status === status, `no ${status}`);
@@ -52,12 +52,12 @@ test('a restore after the loss of the volumes returns the backup, and what the a
   await consume(1);
   const open = (await client.save('confirmed after the backup')).item;
   await run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  expect(await follow('Back up')).toMatch(/backup: redis-2:6379, (master|replica)/);
+  expect(await follow('production', 'Back up')).toMatch(/backup: redis-2:6379, (master|replica)/);
   const late = (await client.save('saved after the backup')).item;
   await consume(2);
   await writeLastJournalFile();
 
-  await follow('Restore after the loss of the volumes');
+  await follow('runbook', 'Restore after the loss of the volumes');
   const found = await Promise.all([confirmed, open, late].map(({ id }) => client.get(id)));
   expect(found).toEqual([confirmed, open, late]);
   const next = (await client.save('saved after the restore')).item;
@@ -106,7 +106,9 @@ test('the commands for finding faults work, also those under the alerts', SLOW, 
 
 test('a repair of the layout finds the master, and refuses data that is not of the first release', SLOW, async () => {
   const { item } = await client.save('saved before the repair');
-  await expect(follow('Repair the layout')).rejects.toThrow(/repair: redis-\d:6379 has no data of the first release/);
+  await expect(follow('runbook', 'Repair the layout')).rejects.toThrow(
+    /repair: redis-\d:6379 has no data of the first release/,
+  );
   await run('docker compose up --wait');
   await answers(200);
   expect(await client.save('saved before the repair')).toMatchObject({ kind: 'duplicate', item });
@@ -116,9 +118,9 @@ test('keys can be turned off and on again, and a revoked one stops working', SLO
   const [key = ''] = (await run(`${KEY_COMMAND} create --client acme`)).split('\n');
   const authorization = { authorization: `Bearer ${key}` };
   await answers(401);
-  await follow('Turn authentication off');
+  await follow('operations', 'Turn authentication off');
   await answers(200);
-  await follow('Turn authentication on again');
+  await follow('operations', 'Turn authentication on again');
   await answers(401);
   await answers(200, authorization);
   expect(await run(`${KEY_COMMAND} revoke ${key.slice(6, 18)}`)).toContain('keys/api-keys.json');
@@ -127,7 +129,7 @@ test('keys can be turned off and on again, and a revoked one stops working', SLO
 
 test('the key of the push workers can be renewed', SLOW, async () => {
   const before = await secret('push-key');
-  expect(await follow('Renew the key of the push workers')).toContain('wrote /secrets/push/key');
+  expect(await follow('operations', 'Renew the key of the push workers')).toContain('wrote /secrets/push/key');
   const after = await secret('push-key');
   expect(after).not.toBe(before);
   expect(await run('docker compose exec -T push cksum /run/secrets/key')).toContain(after.split(' ')[0]);
@@ -135,7 +137,7 @@ test('the key of the push workers can be renewed', SLOW, async () => {
 
 test('the passwords of Redis can be renewed', SLOW, async () => {
   const before = await secret('password');
-  expect(await follow('Renew passwords')).toContain('wrote /secrets/service/password');
+  expect(await follow('operations', 'Renew passwords')).toContain('wrote /secrets/service/password');
   expect(await secret('password')).not.toBe(before);
   expect((await fetch(`${url}/readyz`)).status).toBe(200);
 });
@@ -143,11 +145,11 @@ test('the passwords of Redis can be renewed', SLOW, async () => {
 test('renewing the certificates keeps your own, and nginx and Redis serve the new ones', SLOW, async () => {
   const makeOwn = 'openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=own -keyout tls/nginx.key -out tls/nginx.crt';
   await run(makeOwn);
-  await follow('TLS');
+  await follow('production', 'Turn on TLS and start');
   const former = certificate('redis.crt');
   await run(makeOwn);
   const own = certificate('nginx.crt');
-  expect(await follow('Renew certificates')).toContain('kept your own tls/nginx.crt');
+  expect(await follow('operations', 'Renew certificates')).toContain('kept your own tls/nginx.crt');
   expect(certificate('redis.crt')).not.toBe(former);
   expect(await run('docker compose exec -T redis-1 cat /run/secrets/redis.crt')).toContain(certificate('redis.crt'));
   const served = () => run(`openssl s_client -connect 127.0.0.1:${env['TLS_PORT']}`);

@@ -51,7 +51,7 @@ test.skipIf(!canUpgrade)(
       await redis.settled();
     };
     launcher.isNew = true;
-    // In the order of docs/runbook.md: Sentinels, replicas, and the master when another node has taken over.
+    // In the order of docs/operations.md: Sentinels, replicas, and the master when another node has taken over.
     await expectUnnoticed(url, async () => {
       const master = await redis.masterNode();
       for (const node of [...redis.sentinelNodes, ...redis.nodes.filter((one) => one !== master)]) await restart(node);

@@ -139,7 +139,7 @@ export async function defineStack({ tlsDir, keysDir, env: settings }: StackOptio
         running: container.State.Running,
         restarts: container.RestartCount,
       })),
-    /** Runs a command of docs/runbook.md in the directory of the compose file. Returns standard output and error. */
+    /** Runs a command of the manual in the directory of the compose file. Returns standard output and error. */
     async shell(line: string): Promise<string> {
       const { stdout, stderr } = await run('sh', ['-c', despiteStuckNetworks(line)], options);
       return stdout + stderr;

@@ -319,7 +319,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A certificate in `tls/` expires within a week.
-          description: Renew it (docs/runbook.md#tls).
+          description: Renew it (docs/operations.md#renew-certificates).
           runbook_url: docs/runbook.md#certificateexpires
       # Also fires if there has never been a backup.
       - alert: BackupOld
@@ -330,7 +330,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: The last backup is over two days old.
-          description: See the log of your backup job (docs/runbook.md#back-up).
+          description: See the log of your backup job (docs/production.md#back-up).
           runbook_url: docs/runbook.md#backupold
 
   - name: nginx

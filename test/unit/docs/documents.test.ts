@@ -69,11 +69,11 @@ test('the table of faults names every scenario, and otherwise only existing test
 
 const nameOf = (line: string) => line.split('=')[0];
 
-test('the second set of the runbook shares nothing that only one can have', () => {
+test('the second set of the manual shares nothing that only one can have', () => {
   // With MONITORING=0, the services after this line are off.
   const [compose = ''] = read('docker-compose.yml').split('# --- monitoring');
   const taken = [...compose.matchAll(/\$\{(\w*PORT|DATA_NETWORK):-([^}]+)\}/g)].map(([, ...pair]) => pair.join('='));
-  const [, text = ''] = /^cat >second\.env <<'END'\n([\s\S]*?)^END$/m.exec(read('docs/runbook.md')) ?? [];
+  const [, text = ''] = /^cat >second\.env <<'END'\n([\s\S]*?)^END$/m.exec(read('docs/production.md')) ?? [];
   const changed = text
     .trimEnd()
     .split('\n')

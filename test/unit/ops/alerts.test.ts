@@ -33,6 +33,13 @@ test.each(ALERTS)('the runbook_url of $alert leads to its meaning, and to a comm
   expect(section).toMatch(/^```sh$|\]\(/m);
 });
 
+test('the index of the runbook has each alert that needs a person at once, and no other', () => {
+  const [index = ''] = alertsOfRunbook.split('\n### ');
+  const listed = [...index.matchAll(/\[(\w+)\]\(#/g)].map(([, alert = '']) => alert);
+  const urgent = ALERTS.filter(({ labels }) => labels.severity === 'page').map(({ alert }) => alert);
+  expect(listed.toSorted()).toEqual(urgent.toSorted());
+});
+
 test('the runbook begins with a missing item', () => {
   expect(/^## (.+)$/m.exec(read('docs/runbook.md'))?.[1]).toBe('An order is missing');
 });

@@ -48,7 +48,7 @@ test('every setting of the service is set by the compose file or taken from .env
     // tls/compose.env sets it.
     'REDIS_TLS_CA',
     'TLS',
-    // Needs a volume of its own, see docs/runbook.md.
+    // Needs a volume of its own, see docs/operations.md.
     'AUDIT_LOG',
     // Belongs to stop_grace_period.
     'SHUTDOWN_GRACE_MS',
