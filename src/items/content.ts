@@ -47,6 +47,8 @@ export type Original = {
   readonly query: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The names that the sender did not write like `Content-Type`. Absent if all were in lower case, and in data of 0.4.0. */
+  readonly spelling?: readonly string[];
   /** Absent if the body is the content's text in UTF-8, as it is for most webhooks, or that with `around`. */
   readonly body?: Buffer;
   /** The text of the body before and after the content, such as the envelope of an element of a list. */
@@ -67,6 +69,8 @@ export type Proof = {
   readonly way: string;
   /** The place of the secret in its file, from 0. */
   readonly secret?: number;
+  /** Only if its field had several signatures: whether this secret made the first, and the text between two of them. */
+  readonly several?: { readonly isFirst: boolean; readonly separator: string };
   /** The token came after the word `Bearer`. */
   readonly isBearer?: true;
   /** The sender signed the body before it compressed it. */

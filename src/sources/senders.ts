@@ -79,7 +79,11 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   // https://developers.docusign.com/platform/webhooks/connect/hmac: one header for each key of the account, up to 100.
   docusign: {
     otherWays: (first) =>
-      Array.from({ length: 99 }, (_, i) => ({ ...first, in: inHeader(`x-docusign-signature-${i + 2}`) })),
+      Array.from({ length: 99 }, (_, i) => ({
+        ...first,
+        in: inHeader(`x-docusign-signature-${i + 2}`),
+        hasOwnSecret: true,
+      })),
     wants200: true,
   },
   github: { otherWays: withHubSha1 },
@@ -113,7 +117,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   // signed with the key of its parent. Inbound mail is a form.
   mailgun: {
     otherWays: (first) => [
-      { ...first, in: inBody('signature', 'parent-signature') },
+      { ...first, in: inBody('signature', 'parent-signature'), hasOwnSecret: true },
       { ...first, in: inBody('signature'), ...signing('{body:/timestamp}{body:/token}') },
     ],
   },
@@ -170,6 +174,8 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   square: {
     otherWays: (first) => [{ ...first, in: inHeader('x-square-signature'), algorithm: 'sha1', isOutdated: true }],
   },
+  // https://docs.stripe.com/webhooks: while a secret is rolled, the header has a signature for each.
+  stripe: { signature: { takesSeveral: true } },
   telegram: { wants200: true },
   // https://www.twilio.com/docs/usage/security: SHA-1 with the auth token, or SHA-256 with a shared key.
   twilio: {

@@ -29,6 +29,10 @@ export type Signature = {
   readonly timeFormat?: 'ms' | 'iso';
   /** Between the parts of the field, where no earlier one shows it; by default a comma. */
   readonly separator?: string;
+  /** Every handler accepts a field with several signatures. Otherwise only a request that had several shows that. */
+  readonly takesSeveral?: boolean;
+  /** Its signature is by another secret than those of the other ways. */
+  readonly hasOwnSecret?: boolean;
   /** Each element of this list has its own signature, and the paths begin in the element. */
   readonly each?: readonly string[];
   /** A query parameter with the SHA-256 of a body that is no form. */
@@ -113,6 +117,8 @@ const standardScheme = (prefix: string): Signature =>
       prefix: 'v1,',
       encoding: 'base64',
       secretEncoding: 'whsec',
+      separator: ' ',
+      takesSeveral: true,
       signs: templateOf(`{header:${prefix}-id}.{header:${prefix}-timestamp}.{body}`) ?? [],
     },
   );

@@ -54,10 +54,9 @@ function sign(outgoing: Outgoing, proof: Proof | undefined, { ways, secrets }: S
   // Some senders sign in several ways at once, and a handler can check any of them.
   const isBeside = (way: AuthScheme): boolean =>
     JSON.stringify(fieldOf(way)) !== JSON.stringify(fieldOf(proven)) && appliesTo(way, outgoing) && came(way, outgoing);
-  const signed = [proven, ...ways.filter(isBeside)].filter((way) => {
-    const secret = secretFor(way, secrets, proof);
-    return secret !== undefined && prove(way, secret, outgoing, proof, nowMs);
-  });
+  const signed = [proven, ...ways.filter(isBeside)].filter((way) =>
+    prove(way, secretsFor(way, proven, secrets, proof), outgoing, proof, nowMs),
+  );
   return signed.length > 0 ? null : 'the secret does not fit the scheme, or the request lacks what the scheme signs';
 }
 
@@ -66,18 +65,31 @@ function came(way: AuthScheme, outgoing: Outgoing): boolean {
   return outgoing.lacks(fieldOf(first)) || textAt(outgoing, fieldOf(first)) !== undefined;
 }
 
-/** While a secret is replaced, the one that the sender used. Otherwise the newest. */
-function secretFor(way: AuthScheme, secrets: readonly string[], proof: Proof): string | undefined {
-  const used = proof.secret === undefined ? undefined : secrets[proof.secret];
-  return used !== undefined && fits(way, used) ? used : secrets.findLast((secret) => fits(way, secret));
+/**
+ * While a secret is replaced: the one that the sender used, or else the newest. Where there is room, the others sign too,
+ * in the sender's order, because some handlers read only the first or the last signature.
+ */
+function secretsFor(way: AuthScheme, proven: AuthScheme, secrets: readonly string[], proof: Proof): string[] {
+  const fitting = secrets.filter((secret) => fits(way, secret));
+  const used = fitting.find((secret) => secret === secrets[proof.secret ?? -1]) ?? fitting.at(-1);
+  if (used === undefined) return [];
+  if (!isSignature(way)) return [used];
+  const others = fitting.filter((secret) => secret !== used);
+  const hasOwnSecret = [way, proven].some((one) => isSignature(one) && one.hasOwnSecret === true);
+  if (way !== proven && hasOwnSecret) return [others[0] ?? used];
+  const several = way === proven ? proof.several : undefined;
+  if (several === undefined && way.takesSeveral !== true) return [used];
+  return several?.isFirst === false ? [...others, used] : [used, ...others];
 }
 
 /** Returns whether it could. */
-function prove(way: AuthScheme, secret: string, outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
+function prove(way: AuthScheme, secrets: readonly string[], outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
+  const [secret] = secrets;
+  if (secret === undefined) return false;
   switch (way.kind) {
     case 'hmac':
       return signaturesOf(way, outgoing)
-        .map((one) => addSignature(one, secret, outgoing, proof, nowMs))
+        .map((one) => addSignatures(one, secrets, outgoing, proof, nowMs))
         .includes(true);
     case 'basic':
       outgoing.set(fieldOf(way), `Basic ${Buffer.from(secret).toString('base64')}`);
@@ -93,7 +105,13 @@ function prove(way: AuthScheme, secret: string, outgoing: Outgoing, proof: Proof
   }
 }
 
-function addSignature(way: Signature, secret: string, outgoing: Outgoing, proof: Proof, nowMs: number): boolean {
+function addSignatures(
+  way: Signature,
+  secrets: readonly string[],
+  outgoing: Outgoing,
+  proof: Proof,
+  nowMs: number,
+): boolean {
   const times = way.timeCopyAt === undefined ? timesOf(way) : [...timesOf(way), way.timeCopyAt];
   for (const slot of times) setSlot(slot, timeLike(slotText(slot, way, outgoing), way, nowMs), way, outgoing);
   for (const slot of way.signs) {
@@ -108,14 +126,20 @@ function addSignature(way: Signature, secret: string, outgoing: Outgoing, proof:
       outgoing.set(at, hash('sha256', bytes));
   }
 
-  const pieces = signedPieces(way, outgoing, { bytes, url: outgoing.url.href, secret });
-  const digest = pieces && digestOf(way, secret, pieces);
-  if (digest === null) return false;
-  const signature = way.prefix + digest.toString(way.encoding);
+  const signatures = secrets.flatMap((secret) => {
+    const pieces = signedPieces(way, outgoing, { bytes, url: outgoing.url.href, secret });
+    const digest = pieces && digestOf(way, secret, pieces);
+    return digest === null ? [] : way.prefix + digest.toString(way.encoding);
+  });
+  if (signatures.length === 0) return false;
+  const all = signatures.join(proof.several?.separator ?? way.separator ?? ',');
   const names = way.signs.flatMap((slot) => (slot.place === 'part' ? [`${slot.name}=`] : []));
   const isKept = (part: string): boolean =>
     names.some((name) => part.startsWith(name)) || (names.length > 0 && !part.startsWith(way.prefix));
-  setParts(way, outgoing, (parts) => [...parts.filter(isKept), signature]);
+  setParts(way, outgoing, (parts) => {
+    const at = parts.findIndex((part) => !isKept(part));
+    return parts.filter(isKept).toSpliced(at === -1 ? parts.length : at, 0, all);
+  });
   return true;
 }
 

@@ -35,7 +35,8 @@ export function verify(verifier: Verifier, webhook: Webhook, nowMs: number): Pro
   return refusal;
 }
 
-type Result = Omit<Proof, 'way'> | Refusal;
+type Signed = Omit<Proof, 'way'>;
+type Result = Signed | Refusal;
 
 const resultFor = (secret: number, more?: Partial<Proof>): Result => (secret === -1 ? 'wrong' : { secret, ...more });
 
@@ -83,16 +84,16 @@ function verifyClientStates({ body }: Webhook, secrets: readonly string[]): Resu
 
 function verifySignature(way: Signature, verifier: Verifier, webhook: Webhook, nowMs: number): Result {
   const signatures = signaturesOf(way, webhook);
-  const signerOf = (bytes: Buffer): number => {
-    const signers = signatures.map((one) => signerIndex(one, verifier, webhook, bytes));
-    return signers.includes(-1) ? -1 : (signers[0] ?? -1);
+  const proofOf = (bytes: Buffer): Signed | null => {
+    const proofs = signatures.map((one) => signedBy(one, verifier, webhook, bytes));
+    return proofs.includes(null) ? null : (proofs[0] ?? null);
   };
-  let result = resultFor(signerOf(webhook.bytes));
+  const ofSent = proofOf(webhook.bytes);
   // Some senders sign the body before they compress it.
-  if (result === 'wrong' && webhook.unpacked !== webhook.bytes)
-    result = resultFor(signerOf(webhook.unpacked), { isOfUnpacked: true });
-  if (result === 'wrong') return result;
-  return isRecent(way, webhook, nowMs) ? result : 'stale';
+  const proof = ofSent ?? (webhook.unpacked === webhook.bytes ? null : proofOf(webhook.unpacked));
+  if (proof === null) return 'wrong';
+  if (!isRecent(way, webhook, nowMs)) return 'stale';
+  return ofSent ?? { ...proof, isOfUnpacked: true };
 }
 
 const isRecent = (way: Signature, webhook: Webhook, nowMs: number): boolean =>
@@ -101,7 +102,7 @@ const isRecent = (way: Signature, webhook: Webhook, nowMs: number): boolean =>
 /** Whether the webhook has a signature that another secret or key could have made just now. */
 export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number): boolean {
   const isWellFormed = (way: Signature): boolean =>
-    signaturesIn(way, textAt(webhook, way.in) ?? '').some(({ length }) =>
+    signaturesIn(way, textAt(webhook, way.in) ?? '').some(({ bytes: { length } }) =>
       way.kind === 'hmac' ? length === DIGEST_BYTES[way.algorithm] : length >= MIN_PUBLIC_SIGNATURE_BYTES,
     );
   return ways.filter(isSignature).some((way) => {
@@ -111,10 +112,10 @@ export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number)
   });
 }
 
-/** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used; or -1. */
-function signerIndex(way: Signature, { secrets, publicKeys }: Verifier, webhook: Webhook, bytes: Buffer): number {
+/** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used. */
+function signedBy(way: Signature, { secrets, publicKeys }: Verifier, webhook: Webhook, bytes: Buffer): Signed | null {
   const given = signaturesIn(way, textAt(webhook, way.in) ?? '');
-  if (given.length === 0) return -1;
+  if (given.length === 0) return null;
   const urls = hasSlot(way.signs, 'url') ? urlsOf(way, webhook) : [''];
   const isSignedWith = (secret: string, isRight: (pieces: Pieces) => boolean): boolean =>
     urls.some((url) => {
@@ -123,31 +124,41 @@ function signerIndex(way: Signature, { secrets, publicKeys }: Verifier, webhook:
     });
 
   if (way.kind === 'public-key') {
-    return publicKeys.findIndex((key) =>
+    const secret = publicKeys.findIndex((key) =>
       isSignedWith('', (pieces) => {
         const text = Buffer.concat(pieces.map((piece) => Buffer.from(piece)));
-        return given.some((signature) => isSignedBy(key, way.algorithm, text, signature));
+        return given.some((one) => isSignedBy(key, way.algorithm, text, one.bytes));
       }),
     );
+    return secret === -1 ? null : { secret };
   }
-  return secrets.findIndex((secret) =>
-    isSignedWith(secret, (pieces) => {
-      const expected = digestOf(way, secret, pieces);
-      return given.some((signature) => signature.length === expected?.length && timingSafeEqual(signature, expected));
+  const digests = given.filter((one) => one.bytes.length === DIGEST_BYTES[way.algorithm]);
+  let position = -1;
+  const secret = secrets.findIndex((one) =>
+    isSignedWith(one, (pieces) => {
+      const expected = digestOf(way, one, pieces);
+      position = digests.findIndex((digest) => expected !== null && timingSafeEqual(digest.bytes, expected));
+      return position !== -1;
     }),
   );
+  if (secret === -1) return null;
+  const separator = digests[1]?.before;
+  return separator === undefined ? { secret } : { secret, several: { isFirst: position === 0, separator } };
 }
+
+/** `before` is the text between it and the part before it. */
+type Given = { readonly bytes: Buffer; readonly before: string };
 
 const patterns = new Map<string, RegExp>();
 
-function signaturesIn({ prefix, encoding, in: at }: Signature, written: string): Buffer[] {
+function signaturesIn({ prefix, encoding, in: at }: Signature, written: string): Given[] {
   const pattern =
     patterns.get(prefix) ??
-    new RegExp(`(?<=(?:^|[,;\\s])${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)})[^,;\\s]+`, 'g');
+    new RegExp(`(?<=(^|[,;\\s]{1,3})${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)})[^,;\\s]+`, 'g');
   patterns.set(prefix, pattern);
   const field = at.place === 'query' && encoding === 'base64' ? written.replaceAll(' ', '+') : written;
-  const found = field.match(pattern) ?? [];
-  return found.slice(0, MAX_SIGNATURES).map((text) => Buffer.from(text, encoding));
+  const found = field.matchAll(pattern).take(MAX_SIGNATURES);
+  return Array.from(found, ([text, before = '']) => ({ bytes: Buffer.from(text, encoding), before }));
 }
 
 /** Senders sign with or without the port, and some escape the query anew. */

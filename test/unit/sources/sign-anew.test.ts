@@ -260,7 +260,7 @@ test('parts of a signature that we do not know stay', async () => {
     'stripe',
     plain(sent.body, { 'stripe-signature': `${sent.headers['stripe-signature']},v0=00` }),
   );
-  expect(signedLater(item, sourceNamed('stripe')).headers['stripe-signature']).toMatch(/^t=\d+,v0=00,v1=\w+$/);
+  expect(signedLater(item, sourceNamed('stripe')).headers['stripe-signature']).toMatch(/^t=\d+,v1=\w+,v0=00$/);
 });
 
 test.each(['accept-encoding', 'forwarded', 'via', 'x-real-ip'])(
