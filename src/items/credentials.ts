@@ -10,10 +10,18 @@ const JOINED =
   /(?:secret|password|passwd|token|api-?key)\d*-|-(?:bearer|passcode|passkey|psk|jsessionid|phpsessid|oidc-data|verif-hash)-/;
 const MORE_KEYS =
   /-x?(?:access|auth|private|secret|signing|master|admin|security|encryption|functions?|subscription|app|client|license|shared|webhook)-?key\d*-(?!id-)/;
+/** A name with such a last word says something about a credential, and is none: `PAYPAL-AUTH-ALGO`, `token_type`. */
+const DESCRIBES =
+  /-(?:alg|algo|algorithm|type|kind|method|scheme|mode|version|format|name|user|username|email|provider|issuer|scopes?|status|results?|required|count|amount|currency|symbol|time|timestamp|ts|date|at|expires|expires-in|expiry|expiration|ttl|event|topic|action|through|nonce|content-sha256|(?:signature|hmac)(?:-(?:sha|v)?\d+)?|(?<!secret-)(?:id|identifier))-$/;
+/** Tokens that name a request or a page, such as `I-Twilio-Idempotency-Token`. */
+const NAMING_TOKEN = /(?:idempotency|idempotence|dedup|deduplication|correlation|continuation|page)-?token-/g;
 /** Azure has its keys in these. With other words they are data, as in `country_code`. */
 const PARAMETERS = /^(?:code|sig)$/i;
 /** Such as a status or a country. */
 const MAX_PLAIN_CODE_LENGTH = 5;
+/** Beside one of these, `sig` is the signature of one request. A key of Azure comes with a version in `sv` instead. */
+const OF_ONE_REQUEST = /(?:^|&)(?:t|ts|time|timestamp|nonce)=/i;
+const OF_AZURE = /(?:^|&)sv=/i;
 
 /** Each webhook has about the same twenty names. */
 const known = new Map<string, boolean>();
@@ -26,14 +34,18 @@ export function isCredentialName(name: string): boolean {
   return isCredential;
 }
 
-/** A header with one of the short names is a signature, which the handler may check. */
-export const isCredentialParameter = (name: string, value: string): boolean =>
-  isCredentialName(name) || (value.length > MAX_PLAIN_CODE_LENGTH && PARAMETERS.test(name));
+/** `query` is the whole one. A header with one of the short names is a signature, which the handler may check. */
+export function isCredentialParameter(name: string, value: string, query = ''): boolean {
+  if (!PARAMETERS.test(name)) return isCredentialName(name);
+  const isSignature = /^sig$/i.test(name) && OF_ONE_REQUEST.test(query) && !OF_AZURE.test(query);
+  return value.length > MAX_PLAIN_CODE_LENGTH && !isSignature;
+}
 
 function hasCredentialWord(name: string): boolean {
   const words = name
     .replaceAll(/([a-z])([A-Z])/g, '$1-$2')
     .replaceAll(/[^a-z0-9]/gi, '-')
     .toLowerCase();
-  return [WORDS, KEYS, JOINED, MORE_KEYS].some((pattern) => pattern.test(`-${words}-`));
+  const text = `-${words}-`.replaceAll(NAMING_TOKEN, 'request-');
+  return !DESCRIBES.test(text) && [WORDS, KEYS, JOINED, MORE_KEYS].some((pattern) => pattern.test(text));
 }

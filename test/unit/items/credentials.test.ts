@@ -46,3 +46,26 @@ test.each([
 ])('data and signatures are none: %s', (names) => {
   expect(names.split(' ').filter((name) => isCredentialParameter(name, 'k3Jx9Qp2'))).toEqual([]);
 });
+
+test.each([
+  'PAYPAL-AUTH-ALGO PAYPAL-AUTH-VERSION I-Twilio-Idempotency-Token X-Auth-Timestamp X-Auth-Signature-256 X-Api-Key-Id',
+  'token_type authResult auth_amount passTypeIdentifier nextPageToken token_expires_at Authentication-Results',
+])('a name that only says something about a credential is none: %s', (names) => {
+  expect(names.split(' ').filter(isCredentialName)).toEqual([]);
+});
+
+test.each(['id_token signature_secret type_token secret_id auth_code password_hash token_v2 page_token_secret'])(
+  'these stay credentials: %s',
+  (names) => {
+    expect(names.split(' ').filter((name) => !isCredentialName(name))).toEqual([]);
+  },
+);
+
+test.each([
+  ['timestamp=1797534000&sig=k3Jx9Qp2', false],
+  ['sig=k3Jx9Qp2&nonce=7', false],
+  ['sp=run&sv=1.0&sig=k3Jx9Qp2&t=1', true],
+  ['format=1&sig=k3Jx9Qp2', true],
+])('sig in %s is a credential: %s', (query, isCredential) => {
+  expect(isCredentialParameter('sig', 'k3Jx9Qp2', query)).toBe(isCredential);
+});

@@ -56,16 +56,16 @@ describe('the stored request', () => {
   const hmac = { scheme: 'hmac', header: 'x-auth', encoding: 'hex', secretFile: 'secret' };
 
   test.each([
-    ['a header of its key', { dedupKey: 'header:x-auth' }, ['header:x-auth-time', 'query:token']],
-    ['a parameter of its key', { dedupKey: 'query:token' }, ['header:x-auth', 'header:x-auth-time']],
-    ['what is signed', { verify: { ...hmac, signs: '{header:x-auth-time}{query:token}{body}' } }, undefined],
+    ['a header of its key', { dedupKey: 'header:x-auth' }, ['header:x-auth-t', 'query:token']],
+    ['a parameter of its key', { dedupKey: 'query:token' }, ['header:x-auth', 'header:x-auth-t']],
+    ['what is signed', { verify: { ...hmac, signs: '{header:x-auth-t}{query:token}{body}' } }, undefined],
     [
       'a signature with a part that is signed',
       { verify: { ...hmac, signs: '{nonce}{body}' } },
-      ['header:x-auth-time', 'query:token'],
+      ['header:x-auth-t', 'query:token'],
     ],
   ])('has %s, although the name is that of a credential', (_name, entry, withheld) => {
-    const [item] = itemsIn(entry, { body, headers: { 'x-auth': 'a', 'x-auth-time': '1' }, query: 'token=b' });
+    const [item] = itemsIn(entry, { body, headers: { 'x-auth': 'a', 'x-auth-t': '1' }, query: 'token=b' });
     expect(item?.original?.withheld).toEqual(withheld);
   });
 
