@@ -34,7 +34,9 @@ export function withKnownEntry(given: unknown): unknown {
   const known = ENTRIES.get(name);
   if (known === undefined) return given;
   const { dedupKey, ignore, ...rest } = known;
-  const compares = given['dedupKey'] === undefined && given['ignore'] === undefined;
+  // The key of such a sender is that of one event, and does not fit a whole list.
+  const isWholeList = given['items'] === 'none' && (known['items'] ?? SENDERS[name]?.events) !== undefined;
+  const compares = given['dedupKey'] === undefined && given['ignore'] === undefined && !isWholeList;
   return {
     ...rest,
     ...(compares && { dedupKey, ignore }),

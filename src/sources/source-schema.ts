@@ -21,6 +21,7 @@ const tokenPlace = (text: string) => {
   const place = placeIn(text);
   return place?.place === 'body' ? null : place;
 };
+const itemsPath = (text: string) => (text === 'none' ? text : text.startsWith('body:') ? pathOf(text.slice(5)) : null);
 const place = readBy(placeIn, 'like header:x-signature or body:/signature');
 
 const signature = {
@@ -88,10 +89,8 @@ const source = z.strictObject({
     .optional(),
   ignore: z.array(readBy(pathOf, 'a JSON pointer like /sentAt')).min(1).max(32).optional(),
   headers: z.array(headerName).max(16).optional(),
-  items: readBy(
-    (text) => (text.startsWith('body:') ? pathOf(text.slice(5)) : null),
-    'like body:/* or body:/events',
-  ).optional(),
+  parameters: z.array(z.string().min(1).max(100)).max(16).optional(),
+  items: readBy(itemsPath, 'like body:/* or body:/events, or none').optional(),
   hold: z.boolean().optional(),
   keepRejected: z.boolean().optional(),
   response: z.string().max(1_000).optional(),

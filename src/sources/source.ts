@@ -103,7 +103,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     holds: entry.hold ?? (entry.preset !== undefined || entry.response !== undefined),
     keepsRejected: entry.keepRejected ?? true,
     secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
-    usedPlaces: usedPlacesOf(headers, comparison.key ?? [], ways),
+    usedPlaces: usedPlacesOf({ ...entry, headers }, ways),
     takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),
     secretParameter: first?.kind === 'token' && first.in.place === 'query' ? first.in.name : null,
     response: entry.response ?? null,
@@ -119,7 +119,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
 function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Comparison {
   const { events, isNotice, spareKey } = preset?.compares === true ? preset.sender : {};
   return {
-    items: items ?? events ?? null,
+    items: items === 'none' ? null : (items ?? events ?? null),
     keepsEnvelope: items === undefined && events !== undefined,
     key: dedupKey ?? null,
     ignored: ignore ?? [],
@@ -130,7 +130,9 @@ function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Compari
 
 function earlierComparison({ items, preset }: SourceEntry): Comparison | null {
   const key = preset?.compares === true ? preset.sender.earlierKey : undefined;
-  return key === undefined ? null : { items: items ?? null, keepsEnvelope: false, key, ignored: [] };
+  return key === undefined || items === 'none'
+    ? null
+    : { items: items ?? null, keepsEnvelope: false, key, ignored: [] };
 }
 
 function signerOf(rule: Verify | undefined, sender: Sender, readFile: ReadFile): Verifier | null {
@@ -188,11 +190,15 @@ const spelt = (at: FieldSelector): string[] =>
 
 const placesOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
 
-function usedPlacesOf(headers: readonly string[], key: readonly KeyPlace[], ways: readonly AuthScheme[]): Set<string> {
+function usedPlacesOf(
+  { headers = [], parameters = [], dedupKey = [] }: SourceEntry,
+  ways: readonly AuthScheme[],
+): Set<string> {
   const signed = ways.filter(isSignature).flatMap((way) => [way.in, ...way.signs]);
   return new Set([
     ...headers.map((name) => `header:${name}`),
-    ...key.flatMap((at) => (at.place === 'header' || at.place === 'query' ? selectorText(at) : [])),
+    ...parameters.map((name) => `query:${name}`),
+    ...dedupKey.flatMap((at) => (at.place === 'header' || at.place === 'query' ? selectorText(at) : [])),
     ...signed.flatMap((slot) => (slot.place === 'header' || slot.place === 'query' ? spelt(slot) : [])),
   ]);
 }
