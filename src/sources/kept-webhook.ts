@@ -11,7 +11,7 @@ import type { Webhook } from './webhook.ts';
 const FORMAT = 1;
 const PREFIX_BYTES = 5;
 
-type Head = Pick<Webhook, 'id' | 'method' | 'headers' | 'query'> & {
+type Head = Pick<Webhook, 'id' | 'method' | 'headers' | 'headerNames' | 'query' | 'emptied'> & {
   readonly receivedMs: number;
   readonly urls: readonly string[];
   /** Only for a compressed body: its size. The decompressed one follows it. */
@@ -21,12 +21,13 @@ type Head = Pick<Webhook, 'id' | 'method' | 'headers' | 'query'> & {
 export type KeptWebhook = { readonly webhook: Webhook; readonly receivedMs: number };
 
 export function packWebhook({ webhook, receivedMs }: KeptWebhook, source: Source): Buffer {
-  const { id, method, bytes, unpacked } = webhook;
+  const { id, method, headerNames = [], bytes, unpacked } = webhook;
   const isPacked = unpacked !== bytes;
   const head: Head = {
     id,
     receivedMs,
     method,
+    headerNames,
     urls: webhook.urls(),
     ...withoutCredentials(webhook, source),
     ...(isPacked && { sentBytes: bytes.length }),
@@ -38,20 +39,20 @@ export function packWebhook({ webhook, receivedMs }: KeptWebhook, source: Source
 }
 
 /** Credentials keep their names, so that the item says which ones were withheld. */
-function withoutCredentials(webhook: Webhook, source: Source): Pick<Webhook, 'headers' | 'query'> {
+function withoutCredentials(webhook: Webhook, source: Source): Pick<Webhook, 'headers' | 'query' | 'emptied'> {
   const { headers, withheld = [] } = requestHeadOf(webhook, source, undefined);
   const signsQuery = source.signer?.ways.some((way) => isSignature(way) && hasSlot(way.signs, 'url')) === true;
-  const isEmptied = (at: string): boolean => withheld.includes(at) && !source.usedPlaces.has(at);
+  const emptied = withheld.filter((at) => !source.usedPlaces.has(at) && !(signsQuery && at.startsWith('query:')));
   const kept = Object.entries(webhook.headers).flatMap(([name, value]) => {
     const at = `header:${name}`;
-    if (isEmptied(at)) return [[name, '']];
+    if (emptied.includes(at)) return [[name, '']];
     return Object.hasOwn(headers, name) || source.usedPlaces.has(at) ? [[name, value]] : [];
   });
   const fields = webhook.query.split('&').map((field) => {
     const [name] = new URLSearchParams(field).keys();
-    return !signsQuery && isEmptied(`query:${name}`) ? field.replace(/=.*/s, '=') : field;
+    return emptied.includes(`query:${name}`) ? field.replace(/=.*/s, '=') : field;
   });
-  return { headers: Object.fromEntries(kept) as Webhook['headers'], query: fields.join('&') };
+  return { headers: Object.fromEntries(kept) as Webhook['headers'], query: fields.join('&'), emptied };
 }
 
 /** Null for a record that is damaged, or of a later format. */

@@ -4,6 +4,7 @@ import { unescape } from 'node:querystring';
 import { charsetOf } from '../items/body/media-type.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import { isCredentialName, isCredentialParameter } from '../items/credentials.ts';
+import { spellingOf } from '../items/header-case.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
 
@@ -41,11 +42,12 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
   const looksSecret = (place: 'header' | 'query', name: string, value: string): boolean =>
     place === 'header'
       ? isCredentialName(name) || HAS_ADDRESS.test(name)
-      : isCredentialParameter(name, value) && !isEventInQuery;
+      : isCredentialParameter(name, value, webhook.query) && !isEventInQuery;
   const isKept = (place: 'header' | 'query', name: string, value: string): boolean => {
     const at = `${place}:${name}`;
     const isCredential =
       source.secretPlaces.has(at) ||
+      webhook.emptied?.includes(at) === true ||
       hasSecret(value) ||
       (looksSecret(place, name, value) && !source.usedPlaces.has(at));
     if (isCredential) withheld.add(at);
@@ -57,10 +59,12 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
     if (!NOT_OF_SENDER.has(name) && isKept('header', name, value)) headers[name] = value;
   }
   const query = webhook.query && filteredQuery(webhook.query, (name, value) => isKept('query', name, value));
+  const spelling = spellingOf(webhook.headerNames?.filter((name) => !NOT_OF_SENDER.has(name.toLowerCase())) ?? []);
   return {
     method: webhook.method,
     query,
     headers,
+    ...(spelling !== undefined && { spelling }),
     ...(withheld.size > 0 && { withheld: [...withheld] }),
     ...(proof !== undefined && { proof }),
   };
@@ -83,7 +87,9 @@ export function withoutCredentials<Stored extends NewItem>(item: Stored, source:
   const query =
     original.query === '' || isEventInQuery
       ? original.query
-      : filteredQuery(original.query, (name, value) => isKept(`query:${name}`, isCredentialParameter(name, value)));
+      : filteredQuery(original.query, (name, value) =>
+          isKept(`query:${name}`, isCredentialParameter(name, value, original.query)),
+        );
   if (found.size === 0) return item;
   const withheld = [...new Set([...(original.withheld ?? []), ...found])];
   return { ...item, original: { ...original, query, headers: Object.fromEntries(headers), withheld } };

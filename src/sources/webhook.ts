@@ -7,6 +7,10 @@ export type Webhook = {
   readonly method: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
+  /** The names of the headers as they were written. */
+  readonly headerNames?: readonly string[];
+  /** Only of a webhook that was kept: the places that have lost their values, like `query:code`. */
+  readonly emptied?: readonly string[];
   /** As it was written, without the question mark. */
   readonly query: string;
   /** The addresses that the sender may have used, without the query. Proxies change the protocol and the host. */

@@ -136,6 +136,14 @@ describe('one instance', () => {
     const answer = await fetch(`${nginx.url}/v1/sources/demo`, { method: 'POST', headers: { api_key: 'secret' } });
     expect(await answer.text()).toBe('secret');
   });
+
+  test('every name that HTTP allows reaches the service as it was written', async () => {
+    await listen((request, response) => response.end(JSON.stringify(request.rawHeaders)));
+    const names = ['X-GitHub-Event', 'PAYPAL-AUTH-ALGO', 'Shop.Id', "x!#$%&'*+^`|~"];
+    const headers = names.map((name): [string, string] => [name, '1']);
+    const answer = await fetch(`${nginx.url}/v1/sources/demo`, { method: 'POST', headers });
+    expect(await answer.json()).toEqual(expect.arrayContaining(names));
+  });
 });
 
 test('beside an instance that is not ready, the ready one gets all requests and streams, and without it they get 503', async () => {

@@ -17,6 +17,7 @@ export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
     id: proxyAttemptOf(request, deps) ?? randomUUID(),
     method: request.method,
     headers: headersAsSent(request),
+    headerNames: request.raw.rawHeaders.filter((_, i) => i % 2 === 0),
     query: queryOf(request),
     urls: () => addressesOf(request),
     bytes: sent,
