@@ -2,7 +2,7 @@
 import type { Connection } from '../../src/push/connection.ts';
 import { credentialsIn, type Destination, requestFor } from '../../src/push/outgoing-request.ts';
 import type { PulledItem } from '../../src/push/pulled-items.ts';
-import { measuredOf, type Result, resultOf } from '../../src/push/result.ts';
+import { measuredOf, redirectIn, type Result, resultOf } from '../../src/push/result.ts';
 import type { Delivery } from '../delivery.ts';
 import type { Channel } from '../leases.ts';
 import { pause } from '../retry.ts';
@@ -84,9 +84,10 @@ export class Forwarder {
       await output.json({ at: at.toISOString(), id, source, method, status, durationMs, error });
     } else {
       const remark = error === null ? '' : `  ${error}${result.kind === 'unreached' ? '; waiting for it' : ''}`;
+      const target = redirectIn(answer) === null ? '' : `  ${delivery.measured.answer?.split('\n', 1)[0]}`;
       const time = at.toTimeString().slice(0, 8);
       const took = `${durationMs} ms`.padStart(8);
-      await output.line(`${time}  ${status ?? '---'}  ${took}  ${method}  ${source}  ${id}${remark}`);
+      await output.line(`${time}  ${status ?? '---'}  ${took}  ${method}  ${source}  ${id}${remark}${target}`);
     }
     return result;
   }

@@ -8,7 +8,10 @@ import { reasonOf } from './failure-reasons.ts';
 export type OutgoingRequest = {
   readonly method: string;
   readonly url: URL;
+  /** By names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
+  /** How a name is written. */
+  readonly spell?: (name: string) => string;
   readonly body: Buffer;
 };
 
@@ -19,6 +22,7 @@ export type Answer =
       readonly retryAfter: string | undefined;
       readonly body: Buffer;
       readonly type?: string | undefined;
+      readonly location?: string | undefined;
     }
   /** `wasReached` is false if the receiver cannot have seen the request. */
   | { readonly status: null; readonly reason: string; readonly wasReached: boolean };
@@ -92,7 +96,13 @@ export class Connection {
         hasHead = this.#hasAnswered = true;
         this.#read(response, (body) =>
           resolve({
-            answer: { status, retryAfter: headers['retry-after'], body, type: headers['content-type'] },
+            answer: {
+              status,
+              retryAfter: headers['retry-after'],
+              body,
+              type: headers['content-type'],
+              location: headers.location,
+            },
             wasStale: false,
           }),
         );
@@ -112,10 +122,11 @@ export class Connection {
     });
   }
 
-  #start({ method, url, headers, body }: OutgoingRequest): ClientRequest | null {
+  #start({ method, url, headers, spell, body }: OutgoingRequest): ClientRequest | null {
     const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
     const hasLength = body.length > 0 || method !== 'GET';
-    const all = { ...headers, ...(hasLength && { 'content-length': body.length }) };
+    const named = Object.entries({ ...headers, ...(hasLength && { 'content-length': body.length }) });
+    const all = Object.fromEntries(named.map(([name, value]) => [spell?.(name) ?? name, value]));
     try {
       return send(url, { method, headers: all, agent: this.#agent });
     } catch {

@@ -62,8 +62,19 @@ export function measuredOf(
 ): Measured {
   const rounded = Math.round(durationMs);
   if (answer.status === null) return { durationMs: rounded };
-  const text = answerText(decoded(answer.body, answer.type), result.kind === 'delivered', credentials);
+  const isSuccess = result.kind === 'delivered';
+  const target = isSuccess ? null : redirectIn(answer);
+  const body = decoded(answer.body, answer.type);
+  // In the answer and not in the error: the address can repeat the query of the item, and must be erased with it.
+  const whole = target === null ? body : `Location: ${target}\n${body}`.trimEnd();
+  const text = answerText(whole, isSuccess, credentials);
   return { durationMs: rounded, status: answer.status, answer: text };
+}
+
+/** Where a redirect points, without a password. Null for other answers. */
+export function redirectIn(answer: Answer): string | null {
+  if (answer.status === null || answer.status < 300 || answer.status >= 400) return null;
+  return answer.location?.replace(/(?<=^(?:[a-z]+:)?\/\/)[^/?#]*@/i, '') ?? null;
 }
 
 function decoded(body: Buffer, type = ''): string {

@@ -58,3 +58,17 @@ test.each([
     });
   },
 );
+
+test.each([
+  [301, '/hooks/', '', 'Location: /hooks/'],
+  [
+    302,
+    'https://a:password@app.example/?key=our-token',
+    'Found',
+    'Location: https://app.example/?key=(withheld)\nFound',
+  ],
+  [201, '/orders/1', '', ''],
+])('the answer %i with the Location %s and the body %j reads %j', (status, location, body, text) => {
+  const answer = { ...answered(status, body), location };
+  expect(measuredOf(answer, resultOf(answer, []), 1, ['our-token']).answer).toBe(text);
+});
