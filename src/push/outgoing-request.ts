@@ -1,7 +1,12 @@
 // Makes the request for an item, and signs it. `items listen` uses it too, so it imports no package.
 import { createHmac } from 'node:crypto';
+import { isCredentialName, isCredentialParameter } from '../items/credentials.ts';
+import { spelled } from '../items/header-case.ts';
+import { type AuthScheme, fieldOf, isSignature, USUAL_TOLERANCE_MS } from '../sources/signing/auth-scheme.ts';
 import { signAnew, type Signer } from '../sources/signing/sign-anew.ts';
+import { spellingsOf } from '../sources/webhook.ts';
 import type { OutgoingRequest } from './connection.ts';
+import { passedHeaders } from './passed-headers.ts';
 import type { PulledItem } from './pulled-items.ts';
 
 /** What all requests to a receiver have in common. */
@@ -24,41 +29,83 @@ const USER_AGENT = { 'user-agent': 'item-integration' };
 /** A sender can have its own `webhook-id`. */
 const ID_HEADER = 'item-integration-id';
 
+/** A signed time must still be recent when the request arrives, also by a clock that differs. */
+const MAX_SHARED_AGE_MS = USUAL_TOLERANCE_MS - 60_000;
+
+type Headers = Readonly<Record<string, string>>;
+
 /** The key in a secret of Standard Webhooks. */
 export const keyIn = (secret: string): Buffer => Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
 
 /** The original request if the pull has asked for it, otherwise the item as JSON. `nowMs` is the time of day. */
 export function requestFor(item: PulledItem, destination: Destination, nowMs: number): Prepared {
-  const timestamp = String(Math.floor(nowMs / 1_000));
-  const ours = { 'webhook-id': item.id, 'webhook-timestamp': timestamp, 'webhook-signature': '' };
+  const { url, keys } = destination;
   if (item.original === undefined) {
-    const headers = { 'content-type': 'application/json', ...USER_AGENT, ...ours };
-    return withSignature(
-      { method: 'POST', url: destination.url, headers, body: item.json, unsigned: null },
-      destination,
-    );
+    const ours = standardHeaders({}, item.id, item.json, keys, nowMs);
+    const headers = { 'content-type': 'application/json', ...USER_AGENT, ...ours, ...destination.headers };
+    return { method: 'POST', url, headers, body: item.json, unsigned: null };
   }
 
   const { bodyBase64, ways, ...head } = item.original;
   const request = { ...head, body: Buffer.from(bodyBase64, 'base64') };
-  const signed = signAnew(request, destination.signerOf(item), { url: destination.url.href, nowMs });
-  // If the sender uses Standard Webhooks too, both signatures share its id and the new time.
-  const isShared = signed.unsigned === null && signed.headers['webhook-timestamp'] === timestamp;
-  const all = { ...USER_AGENT, ...ours, ...signed.headers, ...(!isShared && ours), [ID_HEADER]: item.id };
-  const unsigned = ways.length === 0 && head.proof === undefined ? null : signed.unsigned;
-  return withSignature({ ...signed, url: new URL(signed.url), headers: all, unsigned }, destination);
+  const signed = signAnew(request, destination.signerOf(item), { url: url.href, nowMs });
+  const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
+  const ofSender = passedHeaders(signed.headers, isNeeded);
+  const ours = standardHeaders(ofSender, item.id, signed.body, keys, nowMs);
+  const came = (name: string): boolean =>
+    name === 'content-length' || Object.hasOwn(ofSender, name) || head.withheld?.includes(`header:${name}`) === true;
+  return {
+    ...signed,
+    url: new URL(signed.url),
+    headers: { ...USER_AGENT, ...ofSender, ...ours, [ID_HEADER]: item.id, ...destination.headers },
+    spell: (name) => (came(name) ? spelled(name, head.spelling) : name),
+    unsigned: ways.length === 0 && head.proof === undefined ? null : signed.unsigned,
+  };
 }
 
-/** https://www.standardwebhooks.com. Its package computes SHA-256 in JavaScript, which takes longer than a whole push. */
-function withSignature(request: Prepared, destination: Destination): Prepared {
-  const { 'webhook-signature': ofSender, ...headers } = request.headers;
-  const start = `${headers['webhook-id']}.${headers['webhook-timestamp']}.`;
-  const ours = destination.keys.map(
-    (key) => `v1,${createHmac('sha256', key).update(start).update(request.body).digest('base64')}`,
-  );
-  const signature = [ofSender, ...ours].filter(Boolean).join(' ');
-  const signed = signature === '' ? headers : { ...headers, 'webhook-signature': signature };
-  return { ...request, headers: { ...signed, ...destination.headers } };
+/** Whether a handler needs this header to check one of these ways. */
+const isRead = (name: string, ways: readonly AuthScheme[]): boolean =>
+  ways
+    .flatMap((way) => [fieldOf(way), ...(isSignature(way) ? way.signs : [])])
+    .some((at) => at.place === 'header' && spellingsOf(at.name).includes(name));
+
+/**
+ * The headers of https://www.standardwebhooks.com. If the sender has them too, our signatures join its own and share its
+ * id and time. Its package computes SHA-256 in JavaScript, which takes longer than a whole push.
+ */
+function standardHeaders(
+  ofSender: Headers,
+  itemId: string,
+  body: Buffer,
+  keys: readonly Buffer[],
+  nowMs: number,
+): Headers {
+  const now = String(Math.floor(nowMs / 1_000));
+  const { 'webhook-id': id = itemId, 'webhook-timestamp': time = now, 'webhook-signature': signature = '' } = ofSender;
+  if (keys.length === 0) return { 'webhook-id': id, 'webhook-timestamp': time };
+  const sign = (start: string): string =>
+    keys.map((key) => `v1,${createHmac('sha256', key).update(start).update(body).digest('base64')}`).join(' ');
+
+  // Cloudflare Stream and others have their own formats under these names.
+  const isStandard = /^\d{1,10}$/.test(time) && /^(?:v\w+,[\w+/=-]+(?: |$))*$/.test(signature);
+  if (!isStandard)
+    return { 'item-integration-timestamp': now, 'item-integration-signature': sign(`${itemId}.${now}.`) };
+  // With an old time, a handler would reject the signature of the sender, and ours with it.
+  const isRecent = Math.abs(nowMs - Number(time) * 1_000) <= MAX_SHARED_AGE_MS;
+  const [timestamp, others] = isRecent ? [time, signature] : [now, ''];
+  const all = `${others} ${sign(`${id}.${timestamp}.`)}`.trimStart();
+  return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': all };
+}
+
+const MAX_NAMED = 5;
+const MAX_NAME_LENGTH = 50;
+
+/** The credentials of the first request that this one lacks, like `query:code`. The sender chose the names, so they are cut. */
+export function lackingIn({ headers, url }: OutgoingRequest, { original }: PulledItem): string[] {
+  const isSent = (at: string): boolean =>
+    at.startsWith('header:') ? Object.hasOwn(headers, at.slice(7)) : url.searchParams.has(at.slice(6));
+  const lacking = (original?.withheld ?? []).filter((at) => !isSent(at));
+  return lacking.slice(0, MAX_NAMED).map((at) => at.slice(0, MAX_NAME_LENGTH).replaceAll(/[^!-~]/g, '?'));
 }
 
 /** A shorter value could be a part of any answer. */
@@ -77,4 +124,14 @@ export function credentialsIn({ url, headers }: Destination, secrets: readonly s
   const passwords = [...secrets, ...logins].flatMap((secret) => [secret, secret.slice(secret.indexOf(':') + 1)]);
   const all = [...passwords, ...values, url.password, ...url.searchParams.values(), ...written, ...inPath];
   return [...new Set(all)].filter(({ length }) => length >= MIN_SECRET_LENGTH).toSorted((a, b) => b.length - a.length);
+}
+
+/** The values in a stored request that look like credentials. An earlier release has stored them, or its source asks for them. */
+export function credentialsOf({ original }: PulledItem): string[] {
+  const { headers = {}, query = '' } = original ?? {};
+  const found = [
+    ...Object.entries(headers).filter(([name]) => isCredentialName(name)),
+    ...[...new URLSearchParams(query)].filter(([name, value]) => isCredentialParameter(name, value, query)),
+  ];
+  return found.map(([, value]) => value).filter(({ length }) => length >= MIN_SECRET_LENGTH);
 }

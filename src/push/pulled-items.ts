@@ -6,6 +6,8 @@ import type { PulledOriginal } from '../http/subscriptions/pulled-original.ts';
 export type PulledItem = {
   readonly id: string;
   readonly source: string;
+  /** Those that its source lists in `headers`. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** The JSON of the whole item. */
   readonly json: Buffer;
   /** If the pull has asked for it. */

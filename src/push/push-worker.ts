@@ -7,7 +7,15 @@ import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Connection } from './connection.ts';
 import { MissedItems, type Next } from './missed-items.ts';
-import { credentialsIn, type Destination, keyIn, requestFor } from './outgoing-request.ts';
+import {
+  credentialsIn,
+  credentialsOf,
+  type Destination,
+  keyIn,
+  lackingIn,
+  type Prepared,
+  requestFor,
+} from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
 import type { Receiver } from './read-receivers.ts';
@@ -123,7 +131,9 @@ export class PushWorker {
     const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null) return delivery.release();
     const result = resultOf(answer, this.#receiver.accept);
-    delivery.measured = measuredOf(answer, result, performance.now() - startedMs, this.#credentials);
+    const ofItem = credentialsOf(delivery.item);
+    const credentials = ofItem.length === 0 ? this.#credentials : [...this.#credentials, ...ofItem];
+    delivery.measured = measuredOf(answer, result, performance.now() - startedMs, credentials);
     const next = this.#nextAfter(result, delivery, startedMs);
     this.#health.record(result, delivery.redelivered, next?.isSuspect);
     this.#report(result);
@@ -134,8 +144,7 @@ export class PushWorker {
     // While the receiver is down, no item is to blame, and `pace` spaces the attempts.
     const afterMs = result.retryAfterMs ?? (isDown ? 0 : (next?.afterMs ?? null));
     const after = afterMs === null ? {} : { afterSeconds: afterMs / 1_000 };
-    const remark = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
-    const error = result.reason + remark;
+    const error = result.reason + remarksOn(request, delivery.item, answer.status);
     if (!isDown && next?.counts !== false) return delivery.retry({ error, ...after });
     delivery.release(after);
     delivery.report = { ...delivery.report, postponedBy: error };
@@ -179,6 +188,13 @@ export class PushWorker {
     reports.set(subscription, problem);
     if (result.kind === 'gone') this.#stop.abort();
   }
+}
+
+/** How the request differed from that of its sender, if that may be why it failed. */
+function remarksOn(request: Prepared, item: PulledItem, status: number | null): string {
+  const unsigned = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
+  const lacking = status === 400 || status === 401 || status === 403 ? lackingIn(request, item) : [];
+  return lacking.length === 0 ? unsigned : `${unsigned}; withheld as credentials: ${lacking.join(', ')}`;
 }
 
 function problemOf(result: Result, { isDown }: ReceiverHealth): string {

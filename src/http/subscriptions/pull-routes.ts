@@ -70,7 +70,11 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
         const results = done.length === 0 ? '' : `,"results":${JSON.stringify(resultsOf(reports, reported.value))}`;
         const lease = `"leaseSeconds":${options.leaseMs / 1_000}`;
         const entries = items.flatMap((one, index) =>
-          deliveryJson(one, original ? pulledOriginalOf(one.item, deps.sources) : null, index === 0),
+          deliveryJson(
+            one,
+            original ? pulledOriginalOf(one.item, deps.sources, consumer.push !== undefined) : null,
+            index === 0,
+          ),
         );
         return reply.headers(NO_STORE).send(joinPieces(['{"deliveries":[', ...entries, `],${lease}${results}}`]));
       });

@@ -11,9 +11,12 @@ export type PulledOriginal = Omit<OriginalRequest, 'body'> & {
   readonly bodyBase64: string;
 };
 
-/** It contains no secret. */
-export function pulledOriginalOf(item: Item, sources: AppDeps['sources']): PulledOriginal {
-  const { body, ...head } = requestOf(shownItem(item, sources));
+/**
+ * It contains no secret of the source. Only a push gets the credentials that an earlier release has stored, because its
+ * handler got them from that release.
+ */
+export function pulledOriginalOf(item: Item, sources: AppDeps['sources'], isForPush = false): PulledOriginal {
+  const { body, ...head } = requestOf(isForPush ? item : shownItem(item, sources));
   const signer = sourceOfItem(item, sources)?.signer;
   return { ...head, ways: signer?.ways ?? [], bodyBase64: body.toString('base64') };
 }

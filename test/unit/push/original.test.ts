@@ -105,6 +105,14 @@ describe('a push of the original request', () => {
     expect(to.received[0]?.headers.cookie).toBeUndefined();
   });
 
+  test('that the handler refuses names the credentials that it lacks', async () => {
+    await service.post('{}', { 'verif-hash': 'of the sender' }, '/v1/sources/open');
+    await handOverNewest();
+    using to = await startReceiver((response) => response.writeHead(401).end());
+    await using _ = push(to.url);
+    await expect.poll(reason).toBe('status 401; withheld as credentials: header:verif-hash');
+  });
+
   test('is the content of an item of a client, and is never signed in the name of a source', async () => {
     deliveries.save('{"id": "evt_forged"}', 'stripe');
     using to = await startReceiver((response) => response.writeHead(400).end());

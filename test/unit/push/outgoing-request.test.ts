@@ -23,19 +23,6 @@ test('a credential has at least 8 characters, or 20 in the path', () => {
   expect(credentialsIn(destination, ['1234567', '12345678'])).toEqual(['b'.repeat(20), '12345678']);
 });
 
-test('a request that is not signed anew has our id and time, because a receiver rejects the old time of its sender', () => {
-  const headers = { 'webhook-id': 'msg_1', 'webhook-timestamp': '1000', 'webhook-signature': 'v1,old' };
-  const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };
-  const destination = {
-    url: new URL('https://hooks.example/'),
-    keys: [Buffer.from('key')],
-    headers: {},
-    signerOf: () => null,
-  };
-  const request = requestFor({ id: '7-0-0', source: 'shop', json: Buffer.alloc(0), original }, destination, 9_000_000);
-  expect(request.headers).toMatchObject({ 'webhook-id': '7-0-0', 'webhook-timestamp': '9000' });
-});
-
 test.each([
   ['?code=1', '', '?code=1'],
   ['?code=1', 'a=%2F', '?code=1&a=%2F'],
