@@ -45,12 +45,13 @@ export class FileReader<About = unknown> {
   }
 
   /** Those of these blocks that can have an item with the terms. Without a filter that we know: all. */
-  async blocksWith(terms: TermLists, blocks: readonly Block[]): Promise<readonly Block[]> {
+  async blocksWith(terms: TermLists, blocks: readonly Block[], ungroupedTerms = terms): Promise<readonly Block[]> {
     const { filter, blocks: all } = this.table;
     if (filter?.version !== TERMS_VERSION) return blocks;
     const read = (page: number): Promise<Buffer> => this.#read(filter.at + page * PAGE_BYTES, PAGE_BYTES);
     const numbers = blocks.map((block) => all.indexOf(block));
-    return (await blocksWith(terms, numbers, { pages: filter.pages, read })).map((number) => all[number] as Block);
+    const known = filter.hasGrouped === true ? terms : ungroupedTerms;
+    return (await blocksWith(known, numbers, { pages: filter.pages, read })).map((number) => all[number] as Block);
   }
 
   /** In the order of the lines, after those of items without a line. */

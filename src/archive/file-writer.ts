@@ -82,7 +82,12 @@ export class FileWriter {
     const bytes = this.#filter?.finish();
     if (bytes === undefined || bytes.length === 0) return {};
     this.#append(skippableHeader(bytes.length));
-    const filter = { version: TERMS_VERSION, at: this.#length, pages: bytes.length / PAGE_BYTES };
+    const filter = {
+      version: TERMS_VERSION,
+      at: this.#length,
+      pages: bytes.length / PAGE_BYTES,
+      hasGrouped: true,
+    } as const;
     this.#append(bytes);
     return { filter };
   }

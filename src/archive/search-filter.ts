@@ -4,7 +4,7 @@ import type { ItemDetails, Original } from '../items/content.ts';
 import { spaceOf } from '../items/space.ts';
 import type { TermLists } from '../search/query.ts';
 import { searchedTexts } from '../search/searched-texts.ts';
-import { findTerms, mixed, termOfOrigin } from '../search/terms.ts';
+import { findGroupedTerms, findTerms, mixed, termOfOrigin } from '../search/terms.ts';
 import { atOnce } from '../search/work.ts';
 import type { ArchivedItem } from './line.ts';
 import { checksum } from '../zstd.ts';
@@ -21,19 +21,26 @@ const pageOf = (term: number, pages: number): number => (term >>> 0) % pages;
 const seedOf = (term: number, block: number): number => mixed(term + Math.imul(block + 1, 0x9e3779b1));
 const bitOf = (seed: number, probe: number): number => (seed + probe * ((seed >>> 16) | 1)) & (BITS_PER_PAGE - 1);
 
+export function addTermsOf({ source, kind, content, details, original }: ArchivedItem, terms: Set<number>): void {
+  const texts = searchedTexts({
+    content: { kind, text: content },
+    details: JSON.parse(details ?? '{}') as ItemDetails,
+    original: original === null ? undefined : (JSON.parse(original) as Original),
+  });
+  const add = (term: number): void => void terms.add(term);
+  for (const { text } of atOnce(texts)) {
+    findTerms(text, add);
+    findGroupedTerms(text, add);
+  }
+  terms.add(termOfOrigin('source', source)).add(termOfOrigin('space', spaceOf(source)));
+}
+
 export class FilterWriter {
   readonly #blocks: Int32Array[] = [];
   readonly #open = new Set<number>();
-  readonly #addTerm = (term: number): void => void this.#open.add(term);
 
-  add({ source, kind, content, details, original }: ArchivedItem): void {
-    const texts = searchedTexts({
-      content: { kind, text: content },
-      details: JSON.parse(details ?? '{}') as ItemDetails,
-      original: original === null ? undefined : (JSON.parse(original) as Original),
-    });
-    for (const { text } of atOnce(texts)) findTerms(text, this.#addTerm);
-    this.#open.add(termOfOrigin('source', source)).add(termOfOrigin('space', spaceOf(source)));
+  add(item: ArchivedItem): void {
+    addTermsOf(item, this.#open);
   }
 
   closeBlock(): void {

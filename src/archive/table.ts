@@ -14,7 +14,13 @@ export type Frame = { readonly at: number; readonly length: number; readonly siz
 export type Block = Frame & { readonly last: string };
 
 /** Where the pages of the search filter are. `version` is that of its terms. */
-export type Filter = { readonly version: number; readonly at: number; readonly pages: number };
+export type Filter = {
+  readonly version: number;
+  readonly at: number;
+  readonly pages: number;
+  /** It also has the terms of grouped numbers. No new version, so that release 0.4.0 goes on using it. */
+  readonly hasGrouped?: true;
+};
 
 export type Table<About = unknown> = {
   readonly format: number;

@@ -13,7 +13,7 @@ import { type EventState, scanInState, scanTroubled, statesOf, type VisibleSubsc
 import { eventTypeOf } from './event-type.ts';
 import { createPace, type YieldToEventLoop } from './pace.ts';
 import { binaryPreviewOf, previewOf } from './preview.ts';
-import type { Query, Snippet } from './query.ts';
+import type { Query, Snippet, TermLists } from './query.ts';
 import { membersOf } from './row-members.ts';
 import { termOfOrigin } from './terms.ts';
 import { bytesIn, paced, type Work } from './work.ts';
@@ -64,6 +64,10 @@ export const PAGE_TIMES = { emptyMs: 1_000, startedMs: 400 };
 
 const LISTS = { atOnce: 4, waiting: 64 };
 const SEARCHES = { atOnce: 2, waiting: 16 };
+/** To read and compare a real event, with the rests. It holds until a search of this instance has measured it. */
+const FIRST_MS_PER_ITEM = 0.25;
+/** Fewer say more about the start of a page than about its items. */
+const MIN_MEASURED_ITEMS = 500;
 const MAX_SEQ = 10 ** 15 - 1;
 
 const positionBefore = ({ ms, seq }: StreamPosition): StreamPosition =>
@@ -86,6 +90,7 @@ export class EventFinder {
   readonly #repeats: DifferingRepeats;
   readonly #lists = pLimit(LISTS.atOnce);
   readonly #searches = pLimit(SEARCHES.atOnce);
+  #msPerItem = FIRST_MS_PER_ITEM;
 
   /** `isSaving`: whether saves are on their way in this instance. Tests shorten the times, and count pauses. */
   constructor(
@@ -111,6 +116,11 @@ export class EventFinder {
       request.query === undefined ? [this.#lists, LISTS] : [this.#searches, SEARCHES];
     if (turns.pendingCount >= waiting) throw new ServiceFailure('overloaded', 'too many lists or searches wait');
     return turns(() => this.#read(request));
+  }
+
+  /** About how long a search takes for so many items if no filter helps it. */
+  secondsToRead(items: number): number {
+    return (items * this.#msPerItem) / 1_000;
   }
 
   /** Does the work in the same slices as all lists and searches. */
@@ -169,7 +179,9 @@ export class EventFinder {
       if (snippet) snippets.set(item.id, snippet);
       return snippet !== null;
     };
-    const terms = (query?.terms ?? [[]]).map((list) => [...list, ...originTermsOf(filter)]);
+    const withOrigin = (lists: TermLists = [[]]): TermLists => lists.map((list) => [...list, ...originTermsOf(filter)]);
+    const [terms, ungroupedTerms] = [withOrigin(query?.terms), withOrigin(query?.ungroupedTerms)];
+    const options = { terms, ungroupedTerms, keeps, pace: this.#pace };
     const ranges = before.map((end, partition) => ({
       partition,
       after: positionBefore(inOrder({ ms: sinceMs, seq: 0 }, from?.[partition] ?? BEGINNING)[1]),
@@ -178,10 +190,12 @@ export class EventFinder {
     const scan = this.#scanFor(filter, visible);
     const startedMs = performance.now();
     const { emptyMs, startedMs: withItemsMs } = this.#times;
-    const { items, ...page } = await mergePage(ranges, (range) => scan(range, { terms, keeps, pace: this.#pace }), {
+    const { items, ...page } = await mergePage(ranges, (range) => scan(range, options), {
       items: isWanted() ? limit : 0,
       isTimeUp: (found) => !isWanted() || performance.now() - startedMs >= (found === 0 ? emptyMs : withItemsMs),
     });
+    if (query?.readsAll === true && originTermsOf(filter).length === 0 && page.covered >= MIN_MEASURED_ITEMS)
+      this.#msPerItem = (this.#msPerItem + (performance.now() - startedMs) / page.covered) / 2;
     const summaries = await this.summariesOf(items, visible);
     const events = summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) }));
     return { ...page, events, rest: isAbandoned ? before : page.rest };

@@ -8,7 +8,12 @@ export type Ends = { readonly isStartWhole: boolean; readonly isEndWhole: boolea
 /** `length` is that of its text: longer ones are rarer. */
 export type Term = { readonly hash: number; readonly length: number };
 
+/** Words in a usual case, unlike an id. Their terms would miss other spellings, such as `Schloßstraße` in capitals. */
+const isName = (text: string): boolean => /^[\p{L}\p{M}'’ -]+$/u.test(text) && !/\p{Ll}\p{Lu}/u.test(text);
+
 export class Needle {
+  /** Only a `GroupedNumber` has some. */
+  readonly alternatives: readonly number[] = [];
   /** The rarest first. */
   readonly terms: readonly Term[];
   /** Whether its ends leave out some occurrences. */
@@ -22,8 +27,8 @@ export class Needle {
     // A few digits at the end of a long id are no number to people.
     let start: Edge = isStartWhole && /^\d[a-z\d]{0,10}(?![a-z\d])/i.test(text) ? 'number' : 'open';
     let end: Edge = isEndWhole && /(?<![a-z\d])[a-z\d]{0,10}\d$/i.test(text) ? 'number' : 'open';
-    findTerms(text, (hash, kind, from, to) => {
-      if (kind !== 'piece') {
+    findTerms(isName(text) ? '' : text, (hash, kind, from, to) => {
+      if (kind === 'number' || kind === 'code') {
         if ((from === 0 && !isStartWhole) || (to === text.length && !isEndWhole)) return;
         if (from === 0) start = kind;
         if (to === text.length) end = kind;
@@ -32,8 +37,8 @@ export class Needle {
     });
     this.terms = terms.toSorted((a, b) => b.length - a.length);
     this.isNarrowed = start !== 'open' || end !== 'open';
-    // Capitals have SS for ß. The filters of the archive do not know that, so it holds only for texts that need none.
-    this.#makePattern = () => new Pattern(text, { start, end, knowsSharpS: terms.length === 0 });
+    // The filters of the archive do not know that ß is SS, so that holds only for texts that need none.
+    this.#makePattern = () => new Pattern(text, { start, end, isLoose: terms.length === 0 });
   }
 
   /** Most needles of a pasted body never need theirs. */

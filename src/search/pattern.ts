@@ -1,12 +1,14 @@
 // Finds a short text in a long one, in any case and with other spaces. It follows all possible matches at once, with a bit for
 // each (the shift-and algorithm), so it reads each character once. A regular expression would read a repetitive text again
 // for each possible beginning, and could not pause.
+import { classOf, folded, isSkipped, looselyFolded, SKIPPED } from './letters.ts';
 import { STEP_LENGTH, type Work } from './work.ts';
 
 /** What an end of the text must not cut. */
 export type Edge = 'open' | 'number' | 'code';
 
-type Rules = { readonly start: Edge; readonly end: Edge; readonly knowsSharpS: boolean };
+/** `isLoose`: ß is ss, the Turkish İ and ı are i, and invisible characters in a word do not count. */
+type Rules = { readonly start: Edge; readonly end: Edge; readonly isLoose: boolean };
 
 /** `text` has one space for each run of them. */
 export type Occurrence = { readonly start: number; readonly end: number; readonly text: string };
@@ -25,20 +27,16 @@ const MAX_HEAD_LENGTH = 8;
 
 const SPACE = ' '.charCodeAt(0);
 const SHARP_S = new Set(['ß', 'ẞ'].map((char) => char.charCodeAt(0)));
-/** Filled as characters are met. */
-const FOLDED = new Uint16Array(65_536);
 
-/** As the flag i without u does: no character outside of ASCII equals one inside, so the terms stay the same. */
-function folded(code: number): number {
-  if (FOLDED[code] !== 0 || code === 0) return FOLDED[code] as number;
-  const char = String.fromCharCode(code);
-  const upper = char.trim() === '' ? ' ' : char.toUpperCase();
-  const stays = upper !== ' ' && (upper.length > 1 || (code >= 128 && upper < '\x80'));
-  return (FOLDED[code] = stays ? code : upper.charCodeAt(0));
-}
+/** Whether a number that begins here is the end of a longer one. */
+export const cutsNumberAt = (text: string, start: number): boolean => cutsAt('number', text, start);
+
+const cutsAt = (edge: Exclude<Edge, 'open'>, text: string, start: number): boolean =>
+  CUTS_START[edge].test(text.slice(Math.max(0, start - MAX_LEADING_ZEROS - 1), start));
 
 export class Pattern {
   readonly #rules: Rules;
+  readonly #fold: (code: number) => number;
   readonly #length: number;
   /** Where the pattern has each character. */
   readonly #places = new Map<number, Bits>();
@@ -53,23 +51,24 @@ export class Pattern {
   /** `text` neither begins nor ends with a space. */
   constructor(text: string, rules: Rules) {
     this.#rules = rules;
-    const parts = Array.from(text.matchAll(rules.knowsSharpS ? /(\s*)(ss|ß|ẞ|\S)/gi : /(\s*)(\S)/g));
-    const isSharp = (part: string): boolean =>
-      part.length === 2 || (rules.knowsSharpS && SHARP_S.has(part.charCodeAt(0)));
+    this.#fold = rules.isLoose ? looselyFolded : folded;
+    const parts = Array.from(text.matchAll(rules.isLoose ? /(\s*)(ss|ß|ẞ|\S)/gi : /(\s*)(\S)/g));
+    const isSharp = (part: string): boolean => part.length === 2 || (rules.isLoose && SHARP_S.has(part.charCodeAt(0)));
     this.#length = parts.reduce((sum, [, , part = '']) => sum + (isSharp(part) ? 2 : 1), 0);
     const noBits = (): Bits => new Int32Array(Math.ceil(this.#length / 32));
     [this.#sharpS, this.#afterSpace, this.#afterChar] = [noBits(), noBits(), noBits()];
-    let [place, previous, head, isInHead] = [0, '', '', true];
+    const head: string[] = [];
+    let [place, previous, isInHead] = [0, '', true];
     const mark = (bits: Bits): void => void (bits[place >> 5] = (bits[place >> 5] as number) | (1 << place));
     for (const [, spaces, part = ''] of parts) {
       const gap = place === 0 ? 'optional' : gapBetween(previous, part.slice(0, 1), spaces !== '');
       isInHead &&= place === 0 || (gap === 'none' && !isSharp(part) && place < MAX_HEAD_LENGTH);
-      if (isInHead) head += isSharp(part) ? '[sßẞ]' : part.replace(/[\\^$.*+?()[\]{}|]/, '\\$&');
+      if (isInHead) head.push(isSharp(part) ? '[sſßẞ]' : classOf(part));
       isInHead &&= !isSharp(part);
       if (gap !== 'none') mark(this.#afterSpace);
       if (isSharp(part)) mark(this.#sharpS);
       for (const [i, char] of (isSharp(part) ? ['s', 's'] : [part]).entries()) {
-        const code = folded(char.charCodeAt(0));
+        const code = this.#fold(char.charCodeAt(0));
         if (!this.#places.has(code)) this.#places.set(code, noBits());
         mark(this.#places.get(code) as Bits);
         if (i > 0 || gap !== 'needed') mark(this.#afterChar);
@@ -77,7 +76,10 @@ export class Pattern {
       }
       previous = part.slice(-1);
     }
-    this.#head = new RegExp(head, 'gi');
+    this.#head = new RegExp(
+      rules.isLoose ? head.reduceRight((rest, one) => `${one}(?:${rest}|[${SKIPPED}])`) : head.join(''),
+      'gi',
+    );
   }
 
   /** The first occurrence at or after `from`, or else before it. */
@@ -106,21 +108,21 @@ export class Pattern {
 
   /** Reads one character, and returns the occurrence that ends with it. */
   #read(scan: Scan, text: string, at: number): Occurrence | null {
-    const code = folded(text.charCodeAt(at));
+    const code = this.#fold(text.charCodeAt(at));
     if (code === SPACE) {
       scan.isAfterSpace = true;
       return null;
     }
+    if (this.#rules.isLoose && isSkipped(code) && !this.#places.has(code)) return null;
     const gaps = scan.isAfterSpace ? this.#afterSpace : this.#afterChar;
-    if (this.#rules.knowsSharpS && code > 127 && SHARP_S.has(code)) {
+    if (this.#rules.isLoose && code > 127 && SHARP_S.has(code)) {
       scan.advance(at, this.#sharpS, gaps, true);
       scan.advance(at, this.#afterChar, this.#afterChar, false);
     } else scan.advance(at, this.#places.get(code), gaps, true);
     if (!scan.isComplete) return null;
     const { start, end } = this.#rules;
     if (end !== 'open' && CUTS_END[end].test(text.charAt(at + 1))) return null;
-    const before = text.slice(Math.max(0, scan.start - MAX_LEADING_ZEROS - 1), scan.start);
-    return start !== 'open' && CUTS_START[start].test(before) ? null : scan.occurrenceIn(text);
+    return start !== 'open' && cutsAt(start, text, scan.start) ? null : scan.occurrenceIn(text);
   }
 }
 
@@ -166,7 +168,9 @@ class Scan {
 
   occurrenceIn(text: string): Occurrence {
     const positions = [...new Set([...this.#positions.slice(this.#oldest), ...this.#positions.slice(0, this.#oldest)])];
-    const chars = positions.map((at, i) => (at > (positions[i - 1] ?? at) + 1 ? ' ' : '') + text.charAt(at));
+    const gapBefore = (at: number, i: number): string =>
+      at > (positions[i - 1] ?? at) + 1 ? text.charAt(at - 1).replace(/\s/, ' ') : '';
+    const chars = positions.map((at, i) => gapBefore(at, i) + text.charAt(at));
     return { start: this.start, end: (positions.at(-1) as number) + 1, text: chars.join('') };
   }
 }

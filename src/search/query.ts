@@ -1,8 +1,11 @@
 // What a typed text finds. docs/search.md has the rules.
+import { GroupedNumber } from './grouped-number.ts';
 import { readJson } from './json-tokens.ts';
+import { cleaned } from './letters.ts';
 import { type Ends, Needle } from './needle.ts';
 import type { Occurrence } from './pattern.ts';
 import { type Searchable, type SearchedText, searchedTexts, unescaped } from './searched-texts.ts';
+import { MAX_WORDS_LENGTH, readingsOf } from './words.ts';
 import { trimmed, type Work } from './work.ts';
 
 /** `whole`: the ends of the text do not cut a number or a code. */
@@ -27,51 +30,108 @@ const MAX_TERMS = 12;
 const MAX_LENGTH = MAX_NEEDLES * MAX_NEEDLE_LENGTH;
 const SNIPPET_SIDE = 60;
 
-type Part = Ends & { readonly text: string };
+type Part = Ends & { readonly text: string; readonly isWord?: true };
+type Wanted = Needle | GroupedNumber;
+
+/** An item must have all needles of one spelling. `isAsTyped`: it takes the text as one, and no number in other groups. */
+type Spelling = { readonly needles: readonly Wanted[]; readonly terms: readonly number[]; readonly isAsTyped: boolean };
 
 export class Query {
   /** `anywhere` also if `whole` was asked for and makes no difference. */
   readonly match: Match;
+  /** The same for the text as it was typed. */
+  readonly matchAsTyped: Match;
   readonly terms: TermLists;
-  /** An item must have all needles of one spelling. */
-  readonly #spellings: readonly (readonly Needle[])[];
+  /** For a filter that has no terms of grouped numbers. */
+  readonly ungroupedTerms: TermLists;
+  readonly #spellings: readonly Spelling[];
+  /** What this one finds is left out. */
+  readonly #except: Query | null;
+  readonly #foundAsTyped = new WeakSet<Snippet>();
 
-  private constructor(match: Match, terms: TermLists, spellings: readonly (readonly Needle[])[]) {
-    this.match = match;
-    this.terms = terms;
+  private constructor(spellings: readonly Spelling[], canBeNarrowed: boolean, except: Query | null = null) {
+    const matchOf = (some: readonly Spelling[]): Match =>
+      canBeNarrowed && some.some(({ needles }) => needles.some(({ isNarrowed }) => isNarrowed)) ? 'whole' : 'anywhere';
+    this.match = matchOf(spellings);
+    this.matchAsTyped = matchOf(spellings.filter(({ isAsTyped }) => isAsTyped));
+    this.ungroupedTerms = spellings.map(({ terms }) => terms);
+    this.terms = spellings.flatMap(({ needles, terms }) => {
+      const grouped = needles.find(({ alternatives }) => alternatives.length > 0);
+      return grouped?.alternatives.map((term) => [term, ...terms]) ?? [terms];
+    });
     this.#spellings = spellings;
+    this.#except = except;
   }
 
   /** The text must have more than spaces. */
   static *of(typed: string, match: Match): Work<Query> {
     const text = yield* trimmed(typed);
+    const clean = yield* trimmed(yield* inPieces(text, cleaned));
     const members = yield* membersIn(text);
-    const parts = members ?? [{ text: text.slice(0, MAX_LENGTH), ...endsOf(text, match === 'whole') }];
-    const spellings: Needle[][] = [];
-    const terms: number[][] = [];
-    for (const spelling of yield* spellingsOf(parts)) {
-      const needles: Needle[] = [];
-      for (const part of spelling) {
+    const asOne = (one: string): Part[] => [{ text: one.slice(0, MAX_LENGTH), ...endsOf(one, match === 'whole') }];
+    const asTyped = yield* spellingsOf([members ?? asOne(text)]);
+    const cleanMembers = clean === text ? members : yield* membersIn(clean);
+    const readings =
+      cleanMembers === null && members === null && text.length <= MAX_WORDS_LENGTH
+        ? [...new Set([text, clean])].flatMap((one) => wordsOf(one, match))
+        : clean === text
+          ? []
+          : [cleanMembers ?? asOne(clean)];
+    const spellings: Spelling[] = [];
+    for (const parts of [...asTyped, ...(yield* spellingsOf(readings))]) {
+      const needles: Wanted[] = [];
+      for (const part of parts) {
         yield;
-        needles.push(new Needle(part.text, part));
+        needles.push((part.isWord && GroupedNumber.of(part.text, match === 'whole')) ?? new Needle(part.text, part));
       }
-      spellings.push(needles);
-      terms.push(yield* rarestTerms(needles));
+      const isAsTyped = asTyped.includes(parts);
+      const isNew = needles.some((one) => one instanceof GroupedNumber) || !asTyped.some((one) => isSame(one, parts));
+      if (isAsTyped || isNew) spellings.push({ needles, terms: yield* rarestTerms(needles), isAsTyped });
     }
-    const isNarrowed = members === null && spellings.flat().some((needle) => needle.isNarrowed);
-    return new Query(isNarrowed ? 'whole' : 'anywhere', terms, spellings);
+    return new Query(spellings, members === null);
+  }
+
+  /** Finds the text as it was typed inside longer numbers and codes, in the items that `whole` does not find. */
+  static *beyondWhole(typed: string): Work<Query> {
+    const asTyped = (yield* Query.of(typed, 'anywhere')).#spellings.filter(({ isAsTyped }) => isAsTyped);
+    return new Query(asTyped, false, yield* Query.of(typed, 'whole'));
+  }
+
+  /** Whether the filters of the archive rule out nothing. */
+  get readsAll(): boolean {
+    return this.terms.some(({ length }) => length === 0);
   }
 
   /** Where the item has the text; null if it does not. */
   *findIn(item: Searchable): Work<Snippet | null> {
     const texts = yield* searchedTexts(item);
-    for (const needles of this.#spellings) {
+    const snippet = yield* this.#findIn(texts);
+    return snippet !== null && this.#except !== null && (yield* this.#except.#findIn(texts)) !== null ? null : snippet;
+  }
+
+  /** Whether this query has found the snippet with the text as it was typed. */
+  isAsTyped(snippet: Snippet): boolean {
+    return this.#foundAsTyped.has(snippet);
+  }
+
+  *#findIn(texts: readonly SearchedText[]): Work<Snippet | null> {
+    for (const { needles, isAsTyped } of this.#spellings) {
       const snippet = yield* findAll(needles, texts);
-      if (snippet !== null) return snippet;
+      if (snippet === null) continue;
+      if (isAsTyped) this.#foundAsTyped.add(snippet);
+      return snippet;
     }
     return null;
   }
 }
+
+/** The longest word comes first: it rules out most items, and makes the best snippet. */
+const wordsOf = (text: string, match: Match): Part[][] =>
+  readingsOf(text).map((words) =>
+    words
+      .toSorted((a, b) => b.length - a.length)
+      .map((word) => ({ text: word, ...endsOf(word, match === 'whole'), isWord: true })),
+  );
 
 const endsOf = (text: string, isWhole: boolean): Ends => ({
   isStartWhole: isWhole,
@@ -108,15 +168,18 @@ function partOfMember(member: string): Part {
 }
 
 /** As typed, and without escapes in both forms of Unicode: names of files from a Mac have an umlaut as two characters. */
-function* spellingsOf(parts: readonly Part[]): Work<Part[][]> {
+function* spellingsOf(readings: readonly (readonly Part[])[]): Work<Part[][]> {
   const spellings: Part[][] = [];
-  for (const form of [null, 'NFC', 'NFD'] as const) {
-    const spelling: Part[] = [];
-    for (const part of parts) {
-      const text = form === null ? part.text : yield* normalized(yield* unescaped(part.text), form);
-      yield* cutInto(spelling, { ...part, text: yield* trimmed(text) });
+  for (const parts of readings) {
+    for (const form of [null, 'NFC', 'NFD'] as const) {
+      const spelling: Part[] = [];
+      for (const part of parts) {
+        const text =
+          form === null ? part.text : yield* inPieces(yield* unescaped(part.text), (piece) => piece.normalize(form));
+        yield* cutInto(spelling, { ...part, text: yield* trimmed(text) });
+      }
+      if (spelling.length > 0 && !spellings.some((other) => isSame(other, spelling))) spellings.push(spelling);
     }
-    if (spelling.length > 0 && !spellings.some((other) => isSame(other, spelling))) spellings.push(spelling);
   }
   return spellings;
 }
@@ -134,27 +197,31 @@ const isSame = (a: readonly Part[], b: readonly Part[]): boolean =>
  */
 const NORMALIZED_AT_ONCE = /.{1,256}[\p{M}\u1160-\u11ff\u{16d67}]{0,256}/gsu;
 
-function* normalized(text: string, form: 'NFC' | 'NFD'): Work<string> {
+function* inPieces(text: string, change: (piece: string) => string): Work<string> {
   const pieces: string[] = [];
   for (const [piece] of text.matchAll(NORMALIZED_AT_ONCE)) {
-    pieces.push(piece.normalize(form));
+    pieces.push(change(piece));
     yield;
   }
   return pieces.join('');
 }
 
-function* cutInto(parts: Part[], { text, isStartWhole, isEndWhole }: Part): Work<void> {
+function* cutInto(parts: Part[], { text, isStartWhole, isEndWhole, isWord }: Part): Work<void> {
   for (let at = 0; at < text.length && parts.length < MAX_NEEDLES; at += MAX_NEEDLE_LENGTH) {
     yield;
     const end = at + MAX_NEEDLE_LENGTH;
     const ends = { isStartWhole: isStartWhole && at === 0, isEndWhole: isEndWhole && end >= text.length };
-    const part = { text: text.slice(at, end).trim(), ...ends };
+    const part = {
+      text: text.slice(at, end).trim(),
+      ...ends,
+      ...(isWord && text.length <= MAX_NEEDLE_LENGTH && { isWord }),
+    };
     if (part.text !== '') parts.push(part);
   }
 }
 
 /** Needles take turns, because one that all items have can have many terms. */
-function* rarestTerms(needles: readonly Needle[]): Work<number[]> {
+function* rarestTerms(needles: readonly Wanted[]): Work<number[]> {
   const hashes = new Set<number>();
   for (let turn = 0; hashes.size < MAX_TERMS; turn++) {
     yield;
@@ -166,7 +233,7 @@ function* rarestTerms(needles: readonly Needle[]): Work<number[]> {
 }
 
 /** The snippet of the first needle, if the texts have all. */
-function* findAll(needles: readonly Needle[], texts: readonly SearchedText[]): Work<Snippet | null> {
+function* findAll(needles: readonly Wanted[], texts: readonly SearchedText[]): Work<Snippet | null> {
   let snippet: Snippet | null = null;
   // The parts of a pasted body mostly come in order.
   const reached = texts.map(() => 0);

@@ -3,10 +3,12 @@
 //   code    a word of 6 to 11 characters with letters and digits, but no number
 //   piece   7 characters of a word with a letter: of each 12 in a row, those with the least hash. So a text with 12
 //           characters of an id has a term of that id, wherever it was cut
+//   grouped two or more groups of digits that follow each other, as one number
+import { DASHES } from './letters.ts';
 
 /**
- * Files keep their filters for ever. Raise this whenever a text gets a term that it did not have, here or in
- * searched-texts.ts: files with another version are then read whole.
+ * Files keep their filters for ever. Raise this whenever a text gets a term of a present kind that it did not have, here
+ * or in searched-texts.ts: files with another version are then read whole.
  */
 export const TERMS_VERSION = 1;
 
@@ -16,7 +18,12 @@ const PIECE_LENGTH = 7;
 const WINDOW_LENGTH = 12;
 
 /** `start` and `end` say where the term is in the text. A piece holds also if the word goes on; a number or code does not. */
-export type TermSink = (term: number, kind: 'number' | 'code' | 'piece', start: number, end: number) => void;
+export type TermSink = (
+  term: number,
+  kind: 'number' | 'code' | 'piece' | 'grouped',
+  start: number,
+  end: number,
+) => void;
 
 const ZERO = 0x30;
 const NINE = 0x39;
@@ -49,6 +56,45 @@ function hashOf(text: string, start: number, end: number): number {
 /** The term for the items of a source, or of a space. */
 export const termOfOrigin = (kind: 'source' | 'space', name: string): number =>
   hashOf(`${kind} ${name}`, 0, kind.length + 1 + name.length);
+
+/** `digits` has no leading zeros. */
+export const termOfNumber = (digits: string): number => hashOf(digits, 0, digits.length);
+
+/** Another term, so that 4711 does not read each block with the price 47.11. Only its last bit differs. */
+export const groupedTermOf = (numberTerm: number): number => numberTerm ^ 1;
+
+const SEPARATORS = String.raw` ./()'’${DASHES}\u00a0\u00ad\u2009\u200b-\u200f\u202a-\u202f\u2060-`;
+/** What can stand between two groups of digits, for a regular expression. */
+export const GAP = String.raw`(?:,|(?:\(0\)|[${SEPARATORS}]){1,3})`;
+const GAP_AND_DIGITS = new RegExp(String.raw`${GAP}(?!(?<=\()0\))(\d+)`, 'y');
+/** A longer run of groups is a list of numbers, and would have too many terms. */
+export const MAX_RUN_LENGTH = 80;
+const MAX_GROUPS = 12;
+
+/** The filters of release 0.4.0 lack these terms. */
+export function findGroupedTerms(text: string, sink: TermSink): void {
+  const digits = /(?!(?<=\()0\))\d+/g;
+  for (let first; (first = digits.exec(text)) !== null;) {
+    const groups = [first[0]];
+    const ends = [digits.lastIndex];
+    GAP_AND_DIGITS.lastIndex = digits.lastIndex;
+    for (let next; (next = GAP_AND_DIGITS.exec(text)) !== null;) {
+      digits.lastIndex = GAP_AND_DIGITS.lastIndex;
+      if (groups.length > MAX_GROUPS) continue;
+      groups.push(next[1] as string);
+      ends.push(digits.lastIndex);
+    }
+    if (groups.length === 1 || groups.length > MAX_GROUPS || digits.lastIndex - first.index > MAX_RUN_LENGTH) continue;
+    for (const [i, group] of groups.entries()) {
+      let number = group;
+      for (let j = i + 1; j < groups.length; j++) {
+        number = (number + groups[j]).replace(/^0+/, '');
+        if (number.length < MIN_NUMBER_DIGITS) continue;
+        sink(groupedTermOf(termOfNumber(number)), 'grouped', (ends[i] as number) - group.length, ends[j] as number);
+      }
+    }
+  }
+}
 
 export function findTerms(text: string, sink: TermSink): void {
   let start = 0;

@@ -1,9 +1,9 @@
 // What a typed text finds, and that the filters of the archive never rule out an item that it finds.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Match, type Query } from '../../../src/search/query.ts';
+import { type Match, type Query, type TermLists } from '../../../src/search/query.ts';
 import { type Searchable, searchedTexts } from '../../../src/search/searched-texts.ts';
-import { findTerms } from '../../../src/search/terms.ts';
+import { findGroupedTerms, findTerms } from '../../../src/search/terms.ts';
 import { atOnce, STEP_LENGTH } from '../../../src/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { queryOf } from '../../support/query.ts';
@@ -17,10 +17,14 @@ const itemOf = (text: string): Searchable => ({
 const find = async (typed: string, item: Searchable | string, match: Match = 'whole') =>
   atOnce(queryOf(typed, match).findIn(typeof item === 'string' ? itemOf(item) : item));
 
-function passesFilter({ terms }: Query, item: Searchable): boolean {
+/** Also that of release 0.4.0, which has no grouped numbers. */
+function passesFilter({ terms, ungroupedTerms }: Query, item: Searchable): boolean {
   const has = new Set<number>();
-  for (const { text } of atOnce(searchedTexts(item))) findTerms(text, (term) => has.add(term));
-  return terms.some((list) => list.every((term) => has.has(term)));
+  const passes = (findIn: typeof findTerms, lists: TermLists): boolean => {
+    for (const { text } of atOnce(searchedTexts(item))) findIn(text, (term) => has.add(term));
+    return lists.some((list) => list.every((term) => has.has(term)));
+  };
+  return passes(findTerms, ungroupedTerms) && passes(findGroupedTerms, terms);
 }
 
 describe('what a support desk types', () => {
@@ -61,6 +65,42 @@ describe('what a support desk types', () => {
     ['order 4711', String.raw`{"note":"order\t4711"}`],
     ['jo@example.com', 'payload=%7B%22url%22%3A%22%3Fto%3Djo%5Cu002540example.com%22%7D'],
     ['[{"b":2,"a":1}]', '{"a":1,"b":2}'],
+    ['Hanna Vogel', '{"last_name":"Vogel","first_name":"Hanna"}'],
+    ['Vogel, Hanna', 'first_name=Hanna&last_name=Vogel'],
+    ['“Hanna Vogel” 4711', '{"order":4711,"note":"for Hanna Vogel, please"}'],
+    ['4711 4712', '{"orders":[4712,4711]}'],
+    ['Hauptstraße 12 10115', '{"zip":"10115","street":"HAUPTSTRASSE 12"}'],
+    ['47 11', '4711'],
+    ['+49 151 55501234', 'From=%2B4915155501234'],
+    ['+4915155501234', '{"phone":"0049 (0) 151 / 555 012-34"}'],
+    ['0151 55501234', '{"phone":"+49 151 5550 1234"}'],
+    ['Vogel +49 (0)151 55501234', '{"name":"Vogel","phone":"+4915155501234"}'],
+    ['617-555-0142', '{"phone":"(617) 555-0142"}'],
+    ['(617) 555 0142', '{"phone":"+1 617.555.0142"}'],
+    ['6175550142', '{"phone":"617\u2011555\u20110142"}'],
+    ['DE02 1203 0000 0000 2020 51', '{"iban":"DE02120300000000202051"}'],
+    ['de02120300000000202051', '{"iban":"DE02 1203 0000 0000 2020 51"}'],
+    ['GB29 NWBK 6016 1331 9268 19 Hill', '{"iban":"GB29NWBK60161331926819","name":"Hill"}'],
+    ['FR1420041010050500013M02606', '{"iban":"FR14 2004 1010 0505 0001 3M02 606"}'],
+    ['1219.90', '{"total":1219.9}'],
+    ['1219.90', '{"total":"1.219,90 €"}'],
+    ['1219.90', '{"amount":121990}'],
+    ['1219.9', '{"total":"1219.90"}'],
+    ['$1,219.90', '{"total":"1219.90"}'],
+    ['1 219,90 €', '{"total":"€1,219.90"}'],
+    ['20,00', '{"total":20}'],
+    ['\u202a+4915155501234\u202c', '{"phone":"+4915155501234"}'],
+    ['\u200bORD-88\u00ad231\u2060', '{"order":"ORD-88231"}'],
+    ['\u200e{"b":2,"a":1}', '{"a":1,"b":2}'],
+    ['Hildebrandtsen', 'H\u200bilde\u00adbrandtsen'],
+    ['ORD–４７１１', 'ORD-4711'],
+    ['Grifﬁn', 'Griffin'],
+    ['O’Brien', "O'BRIEN"],
+    ["'t Hart", '’t Hart'],
+    ['ışık ilker', 'İLKER IŞIK'],
+    ['İbrahimoglular'.toLowerCase(), 'İBRAHİMOGLULAR'],
+    ['ΠΑΠΑΔΟΠΟΥΛΟΣ ΑΝΝΑ', 'Άννα Παπαδόπουλος'],
+    ['SCHLOSSSTRASSE 4711', 'Schloßstraße 4711'],
     ['{"order":4711,"pai', '{"order":4711,"paid":true}'],
   ])('%s finds %s, also through a filter', async (typed, content) => {
     expect(await find(typed, content)).not.toBeNull();
@@ -75,6 +115,9 @@ describe('what a support desk types', () => {
     ['k7q2xz', '{"code":"AK7Q2XZ"}'],
     ['k7q2xz', '{"code":"K7Q2XZA"}'],
     ['471', '{"order":1471}'],
+    ['4711', '{"order":"4,711"}'],
+    ['0151 55501234', '{"phone":"+4915155501234"}'],
+    ['617 555 0142', `${'1 '.repeat(20)}617 555 01 42`],
   ])('%s is found in %s only anywhere, and the query says so', async (typed, content) => {
     expect(await find(typed, content)).toBeNull();
     expect(queryOf(typed, 'whole').match).toBe('whole');
@@ -83,11 +126,20 @@ describe('what a support desk types', () => {
 
   test.each([
     ['a.c', 'abc'],
-    ['47 11', '4711'],
+    ['4711', '{"price":47.11}'],
+    ['"Hanna Vogel"', '{"first":"Hanna","last":"Vogel"}'],
+    ['„Vogel Hanna“', 'Hanna Vogel'],
+    ['Hanna Vogel', '{"first":"Hanna","last":"Falk"}'],
+    ['06 12 34 56 78', '{"a":"06:12","b":[78,56,34]}'],
+    ['617-555-0142', '{"phone":"617-555-0143"}'],
+    ['1219.90', '{"a":12199.0,"b":121.99,"c":1219.09,"d":1219.95,"e":11219.9}'],
+    ['20.00', '{"at":"12:20","n":200}'],
+    ['10.1.11.1', '10.11.1.1'],
+    ['Muller', 'Müller'],
     ['{"order":4711}', '{"order":47110}'],
     ['{"order":4711,"paid":true}', '{"order":4711,"paid":false}'],
     ['a-b', 'a - b'],
-    ['a b', '{"sum":"a+b"}'],
+    ['"a b"', '{"sum":"a+b"}'],
     ['{"a":1,"b":2', '{"b":2,"a":1}'],
     ['[1,2]', '[2,1]'],
     ['["a",4711]', '["a",14711]'],
@@ -165,6 +217,8 @@ describe('what a support desk types', () => {
     ['Jürgen Größer', 'JÜRGEN  GRÖSSER'],
     ['Müller & Söhne 😀', String.raw`M%C3%BCller &#x00026; S\u00f6hne %F0%9F%98%80`],
     ['4711', '0004711'],
+    ['+4915155501234', 'x+49 (0) 151 555 012 34'],
+    ['Işık', 'I\u00adŞIK'],
     ['a: b', `a${' '.repeat(3 * STEP_LENGTH)}:b`],
     ['üü!', `${'%C3%BC'.repeat(STEP_LENGTH)}!`],
     ['Ã¼Ã¼', `${'%C3%BC'.repeat(STEP_LENGTH)}%FF`],
@@ -213,6 +267,29 @@ describe('for any text', () => {
       }),
       RUNS,
     ));
+
+  test('a number that is found in other groups passes the filter', () => {
+    const gap = fc.constantFrom('', '', '', ' ', '-', '.', ',', ') ', ' (0) ', '(', ')', ', ', 'x', '\u200b');
+    const grouped = (digits: readonly number[]) =>
+      fc
+        .array(gap, { minLength: digits.length, maxLength: digits.length })
+        .map((gaps) => digits.map((digit, i) => `${i === 0 ? '' : gaps[i]}${digit}`).join(''));
+    const around = fc.constantFrom('', '0', '1', '00 ', ' 1', '1 '.repeat(12), `${'1'.repeat(75)} `, 'DE', '(', ')');
+    const pairs = fc
+      .array(fc.constantFrom(0, 0, 1, 7), { minLength: 4, maxLength: 9 })
+      .chain((digits) => fc.tuple(grouped(digits), around, grouped(digits), around));
+    let found = 0;
+    fc.assert(
+      fc.property(pairs, ([typed, ...stored]) => {
+        const [query, item] = [queryOf(typed, 'whole'), itemOf(stored.join(''))];
+        if (atOnce(query.findIn(item)) === null) return;
+        found++;
+        expect(passesFilter(query, item)).toBe(true);
+      }),
+      RUNS,
+    );
+    expect(found).toBeGreaterThan(100);
+  });
 
   test('what is found passes the filter', () =>
     fc.assert(

@@ -85,7 +85,7 @@ async function mostStepsIn(work: () => Promise<unknown>): Promise<number> {
 }
 
 const UNITS = String.raw`0, 0 a a1 ab12cd. ß ss + % %41 %C3%BC %2541 \n \u0041 &amp; & a=1& [ "a", ж 😀 각`.split(' ');
-const unit = fc.constantFrom(...UNITS, ' ', 'a ', '\u0301\u0316', '\r\n', '"a":1,', '{"a":');
+const unit = fc.constantFrom(...UNITS, ' ', 'a ', '\u0301\u0316', '\r\n', '"a":1,', '{"a":', '1 ', '\u200b', 'İ’');
 const FRAMES = [
   ['', ''],
   ['x', 'y'],
@@ -106,7 +106,7 @@ test('a search and its rows pause, for any text and content', { timeout: 300_000
       unit,
       frame,
       frame,
-      fc.constantFrom(198, 1_000, LENGTH),
+      fc.constantFrom(16, 60, 198, 990, LENGTH),
       async (repeated, ofContent, ofTyped, length) => {
         const content = { kind: 'string', text: textWith(repeated, LENGTH, ofContent) } as const;
         const items = [itemAt({ ms: 1, seq: 0, partition: 0 }, { content, details: {} }, 'shop')];
@@ -145,6 +145,10 @@ test('a search and its rows pause, for any text and content', { timeout: 300_000
         ['a=1&', FRAMES[2], FRAMES[2], 198],
         ['%C3%BC', FRAMES[2], FRAMES[2], LENGTH],
         [' ', FRAMES[1], FRAMES[0], LENGTH],
+        ['1-', FRAMES[0], FRAMES[0], 16],
+        ['1 ', FRAMES[0], FRAMES[1], 60],
+        ['\u200b', FRAMES[1], FRAMES[1], LENGTH],
+        ['" a', FRAMES[1], FRAMES[1], 990],
       ],
     },
   ),

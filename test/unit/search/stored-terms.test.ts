@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { FilterWriter } from '../../../src/archive/search-filter.ts';
-import { findTerms, TERMS_VERSION } from '../../../src/search/terms.ts';
+import { findGroupedTerms, findTerms, TERMS_VERSION } from '../../../src/search/terms.ts';
 
 test('the same items give the same filter', () => {
   const writer = new FilterWriter();
@@ -13,7 +13,7 @@ test('the same items give the same filter', () => {
   const original = '{"query":"n=%366666","headers":{"x-id":"77777"},"around":["88888","99999"]}';
   writer.add({ ...key, source: 'form', kind: 'string', content: 'a=ab12cd+1234', details: null, original });
   writer.closeBlock();
-  expect([TERMS_VERSION, hash('sha256', writer.finish()).slice(0, 16)]).toEqual([1, 'c222b4033c996afa']);
+  expect([TERMS_VERSION, hash('sha256', writer.finish()).slice(0, 16)]).toEqual([1, '59915c6673870534']);
 });
 
 test.each([
@@ -28,5 +28,16 @@ test.each([
 ])('the terms of "%s" are %j', (text, expected) => {
   const found: string[] = [];
   findTerms(text, (_term, kind, start, end) => found.push(`${kind} ${text.slice(start, end)}`));
+  expect(found).toEqual(expected);
+});
+
+test.each([
+  ['4711 and 4.71, 1', []],
+  ['47.11', ['47.11']],
+  ['+49 (0) 151 555', ['49 (0) 151', '49 (0) 151 555', '151 555']],
+  ['1 '.repeat(13), []],
+])('the grouped terms of "%s" are %j', (text, expected) => {
+  const found: string[] = [];
+  findGroupedTerms(text, (_term, _kind, start, end) => found.push(text.slice(start, end)));
   expect(found).toEqual(expected);
 });
