@@ -99,7 +99,7 @@ export type EventPage = Page & {
 export type SearchMatch = 'whole' | 'anywhere';
 
 export type SearchCall = PageCall & {
-  /** By default `whole`, and then `anywhere` if that has found nothing. */
+  /** By default `whole`, and then `anywhere` unless that has found the text as it was typed. */
   readonly match?: SearchMatch | undefined;
 };
 
@@ -112,6 +112,10 @@ export type SearchPage = Page & {
   readonly events: readonly FoundEvent[];
   /** How this page was searched. After `whole`, a search with `anywhere` can find more. */
   readonly match: SearchMatch;
+  /** Of the next page. If it differs, `whole` has ended. Services before 0.5.0 omit this member and the next. */
+  readonly nextMatch?: SearchMatch | null;
+  /** An estimate for the further pages, if they must read every event. */
+  readonly remainingSeconds?: number | null;
   /** An estimate from 0 to 1. It begins again when `match` changes. */
   readonly progress: number;
   /** What this page has read of the archive. Null for API keys in a space. */

@@ -68,6 +68,14 @@ const eventPage = z.strictObject({
 const searchPage = z.strictObject({
   events: z.array(foundEvent),
   match: described(z.string(), 'How this page was searched. After `whole`, a search with `anywhere` can find more.'),
+  nextMatch: described(
+    z.string().nullable(),
+    'How the next page is searched. If it differs from `match`, `whole` has ended. Null on the last page.',
+  ),
+  remainingSeconds: described(
+    z.int().nullable(),
+    'An estimate for the further pages, if they must read every event. Null if the filters of the archive help them.',
+  ),
   progress: described(z.number(), 'An estimate from 0 to 1. It begins again when `match` changes.'),
   archiveBytes: described(z.int().nullable(), 'What this page has read of the archive. Null for API keys in a space.'),
   expiredUntil: described(
@@ -131,7 +139,7 @@ export const eventOperations: ZodOpenApiPathsObject = {
       operationId: 'searchEvents',
       tags: ['events'],
       summary: 'Find any text in any event',
-      description: `Searches contents, deduplication keys, headers and queries, newest first, also in the archive. Letter case and escapes do not matter. Of JSON, it finds the events with all its members. ${LIMITED} To stop a search, send no further request.`,
+      description: `Searches contents, deduplication keys, headers and queries, newest first, also in the archive. It finds the events with all words, in any fields. Letter case, escapes and the grouping of digits do not matter. Of JSON, it finds the events with all its members. ${LIMITED} To stop a search, send no further request.`,
       requestParams: { header },
       requestBody: { required: true, content: jsonOf(eventSearchBody, { order: { text: '4711' } }) },
       responses: {
@@ -139,7 +147,16 @@ export const eventOperations: ZodOpenApiPathsObject = {
           description: 'What this part of the search has found.',
           headers: NO_STORE,
           content: jsonOf(searchPage, {
-            first: { events: [FOUND], match: 'whole', progress: 0.4, archiveBytes: 0, expiredUntil: null, ...PAGE },
+            first: {
+              events: [FOUND],
+              match: 'whole',
+              nextMatch: 'whole',
+              progress: 0.4,
+              remainingSeconds: null,
+              archiveBytes: 0,
+              expiredUntil: null,
+              ...PAGE,
+            },
           }),
         },
         ...problemResponses(...BODY_CODES, 'not-found', 'store-unavailable'),

@@ -55,10 +55,14 @@ export const eventSearchBody = z.strictObject(
       .string('must be a text')
       .max(MAX_TEXT_LENGTH, `must have at most ${MAX_TEXT_LENGTH} characters`)
       .regex(/\S/, 'must have more than spaces')
-      .meta({ description: 'Any part of a content, key or request, the id of an item, or JSON.', example: '4711' }),
+      .meta({
+        description:
+          'Words that the content, key or request must all have, a text in quotes, the id of an item, or JSON.',
+        example: '4711',
+      }),
     match: z.enum(['whole', 'anywhere'], 'must be whole or anywhere').optional().meta({
       description:
-        '`whole` does not find a number or short code inside a longer one, and is quick in the archive. `anywhere` finds every occurrence. By default `whole`, and then `anywhere` if that has found nothing.',
+        '`whole` does not find a number or short code inside a longer one, and is quick in the archive. `anywhere` finds every occurrence. By default `whole`, and then `anywhere` unless that has found the text as it was typed.',
     }),
     ...filters,
     limit: limit.default(DEFAULT_EVENTS).meta(LIMIT),

@@ -4,6 +4,7 @@ import { parseItemId } from '../../items/item.ts';
 import type { StreamPosition } from '../../items/ports.ts';
 import type { EventFilter, EventSummary, PageRequest } from '../../search/event-finder.ts';
 import { justAfter, BEGINNING } from '../../search/event-log.ts';
+import { cleaned } from '../../search/letters.ts';
 import { Query } from '../../search/query.ts';
 import { trimmed } from '../../search/work.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -18,15 +19,19 @@ const SEARCH = {
 };
 /** For a page without JavaScript, which cannot continue by itself. */
 const FIRST_MATCHES_MS = 8_000;
+const MAX_PASTED_ID_LENGTH = 100;
 const PROGRESS_STEPS = { exact: 1_000, inSpace: 10 };
 
 type Deps = Pick<AppDeps, 'events' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret'>;
 
-/** Where a search is. `isWidened`: `whole` has found nothing, and it goes on with `anywhere`. */
+/** Where a search is. */
 type SearchCursor = {
   readonly before: readonly StreamPosition[];
   readonly covered: number;
+  /** `whole` has found an event, and one with the text as it was typed. */
   readonly hasFound: boolean;
+  readonly hasFoundAsTyped: boolean;
+  /** `whole` has ended, and the search goes on with `anywhere`. */
   readonly isWidened: boolean;
 };
 
@@ -62,29 +67,48 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
   const filter = filterOf(request, filters, visible);
   const { space } = filter;
   const cursors = await cursorsFor(space, () => deps.partitions() + 1, deps.cursorSecret);
-  const start = async (isWidened: boolean): Promise<SearchCursor> => ({
+  const start = async (isWidened: boolean, hasFound = false): Promise<SearchCursor> => ({
     before: await finder.log.ends(),
     covered: 0,
-    hasFound: false,
+    hasFound,
+    hasFoundAsTyped: false,
     isWidened,
   });
   const place = cursor === undefined ? await start(false) : placeIn(cursors, cursor);
   const text = await finder.run(trimmed(typed));
-  const query = await finder.run(Query.of(text, match ?? (place.isWidened ? 'anywhere' : 'whole')));
+  const queryAt = ({ isWidened, hasFound }: SearchCursor): Promise<Query> =>
+    finder.run(
+      match === undefined && isWidened && hasFound
+        ? Query.beyondWhole(text)
+        : Query.of(text, match ?? (isWidened ? 'anywhere' : 'whole')),
+    );
+  const query = await queryAt(place);
   const asked = { filter, visible, before: place.before, limit, isWanted };
 
-  const named = cursor === undefined ? await eventNamed(deps, text, asked) : [];
+  const id = text.length <= MAX_PASTED_ID_LENGTH ? cleaned(text).trim() : '';
+  const named = cursor === undefined ? await eventNamed(deps, id, asked) : [];
   const page = await finder.page({
     ...asked,
     query,
     shown: (item) => shownItem(item, deps.sources),
     limit: limit - named.length,
   });
-  const events = [...named, ...page.events.filter(({ id }) => id !== text)];
-  const hasFound = place.hasFound || events.length > 0;
+  const events = [...named, ...page.events.filter((event) => event.id !== id)];
+  const hasFound = place.hasFound || (!place.isWidened && events.length > 0);
+  const hasFoundAsTyped =
+    place.hasFoundAsTyped || named.length > 0 || events.some(({ snippet }) => snippet && query.isAsTyped(snippet));
   const covered = place.covered + Math.round(page.covered);
-  let next = page.rest && { ...place, before: page.rest, covered, hasFound };
-  if (next === null && !hasFound && match === undefined && query.match === 'whole') next = await start(true);
+  // Words in other places, or digits in other groups, must not hide the typed text inside a longer number.
+  const widens =
+    page.rest === null &&
+    match === undefined &&
+    (hasFound ? !hasFoundAsTyped && query.matchAsTyped === 'whole' : query.match === 'whole');
+  const next = widens
+    ? await start(true, hasFound)
+    : page.rest && { ...place, before: page.rest, covered, hasFound, hasFoundAsTyped };
+  const share = page.rest === null ? 1 : await shareOf(deps, filter, reachedMsOf(page.rest), covered);
+  const isSlow = next !== null && (widens ? await queryAt(next) : query).readsAll;
+  const itemsLeft = widens ? covered : share > 0 ? (covered * Math.max(0, 1 - share)) / share : null;
 
   const expiredMs = next === null ? await finder.log.expiredUntilMs() : null;
   const lacksExpired = expiredMs !== null && expiredMs >= (filter.sinceMs ?? 0);
@@ -92,7 +116,9 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     events,
     nextCursor: next && cursorOf(cursors, next),
     match: query.match,
-    progress: page.rest === null ? 1 : await progressOf(deps, filter, reachedMsOf(page.rest), covered),
+    nextMatch: next && (widens ? 'anywhere' : query.match),
+    progress: page.rest === null ? 1 : progressOf(space, share),
+    remainingSeconds: isSlow && itemsLeft !== null ? secondsFor(space, finder.secondsToRead(itemsLeft)) : null,
     archiveBytes: space === '' ? page.archiveBytes : null,
     expiredUntil: lacksExpired ? timeFor(space, expiredMs) : null,
     ...extentOf(page, space),
@@ -109,26 +135,42 @@ async function eventNamed({ events: finder }: Deps, id: string, asked: PageReque
   return events.map((event) => ({ ...event, snippet: { place: 'id', before: '', text: id, after: '' } }));
 }
 
-/** By time if the search has a beginning, else by the number of items. A space learns little of the others from it. */
-async function progressOf({ store }: Deps, filter: EventFilter, reachedMs: number, covered: number): Promise<number> {
-  const { space, sinceMs, untilMs = Date.now() } = filter;
-  const share =
-    sinceMs === undefined ? covered / (await store.counts()).stored : (untilMs - reachedMs) / (untilMs - sinceMs);
+/** How much is searched: by time if the search has a beginning, else by the number of items. */
+async function shareOf({ store }: Deps, filter: EventFilter, reachedMs: number, covered: number): Promise<number> {
+  const { sinceMs, untilMs = Date.now() } = filter;
+  return sinceMs === undefined ? covered / (await store.counts()).stored : (untilMs - reachedMs) / (untilMs - sinceMs);
+}
+
+/** A space learns little of the others from it. */
+function progressOf(space: string, share: number): number {
   const steps = space === '' ? PROGRESS_STEPS.exact : PROGRESS_STEPS.inSpace;
   return Math.max(0, Math.min(steps - 1, Math.floor(share * steps || 0))) / steps;
 }
 
-const HAS_FOUND = 1;
-const IS_WIDENED = 2;
+/** A space gets a power of two, for the same reason. */
+const secondsFor = (space: string, seconds: number): number =>
+  space === '' ? Math.ceil(seconds) : 2 ** Math.ceil(Math.log2(Math.max(1, seconds)));
+
+/** Release 0.4.0 knows the first two, and continues a search with them. */
+const FLAGS = { hasFoundAsTyped: 1, isWidened: 2, hasFound: 4 };
 
 /** The rest of a place takes the room of one more position, so that it is encrypted for spaces too. */
-function cursorOf(cursors: Cursors, { before, covered, hasFound, isWidened }: SearchCursor): string {
-  const flags = (hasFound ? HAS_FOUND : 0) | (isWidened ? IS_WIDENED : 0);
+function cursorOf(cursors: Cursors, { before, covered, hasFound, hasFoundAsTyped, isWidened }: SearchCursor): string {
+  const flags =
+    (hasFoundAsTyped ? FLAGS.hasFoundAsTyped : 0) | (isWidened ? FLAGS.isWidened : 0) | (hasFound ? FLAGS.hasFound : 0);
   return cursors.encode({ order: 'desc', positions: [...before, { ms: covered, seq: flags }] });
 }
 
 function placeIn(cursors: Cursors, text: string): SearchCursor {
   const before = positionsIn(cursors, 'cursor', text, 'desc');
   const { ms: covered, seq: flags } = before.pop() as StreamPosition;
-  return { before, covered, hasFound: (flags & HAS_FOUND) !== 0, isWidened: (flags & IS_WIDENED) !== 0 };
+  const has = (flag: number): boolean => (flags & flag) !== 0;
+  const [hasFoundAsTyped, isWidened] = [has(FLAGS.hasFoundAsTyped), has(FLAGS.isWidened)];
+  return {
+    before,
+    covered,
+    hasFound: has(FLAGS.hasFound) || (hasFoundAsTyped && !isWidened),
+    hasFoundAsTyped,
+    isWidened,
+  };
 }

@@ -257,6 +257,34 @@ test('a search for the id of an item finds it once, on the first page, if the fi
   expect((await search({ text: id, source: 'none' })).json()).toMatchObject({ events: [] });
 });
 
+/** Each page as its way to match, that of the next one, and its events. */
+async function pagesOf(text: string, key?: string) {
+  const pages: SearchPage[] = [];
+  for (let cursor: string | null | undefined; cursor !== null; cursor = pages.at(-1)?.nextCursor)
+    pages.push((await search({ text, cursor }, key)).json());
+  return pages.map((page) => [page.match, page.nextMatch, page.remainingSeconds, page.events.map(({ id }) => id)]);
+}
+
+test('the page that ends the search for a whole number announces the slow one', async () => {
+  const { id } = save('shop', 'order 147110');
+  expect(await pagesOf('4711')).toEqual([
+    ['whole', 'anywhere', 1, []],
+    ['anywhere', null, null, [id]],
+  ]);
+  expect(await pagesOf('147110')).toEqual([['whole', null, null, [id]]]);
+  expect(await pagesOf(`\u200e${id}\u200b`)).toEqual([['whole', null, null, [id]]]);
+});
+
+test('words in other places do not hide the typed text inside a longer number, and no event comes twice', async () => {
+  const ids = ['order 47110', '4711 is an order', '4711, order 47119', '47110 is no order'].map(
+    (text) => save('shop', text).id,
+  );
+  expect(await pagesOf('order 4711')).toEqual([
+    ['whole', 'anywhere', 1, [ids[2], ids[1]]],
+    ['anywhere', null, null, [ids[0]]],
+  ]);
+});
+
 test('the cursors for older and for newer events cannot be taken for each other', async () => {
   for (let n = 0; n < 2; n++) save('shop');
   const { nextCursor, newerCursor } = (await get('events?limit=1')).json<EventPage>();
