@@ -2,17 +2,20 @@
 import type { EventState, FoundEvent, SearchCall, SearchPage } from '../events.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { textIn } from './item-commands.ts';
+import { withZone } from './local-time.ts';
 
 const PAGE_EVENTS = 200;
+const SLOW_SECONDS = 5;
 const CLEAR_LINE = '\r\u001B[K';
 
 export const search: Command = {
   summary: 'Finds any text in any event, also in the archive. Newest first.',
   usage: '(TEXT | -) [options]',
-  help: `  TEXT                such as an order number, an e-mail address, an id or JSON; - reads standard input
+  help: `  TEXT                such as an order number, a name, an e-mail address, an id or JSON; - reads standard input.
+                      An event must have all words. '"Hanna Vogel"', with both kinds of quotes, is one text
   --anywhere          also inside longer numbers and codes. Use it to find a person's data for erasure
   --source NAME       only events of this source
-  --since TIME        only events from then on, such as 2027-01-31 or 2027-01-31T12:00:00Z
+  --since TIME        only events from then on, such as 2027-01-31 (local time) or 2027-01-31T12:00:00Z (UTC)
   --until TIME        only events before then
   --state STATE       only events that are parked, failing, done, … in a subscription
   --subscription NAME only events of this subscription
@@ -39,6 +42,7 @@ export const search: Command = {
     let last: SearchPage | undefined;
     let found = 0;
     let isComplete = true;
+    let isAnnounced = false;
     try {
       for await (const page of client.searchEvents(text, call)) {
         showProgress('');
@@ -46,14 +50,25 @@ export const search: Command = {
         for (const { since, until, detail } of page.unreadable) {
           output.say(`Not searched: some events from ${since ?? 'the beginning'} to ${until}, because ${detail}.`);
         }
-        if (last?.match === 'whole' && page.match === 'anywhere') {
-          output.say('Not found as a whole number or code. Looking inside longer ones.');
-        }
         found += page.events.length;
         isComplete &&= page.unreadable.length === 0;
+        // An older service does not announce it.
+        const isWidened = last?.match === 'whole' && last.nextMatch === undefined && page.match === 'anywhere';
+        if (isWidened) output.say('Not found as a whole number or code. Looking inside longer ones.');
+        const widens = page.match === 'whole' && page.nextMatch === 'anywhere';
+        if (widens) output.say(`${resultOfWhole(found, isComplete)} Looking inside longer ones.`);
+        const seconds = page.remainingSeconds ?? 0;
+        if (seconds >= SLOW_SECONDS && (widens || !isAnnounced)) {
+          output.say(
+            `This reads every event, and takes ${aboutText(seconds)}. Ctrl-C stops it; --since makes it shorter.`,
+          );
+          isAnnounced = true;
+        }
         cursor = page.nextCursor ?? undefined;
         last = page;
-        if (page.reachedAt !== null) showProgress(`${Math.floor(100 * page.progress)} %, back to ${page.reachedAt}`);
+        const left = seconds > 0 ? `, ${aboutText(seconds)} left` : '';
+        if (page.reachedAt !== null)
+          showProgress(`${Math.floor(100 * page.progress)} %, back to ${page.reachedAt}${left}`);
       }
     } catch (error) {
       showProgress('');
@@ -66,10 +81,20 @@ export const search: Command = {
   },
 };
 
-function callOf({ values, signal }: Context): SearchCall {
+function resultOfWhole(found: number, isComplete: boolean): string {
+  if (found > 0) return 'These are the events with whole numbers or codes.';
+  return `No event ${isComplete ? '' : 'in the searched part '}has this as a whole number or code.`;
+}
+
+function aboutText(seconds: number): string {
+  if (seconds < 120) return `about ${seconds} s`;
+  return seconds < 7_200 ? `about ${Math.round(seconds / 60)} minutes` : `about ${Math.round(seconds / 3_600)} hours`;
+}
+
+function callOf({ values, signal, output }: Context): SearchCall {
   const timeIn = (name: string): string | undefined => {
     const time = textOf(values, name);
-    return time !== undefined && /^\d{4}-\d\d-\d\d$/.test(time) ? `${time}T00:00:00Z` : time;
+    return time === undefined ? undefined : withZone(time, { output });
   };
   return {
     match: values['anywhere'] === true ? 'anywhere' : undefined,

@@ -3,6 +3,7 @@ import type { ItemDelivery, ItemHistory, SubscriptionState } from '../contract.t
 import { ProblemError } from '../errors.ts';
 import type { Subscription } from '../subscription.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
+import { withZone } from './local-time.ts';
 import { stringifyExactly } from './exact-json.ts';
 
 export const subscriptions: Command = {
@@ -174,14 +175,15 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory, r
 export const seek: Command = {
   summary: 'Delivers the items of a subscription again from a time, or skips them.',
   usage: 'NAME TIME [--yes] [options]',
-  help: `  TIME                such as 2027-01-31T00:00:00Z, "beginning" or "now"
+  help: `  TIME                such as 2027-01-31 (local time), 2027-01-31T00:00:00Z (UTC), "beginning" or "now"
   --yes               do it; without it, only count the items`,
   options: { yes: { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context: Context) {
     const { client, output, signal, values, positionals } = context;
-    const [name, to, ...others] = positionals;
-    if (name === undefined || to === undefined || others.length > 0) throw new UsageError('Give NAME and TIME.');
+    const [name, time, ...others] = positionals;
+    if (name === undefined || time === undefined || others.length > 0) throw new UsageError('Give NAME and TIME.');
+    const to = withZone(time, context);
     if (to !== 'beginning' && to !== 'now' && Number.isNaN(Date.parse(to))) {
       throw new UsageError(`"${to}" is no time. Use one such as 2027-01-31T00:00:00Z, "beginning" or "now".`);
     }

@@ -19,7 +19,7 @@ test('items search prints what it finds, and fails if the search is incomplete',
     stdout: expect.stringMatching(
       new RegExp(`^${id}  \\S+  anonymous\n    \uFFFD\\[2J for Jo@example.com\n$`),
     ) as unknown,
-    stderr: '1 event found.\n',
+    stderr: expect.stringMatching(/^2020-01-01 is local time .*\n1 event found\.\n$/) as unknown,
   });
   const pasted = await startItems(url, ['search', '-', '--json'], JSON.stringify(JSON.parse(event(4).body), null, 4))
     .ended;

@@ -1,6 +1,6 @@
 // What the commands of `items` ask and print. Their fetch is replaced, so nothing is sent.
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Output } from '../../../client/cli/output.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
@@ -158,15 +158,40 @@ const found = (id: string, more = {}) => ({
 });
 const page = (more = {}) => ({ events: [], unreadable: [], nextCursor: null, reachedAt: null, ...more });
 
+function useZone(zone: string): void {
+  vi.stubEnv('TZ', zone);
+  onTestFinished(() => void vi.unstubAllEnvs());
+}
+
+test('a time without a zone is local, and the output says so', async () => {
+  useZone('Europe/Berlin');
+  expect(await run('seek shop 2027-07-01T12:30 --yes', stateOf('shop'))).toMatchObject({
+    asked: ['POST /subscriptions/shop/seek {"to":"2027-07-01T10:30:00Z"}'],
+    stderr: '2027-07-01T12:30 is local time (Europe/Berlin), which is 2027-07-01T10:30:00Z in UTC.\n',
+  });
+  for (const time of ['2027-02-30', '2027-13-01', '2027-01-31T25:00'])
+    expect(await run(`search 4711 --until ${time}`)).toMatchObject({ code: 2, asked: [] });
+});
+
 describe('search', () => {
-  test('passes on all its filters, and a day begins at midnight in UTC', async () => {
+  test('says at once that no event has the whole number, and how long the rest takes', async () => {
+    const first = page({ match: 'whole', nextMatch: 'anywhere', remainingSeconds: 7_900, nextCursor: 'c1' });
+    expect((await run('search 4711', first)).stderr).toMatch(
+      /^No event has this as a whole number or code\. Looking inside longer ones\.\nThis reads every event, and takes about 2 hours\./,
+    );
+    const unreadable = [{ since: null, until: AT, detail: 'a file is damaged' }];
+    expect((await run('search 4711', { ...first, unreadable })).stderr).toContain('No event in the searched part has');
+  });
+
+  test('passes on all its filters, and a day begins at local midnight', async () => {
+    useZone('Asia/Tokyo');
     const filters = '--source shop --since 2027-01-30 --until 2027-01-31T12:00:00Z --state parked --subscription crm';
     const [asked = ''] = (await run(`search 4711 --anywhere ${filters} --after c1`, page())).asked;
     expect(JSON.parse(asked.slice(asked.indexOf('{')))).toMatchObject({
       text: '4711',
       match: 'anywhere',
       source: 'shop',
-      since: '2027-01-30T00:00:00Z',
+      since: '2027-01-29T15:00:00Z',
       until: '2027-01-31T12:00:00Z',
       state: 'parked',
       subscription: 'crm',
