@@ -6,10 +6,21 @@ const MAX_MARKS = 200;
 /** Longer ones are whole bodies, which need no mark. */
 const MAX_MARKED_LENGTH = 200;
 
-/** Finds the searched text in any case. Null if there is nothing to mark. */
+/** Shorter words would mark half of an event. */
+const MIN_WORD_LENGTH = 3;
+
+const sourceOf = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll(/['’]/g, "['’]");
+
+/** Finds the searched text in any case, each of its words, and its digits in other groups. Null if there is nothing to mark. */
 export function patternFor(searched: string): RegExp | null {
-  if (searched === '' || searched.length > MAX_MARKED_LENGTH) return null;
-  return new RegExp(`(${searched.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i');
+  const text = searched.replaceAll(/\p{Cf}/gu, '').trim();
+  if (text === '' || text.length > MAX_MARKED_LENGTH) return null;
+  const words = Array.from(text.matchAll(/["“„]([^"“”]+)["“”](?!\S)|\S+/g), ([word, quoted]) => quoted ?? word);
+  const numbers = (text.match(/\d(?:[ ().,/-]{0,3}\d){5,}/g) ?? []).map((groups) =>
+    (groups.match(/\d/g) ?? []).join('[ ().,/-]{0,3}'),
+  );
+  const marked = /^[[{]/.test(text) ? [] : words.filter(({ length }) => length >= MIN_WORD_LENGTH);
+  return new RegExp(`(${[sourceOf(text), ...numbers, ...marked.map(sourceOf)].join('|')})`, 'i');
 }
 
 export function Marked({ text, pattern }: { readonly text: string; readonly pattern: RegExp | null }) {

@@ -1,6 +1,6 @@
 // The results of a search, and how far it has come.
 import type { EventFilter, SearchMatch } from '../../../client/index.ts';
-import { counted } from '../format.ts';
+import { counted, duration } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { messageOf, useSession } from '../session.ts';
 import { Empty, Loading, Notice } from '../ui/parts.tsx';
@@ -13,13 +13,20 @@ type Props = { readonly text: string; readonly filter: EventFilter; readonly mat
 
 export function SearchResults({ text, filter, match }: Props) {
   const search = useSearch(useSession().client, text, { ...filter, match });
-  const { events, last, isRunning, isComplete, error, unreadable } = search;
+  const { events, last, isRunning, isComplete, error, unreadable, wholeCount } = search;
   const mayBeInside = last?.match === 'whole' && events.length > 0 && /\d/.test(text);
-  const isOnlyInside = search.wasWhole && last?.match === 'anywhere' && events.length > 0;
+  const isOnlyInside = wholeCount === 0 && events.length > 0;
   return (
     <>
       {error !== null && <Notice tone="bad">The search has stopped. {messageOf(error)}</Notice>}
       <UnreadableNotice unreadable={unreadable} />
+      {wholeCount === 0 && !isComplete && (
+        <Notice tone="info">
+          No event {unreadable.length > 0 && 'in the searched part '}has this as a whole number or code. The search goes
+          on inside longer ones; a time range makes that shorter. If the sender says that it was sent, look at the
+          rejected requests of its <a href={pathTo('sources')}>source</a>.
+        </Notice>
+      )}
       <div class="card list">
         <div class="card-head progress">
           <span role="status">
@@ -36,7 +43,7 @@ export function SearchResults({ text, filter, match }: Props) {
           {isComplete && mayBeInside && (
             <a href={eventsPath({ ...filter, match: 'anywhere' }, text)}>Also search inside longer numbers</a>
           )}
-          {!isComplete && <progress aria-label="Searched" value={last?.progress ?? 0} />}
+          {!isComplete && <progress aria-label="Searched" value={last?.reachedAt ? last.progress : 0} />}
         </div>
         {events.length > 0 && <EventTable events={events} searched={text} />}
         {events.length === 0 && isRunning && <Loading />}
@@ -62,13 +69,15 @@ export function SearchResults({ text, filter, match }: Props) {
 
 function progressText({ last, isRunning, isComplete, unreadable }: Search) {
   if (isComplete) return unreadable.length === 0 ? 'The search is complete.' : 'The search has ended.';
-  const inside = last?.match === 'anywhere' && isRunning ? ' every occurrence' : '';
+  const inside = last?.nextMatch === 'anywhere' && isRunning ? ' every occurrence' : '';
   const doing = isRunning ? `Searching${inside}` : 'Stopped';
-  if (!last?.reachedAt) return isRunning ? 'Searching…' : 'Stopped.';
-  return [`${doing} at ${Math.floor(last.progress * 100)}%, back to `, <Clock key="reached" at={last.reachedAt} />];
+  const left = last?.remainingSeconds ? ` About ${duration(1_000 * last.remainingSeconds)} left.` : '';
+  if (!last?.reachedAt) return `${doing}${isRunning ? '…' : '.'}${left}`;
+  const reached = <Clock key="reached" at={last.reachedAt} />;
+  return [`${doing} at ${Math.floor(last.progress * 100)}%, back to `, reached, left && `.${left}`];
 }
 
-/** People type `order 58213`, and several words are searched as one text. */
+/** People type `order 58213`, and the event need not have the first word. */
 const longestCodeIn = (text: string): string | undefined =>
   (text.slice(0, 200).match(/[\p{L}\d][\p{L}\d_.@+-]*[\p{L}\d]/gu) ?? [])
     .filter((word) => /[\d@]/.test(word))

@@ -9,8 +9,8 @@ type Found = {
   readonly events: readonly FoundEvent[];
   readonly unreadable: readonly Unreadable[];
   readonly last: SearchPage | null;
-  /** A page has looked for the text as a whole number or code. */
-  readonly wasWhole: boolean;
+  /** How many events have the text as a whole number or code, once the search goes on inside longer ones. */
+  readonly wholeCount: number | null;
   readonly isRunning: boolean;
   readonly error: unknown;
 };
@@ -22,7 +22,7 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
     events: [],
     unreadable: [],
     last: null,
-    wasWhole: false,
+    wholeCount: null,
     isRunning: true,
     error: null,
   });
@@ -41,7 +41,10 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
           events: [...before.events, ...page.events],
           unreadable: [...before.unreadable, ...page.unreadable],
           last: page,
-          wasWhole: before.wasWhole || page.match === 'whole',
+          wholeCount:
+            page.match === 'whole' && page.nextMatch === 'anywhere'
+              ? before.events.length + page.events.length
+              : before.wholeCount,
         }));
         count += page.events.length;
         if (count >= ENOUGH) break;
