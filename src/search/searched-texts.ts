@@ -1,6 +1,9 @@
 // The texts of an item that a search looks at. The filters in the archive are made of them: see `TERMS_VERSION` before you add one.
 import { isUtf8 } from 'node:buffer';
+import { textOfHeader } from '../items/body/charsets.ts';
+import { kindOf } from '../items/body/media-type.ts';
 import type { Content, ItemDetails, Original } from '../items/content.ts';
+import { inOtherCharset } from './other-charset.ts';
 import { STEP_LENGTH, textOf, type Work } from './work.ts';
 
 export type Searchable = {
@@ -13,12 +16,25 @@ export type SearchedText = { readonly place: 'content' | 'key' | 'request'; read
 
 /** Each text without its escapes, and as it was sent: what looks like an escape may be none, as in `100%4711`. */
 export function* searchedTexts({ content, details, original }: Searchable): Work<SearchedText[]> {
-  const headers = Object.entries({ ...details.headers, ...original?.headers }).map((header) => header.join(': '));
+  const headers = Object.entries({ ...details.headers, ...original?.headers });
+  const lines = headers.map((header) => header.join(': '));
+  const type = original?.headers['content-type'] ?? '';
+  const isForm = content.kind === 'string' && (type === '' || kindOf(type) === 'form');
+  const decodedLines = headers
+    .map(([name, value]) => `${name}: ${textOfHeader(value, type)}`)
+    .filter((line, i) => line !== lines[i]);
+  const decoded = [
+    { place: 'content', text: isForm ? yield* inOtherCharset(content.text, type, details.hasRawBytes === true) : null },
+    { place: 'request', text: yield* inOtherCharset(original?.query ?? '', type, false) },
+    { place: 'request', text: decodedLines.join('\n') },
+  ] as const;
   return [
+    // First, because they make the better snippet.
+    ...decoded.flatMap(({ place, text }) => (text ? [{ place, text }] : [])),
     ...(yield* bothWays('content', content.text, content.kind === 'string')),
     ...(yield* bothWays('key', details.dedupKey ?? '', false)),
     ...(yield* bothWays('request', original?.query ?? '', true)),
-    ...(yield* bothWays('request', [...headers, ...(original?.around ?? [])].join('\n'), false)),
+    ...(yield* bothWays('request', [...lines, ...(original?.around ?? [])].join('\n'), false)),
   ];
 }
 

@@ -1,5 +1,7 @@
 // Finds the values that `where` and `orderKey` name in an item.
 import { Body } from '../items/body/body.ts';
+import { textOfHeader } from '../items/body/charsets.ts';
+import { charsetOfForm, fieldsOf } from '../items/body/form.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
 import { type FieldSelector, parseSelector } from '../items/field-selector.ts';
@@ -19,10 +21,12 @@ export function valuesAt(at: FieldSelector, item: NewItem): readonly Value[] {
     const found = jsonAt(at.path, item).flatMap((value) => (value.isList ? value.elements : [value]));
     return found.filter((value) => !value.isNull);
   }
+  const { query = '', headers } = item.original ?? {};
+  const type = headers?.['content-type'] ?? '';
   if (at.place === 'query')
-    return new URLSearchParams(item.original?.query).getAll(at.name).map((scalar) => ({ scalar }));
-  const scalar = ownValue(item.details.headers, at.name) ?? ownValue(item.original?.headers, at.name);
-  return scalar === undefined ? [] : [{ scalar }];
+    return [fieldsOf(query, charsetOfForm(query, type))[at.name] ?? []].flat().map((scalar) => ({ scalar }));
+  const scalar = ownValue(item.details.headers, at.name) ?? ownValue(headers, at.name);
+  return scalar === undefined ? [] : [{ scalar: textOfHeader(scalar, type) }];
 }
 
 const ownValue = (headers: Readonly<Record<string, string>> = {}, name: string): string | undefined =>

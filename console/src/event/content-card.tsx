@@ -7,7 +7,7 @@ import { Badge, Card } from '../ui/parts.tsx';
 import { BinaryBody } from './binary-body.tsx';
 import { withoutFiles } from './binary-text.ts';
 import { textOf } from './curl.ts';
-import { fieldOf } from './form-fields.ts';
+import { fieldOf, typeOfForm } from './form-fields.ts';
 import { JsonTree } from './json-tree.tsx';
 import { LongText, patternFor } from './marked-text.tsx';
 import type { StoredEvent } from './stored-event.ts';
@@ -71,9 +71,10 @@ function Text({ event, text, pattern }: Props & { readonly text: string }) {
   // Tools such as curl give any text this type.
   if (/^application\/x-www-form-urlencoded/i.test(type) && /^[^\s={]+=/.test(text)) {
     const fields = text.split('&').filter(Boolean);
+    const ofForm = typeOfForm(text, type);
     return (
       <>
-        <Pairs pairs={fields.slice(0, MAX_FIELDS).map((field) => fieldOf(field, type))} pattern={pattern} />
+        <Pairs pairs={fields.slice(0, MAX_FIELDS).map((field) => fieldOf(field, ofForm))} pattern={pattern} />
         {fields.length > MAX_FIELDS && (
           <p class="muted">{number(fields.length - MAX_FIELDS)} more fields are under Request.</p>
         )}

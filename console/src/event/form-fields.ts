@@ -1,5 +1,11 @@
 // The fields of a form. `URLSearchParams` knows only UTF-8, and older senders escape the bytes of other charsets.
 
+/** The Content-Type with the charset that a field of the form names, as those of PayPal do. */
+export function typeOfForm(form: string, contentType: string): string {
+  const named = /(?:^|&)(?:charset|_charset_)=([\w-]{1,40})/.exec(form)?.[1];
+  return named === undefined || /charset="?(?!utf-?8)\w/i.test(contentType) ? contentType : `; charset=${named}`;
+}
+
 export function fieldOf(written: string, contentType: string): [name: string, value: string] {
   const [name = '', ...value] = written.split('=');
   return [unescaped(name, contentType), unescaped(value.join('='), contentType)];

@@ -1,7 +1,7 @@
 // The body of a webhook, or the content of an item, with its members. Each step runs once, and only if somebody needs it.
 import type { NewItem } from '../content.ts';
 import { type Decoded, decodeByLabels, decodeWhole } from './charsets.ts';
-import { fieldsOf, withField } from './form.ts';
+import { charsetOfForm, fieldsOf, withField } from './form.ts';
 import { JsonValue } from './json-value.ts';
 import { type BodyKind, charsetOf, kindOf, parameterOf } from './media-type.ts';
 import { type Part, partsOf } from './multipart.ts';
@@ -48,7 +48,8 @@ export class Body {
     const declared = original?.headers['content-type'] ?? '';
     const isForm = kindOf(declared) === 'form' || kindOf(declared) === 'multipart';
     const type = content.kind === 'json' ? '' : isForm ? declared : typeOfText(content.text);
-    return Body.ofText(content.bytes ?? Buffer.from(content.text), type);
+    const labelled = kindOf(type) === 'form' ? `${FORM_TYPE}; charset=${charsetOfForm(content.text, type)}` : type;
+    return Body.ofText(content.bytes ?? Buffer.from(content.text), labelled);
   }
 
   get text(): string {

@@ -26,6 +26,16 @@ export function textIn(bytes: Buffer, charset: string): string | null {
   }
 }
 
+/** Of a form or header that is not UTF-8 and names no charset. Browsers assume the same. */
+export const USUAL_CHARSET = 'windows-1252';
+
+/** Node gives each byte of a header as one character. `type` is the Content-Type of the request. */
+export function textOfHeader(value: string, type: string): string {
+  if (!/[\x80-\xff]/.test(value) || /[\u0100-\uffff]/.test(value)) return value;
+  const bytes = Buffer.from(value, 'latin1');
+  return isUtf8(bytes) ? bytes.toString() : (textIn(bytes, charsetOf(type) ?? USUAL_CHARSET) ?? value);
+}
+
 function decodeAs(bytes: Buffer, charset: string | null): Decoded {
   if (charset === null) return isUtf8(bytes) ? asText(bytes) : asRaw(bytes);
   const text = textIn(bytes, charset);

@@ -84,7 +84,9 @@ async function mostStepsIn(work: () => Promise<unknown>): Promise<number> {
   return steps.most;
 }
 
-const UNITS = String.raw`0, 0 a a1 ab12cd. ß ss + % %41 %C3%BC %2541 \n \u0041 &amp; & a=1& [ "a", ж 😀 각`.split(' ');
+const UNITS = String.raw`0, 0 a a1 ab12cd. ß ss + % %41 %FC %C3%BC %2541 \n \u0041 &amp; & a=1& [ "a", ж 😀 각`.split(
+  ' ',
+);
 const unit = fc.constantFrom(...UNITS, ' ', 'a ', '\u0301\u0316', '\r\n', '"a":1,', '{"a":', '1 ', '\u200b', 'İ’');
 const FRAMES = [
   ['', ''],
@@ -145,6 +147,7 @@ test('a search and its rows pause, for any text and content', { timeout: 300_000
         ['a=1&', FRAMES[2], FRAMES[2], 198],
         ['%C3%BC', FRAMES[2], FRAMES[2], LENGTH],
         [' ', FRAMES[1], FRAMES[0], LENGTH],
+        ['%FC', FRAMES[2], FRAMES[2], 198],
         ['1-', FRAMES[0], FRAMES[0], 16],
         ['1 ', FRAMES[0], FRAMES[1], 60],
         ['\u200b', FRAMES[1], FRAMES[1], LENGTH],
