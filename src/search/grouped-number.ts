@@ -1,7 +1,16 @@
 // Finds a number however its digits are grouped: a telephone number, an IBAN or an amount.
 import type { Term } from './needle.ts';
 import { cutsNumberAt, type Occurrence } from './pattern.ts';
-import { findGroupedTerms, findTerms, GAP, groupedTermOf, MAX_RUN_LENGTH, termOfNumber } from './terms.ts';
+import {
+  findGroupedTerms,
+  findTerms,
+  GAP,
+  groupedTermOf,
+  MANY_GROUPS,
+  MAX_RUN_LENGTH,
+  termOfNumber,
+  type TermSink,
+} from './terms.ts';
 import { STEP_LENGTH, type Work } from './work.ts';
 
 /** As long as the longest IBAN. */
@@ -109,15 +118,15 @@ export class GroupedNumber {
     const offset = Math.max(0, start - CONTEXT_LENGTH);
     const context = text.slice(offset, end + CONTEXT_LENGTH);
     let hasTerm = false;
-    for (const find of [findTerms, findGroupedTerms]) {
-      find(context, (term, _kind, from, to) => {
-        hasTerm ||= offset + from < end && offset + to > start && this.alternatives.includes(term);
-      });
-    }
+    const sink: TermSink = (term, _kind, from, to) => {
+      hasTerm ||= offset + from < end && offset + to > start && this.alternatives.includes(term);
+    };
+    findTerms(context, sink);
+    findGroupedTerms(context, sink, Infinity);
     return hasTerm;
   }
 }
 
 function termsOf(digits: string): number[] {
-  return digits.length < MIN_DIGITS ? [] : [termOfNumber(digits), groupedTermOf(termOfNumber(digits))];
+  return digits.length < MIN_DIGITS ? [] : [termOfNumber(digits), groupedTermOf(termOfNumber(digits)), MANY_GROUPS];
 }

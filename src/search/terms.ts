@@ -71,8 +71,12 @@ const GAP_AND_DIGITS = new RegExp(String.raw`${GAP}(?!(?<=\()0\))(\d+)`, 'y');
 export const MAX_RUN_LENGTH = 80;
 const MAX_GROUPS = 12;
 
+/** Stands for the further grouped terms of a table of numbers. With all of them, its filter would be larger than it is. */
+export const MANY_GROUPS = hashOf('many groups', 0, 'many groups'.length);
+
 /** The filters of release 0.4.0 lack these terms. */
-export function findGroupedTerms(text: string, sink: TermSink): void {
+export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text.length / 10): void {
+  let room = most;
   const digits = /(?!(?<=\()0\))\d+/g;
   for (let first; (first = digits.exec(text)) !== null;) {
     const groups = [first[0]];
@@ -85,11 +89,13 @@ export function findGroupedTerms(text: string, sink: TermSink): void {
       ends.push(digits.lastIndex);
     }
     if (groups.length === 1 || groups.length > MAX_GROUPS || digits.lastIndex - first.index > MAX_RUN_LENGTH) continue;
+    if (room < 0) return sink(MANY_GROUPS, 'grouped', first.index, text.length);
     for (const [i, group] of groups.entries()) {
       let number = group;
       for (let j = i + 1; j < groups.length; j++) {
         number = (number + groups[j]).replace(/^0+/, '');
         if (number.length < MIN_NUMBER_DIGITS) continue;
+        room--;
         sink(groupedTermOf(termOfNumber(number)), 'grouped', (ends[i] as number) - group.length, ends[j] as number);
       }
     }

@@ -182,6 +182,16 @@ describe('what a support desk types', () => {
     expect(await find('der k7q2xz pai', 'order K7Q2XZ paid')).not.toBeNull();
   });
 
+  test('a table of numbers has few terms, and a number at its end still passes the filter', async () => {
+    const rows = Array.from({ length: 1_000 }, (_, n) => `${n},12,34,56,78,90,${n}`);
+    const table = `${rows.join('\n')}\n617 555 0142`;
+    let terms = 0;
+    findGroupedTerms(table, () => terms++);
+    expect(terms).toBeLessThan(table.length / 8);
+    expect(await find('6175550142', table)).not.toBeNull();
+    expect(passesFilter(queryOf('6175550142', 'whole'), itemOf(table))).toBe(true);
+  });
+
   test('escapes are undone three times, and no more', async () => {
     expect(await find('a@b', 'a%252540b')).not.toBeNull();
     expect(await find('a@b', 'a%25252540b')).toBeNull();
