@@ -153,7 +153,7 @@ export type SubscriptionState = {
   readonly leased: number;
   readonly waiting: number;
   readonly parked: number;
-  /** Items whose contents expired before they were done. */
+  /** Items whose contents expired or were lost before they were done. */
   readonly missed: number | null;
   readonly done: number;
   readonly lastFailure: { readonly id: string; readonly at: string; readonly error: string } | null;

@@ -121,7 +121,9 @@ const state = z
     leased: count('Items that a worker has now.'),
     waiting: count('Items that wait for their next attempt, or for an earlier one with the same order key.'),
     parked: count('Items that were set aside.'),
-    missed: count('Items whose contents expired before they were done. Null for clients in a space.').nullable(),
+    missed: count(
+      'Items whose contents expired or were lost before they were done. Null for clients in a space.',
+    ).nullable(),
     done: count('Items that workers have confirmed since the beginning; see `estimates`.'),
     filtered: count('Items that it did not want. Null for clients in a space.').nullable(),
     withoutOrderKey: count('Wanted items that had no value for `orderKey`, and so no order.'),

@@ -12,6 +12,8 @@ export type SavedKey = { readonly type: 'hash' | 'zset' | 'set'; readonly values
 export type SavedSubscriptions = Readonly<Record<string, Readonly<Record<string, SavedKey>>>>;
 
 export type Counts = {
+  /** Items up to the end of the part. Absent if the file ends before the log did, and in files of release 0.4.0. */
+  readonly saved?: number;
   readonly deleted: number;
   readonly duplicates: number;
   readonly replayed: number;

@@ -17,6 +17,7 @@ import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type Context, LIMITS } from './context.ts';
+import { dropLostItems } from './losses.ts';
 
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
 
@@ -186,8 +187,10 @@ async function repair(
   let givenUp = 0;
   for (const state of await reconciler.allStates()) {
     for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
-      await damage.check(state, segment);
+      const isRight = await damage.check(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
+      // After an interruption, or from release 0.4.0, the index can still have what was given up.
+      else if (acceptsLoss && isRight) givenUp += await dropLostItems(context, state, segment);
     }
     await sealer.sealAll(state);
   }
@@ -198,7 +201,8 @@ async function repair(
     );
     return 1;
   }
-  say(givenUp === 0 ? 'The archive is whole.' : `The archive works again. The contents of ${givenUp} items are lost.`);
+  const loss = `The contents of ${givenUp} items are lost. They are listed above, and are saved anew if they are sent again.`;
+  say(givenUp === 0 ? 'The archive is whole.' : `The archive works again. ${loss}`);
   return 0;
 }
 

@@ -4,15 +4,16 @@ import { ArchiveError, unlessLost } from '../archive/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
 import { isAfter, latest, NO_ID } from '../archive/ids.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
+import type { SavedSubscriptions } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
-import { bucketOf } from '../redis/read-through/index-entries.ts';
-import type { IndexEntry } from '../redis/archiver-store/archiver-store.ts';
+import { type IndexEntry, indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { rebuiltNote } from '../redis/data/data-loss.ts';
 import { chunksOf, type Context } from './context.ts';
+import { recount } from './losses.ts';
 import { ChainPlan } from './whole-chain.ts';
 
 const KEYS_PER_STEP = 1_000;
@@ -102,6 +103,8 @@ class PartitionCatchUp {
   /** The round that the partition has afterwards. */
   readonly #round: number;
   #expired: string;
+  /** How many items were in files that are lost. They count as deleted. */
+  #lost = 0;
 
   constructor(context: Context, found: Found) {
     const { state, journaled } = found;
@@ -124,14 +127,20 @@ class PartitionCatchUp {
     await this.#writeCatalog(chain);
     let added = 0;
     for (const segment of chain) if (isAfter(segment.last, state.sealed)) added += await this.#index(segment);
-    await this.#restoreSubscriptions();
+    const { newest } = this.#found.journaled;
+    const counted = plan.lost.length > 0 ? await recount(this.#reader, newest) : null;
+    this.#lost = counted?.lost ?? 0;
+    if (this.#lost > 0)
+      this.#context.observer.noticed('warn', `lost: ${this.#lost} items of partition ${state.partition}`);
+    await this.#restoreSubscriptions((counted ?? newest).subscriptions);
     return added;
   }
 
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
   async finish(archive: string, newest: string, isUnexpected: boolean): Promise<void> {
     const { state, journaled } = this.#found;
-    const { counts, meta } = journaled.newest;
+    const { meta, counts: known } = journaled.newest;
+    const counts = { ...known, deleted: known.deleted + this.#lost };
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
     const note = isUnexpected && this.#isOlder && state.partition === 0 && rebuiltNote();
     const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...note, version: versionOf(state.meta, meta) };
@@ -197,21 +206,17 @@ class PartitionCatchUp {
   }
 
   /** Even if consumers have gone on meanwhile: they may get items twice, but none that has returned is skipped. */
-  async #restoreSubscriptions(): Promise<void> {
-    const { state, journaled } = this.#found;
+  async #restoreSubscriptions(subscriptions: SavedSubscriptions): Promise<void> {
+    const { state } = this.#found;
     if (!this.#isOlder) return;
-    for (const [name, saved] of Object.entries(journaled.newest.subscriptions)) {
+    for (const [name, saved] of Object.entries(subscriptions)) {
       await this.#context.store.catchUp(state, this.#round, 'subscription', { name, saved });
     }
   }
 
   readonly #isErased = ({ id, partition }: ItemKey): boolean => this.#found.erased.has(`${id}-${partition}`);
 
-  readonly #entryOf = ({ digest, id }: ItemKey): IndexEntry => [
-    `${bucketOf(this.#context.store.keyspace, digest)}`,
-    digest,
-    id,
-  ];
+  readonly #entryOf = (key: ItemKey): IndexEntry => indexEntryOf(this.#context.store.keyspace, key);
 }
 
 const versionOf = (...metas: readonly PartitionState['meta'][]): string =>

@@ -1,7 +1,7 @@
 // Finds damaged and missing segments, and writes them again where Redis still has their items.
 import { ColdFile, unlessLost } from '../archive/errors.ts';
 import { openSegment, readWhole } from '../archive/file-reader.ts';
-import { earliest, idBefore, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
+import { earliest, idBefore, isEmpty, latest, NO_ID } from '../archive/ids.ts';
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
@@ -9,6 +9,7 @@ import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
+import { dropLostItems } from './losses.ts';
 import { copyFromRedis } from './seal.ts';
 
 /** Of each partition in a sweep, so that in time all are read again. */
@@ -98,13 +99,10 @@ export class Damage {
     }
   }
 
-  /** Replaces a lost segment by what is still readable of it. The other items keep only their keys. Returns how many those are. */
+  /** Replaces a lost segment by what is still readable of it, and drops the other items. Returns how many those are. */
   async giveUp(state: PartitionState, segment: Segment): Promise<number> {
-    const lines = await this.#readableLines(segment);
-    const replacement = await this.#replace(state, segment, lines);
-    const reader = await openSegment(this.#context.files, replacement, 'whole');
-    const kept = new Set((await Array.fromAsync(reader.allLines())).map(({ id }) => id));
-    return (await reader.keys()).filter(({ id }) => isAfter(id, state.expired) && !kept.has(id)).length;
+    const replacement = await this.#replace(state, segment, await this.#readableLines(segment));
+    return dropLostItems(this.#context, state, replacement);
   }
 
   async #replace(

@@ -84,8 +84,8 @@ export class Journal {
   }
 
   async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
-    const { partition, round, sealed, expired, counts, meta, subscriptions, tail } = state;
-    let after = latest(state.journaled, sealed, state.left);
+    const { partition, round, sealed, expired, meta, subscriptions, tail } = state;
+    let after = archivedUpTo(state);
     let last = after;
     if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
       const reader = new PartitionReader(this.#context.store.keyspace, state);
@@ -97,6 +97,7 @@ export class Journal {
       // Entries may have left the log meanwhile. The file must not claim to have them.
       after = earliest(last, latest(after, await reader.left()));
     }
+    const counts = isAfter(tail, last) ? state.counts : { ...state.counts, saved: state.saved };
     return { partition, round, after, last, sealed, expired, counts, meta, subscriptions };
   }
 

@@ -106,7 +106,7 @@ export type StorageReport = {
   readonly retentionMs: number | null;
 };
 
-/** The backlog of a subscription. `missed` items expired before they were done. */
+/** The backlog of a subscription. `missed` items expired or were lost before they were done. */
 export type SubscriptionCounts = {
   readonly name: string;
   /** The age of the oldest item that is neither done nor parked. */

@@ -100,7 +100,7 @@ export type SubscriptionState = {
   readonly parked: number;
   /** Items that are neither done nor parked: when the oldest one was saved. Null if there is none. */
   readonly oldestUnfinishedMs: number | null;
-  /** Items whose contents expired (CONTENT_RETENTION) before they were done. */
+  /** Items whose contents expired (CONTENT_RETENTION) or were lost before they were done. */
   readonly missed: number;
   /** Items that workers have confirmed since the beginning. */
   readonly done: number;

@@ -49,7 +49,7 @@ function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }:
   if (missed)
     problems.push({
       tone: 'warn',
-      text: `${name} has missed ${counted(missed, 'event')}, whose contents expired.`,
+      text: `${name} has missed ${counted(missed, 'event')}, whose contents expired or were lost.`,
       href,
     });
   if (waiting > 0 && lastFailure) {

@@ -78,7 +78,9 @@ function Notices({ problem, warnings = [], pausedUntil, missed }: SubscriptionSt
         </Notice>
       )}
       {missed !== null && missed > 0 && (
-        <Notice tone="warn">It has missed {counted(missed, 'event')}, because their contents expired first.</Notice>
+        <Notice tone="warn">
+          It has missed {counted(missed, 'event')}, because their contents expired or were lost.
+        </Notice>
       )}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">

@@ -1,6 +1,7 @@
 // The archiver's steps in Redis. Each is confirmed by the replicas like a save: Redis commits, and the files only store.
 import { readFileSync } from 'node:fs';
 import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
+import type { ItemKey } from '../../archive/line.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { isRefusal } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
@@ -14,6 +15,7 @@ import {
   subscriptionsKey,
 } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
+import { bucketOf } from '../read-through/index-entries.ts';
 import { type PartitionState, STATE_FIELDS, stateIn, type StateReply } from './partition-state.ts';
 
 const SOURCE = ['common', 'steps', 'catch-up', 'run']
@@ -21,6 +23,12 @@ const SOURCE = ['common', 'steps', 'catch-up', 'run']
   .join('\n');
 
 export type IndexEntry = readonly [bucket: string, digest: string, id: string];
+
+export const indexEntryOf = (keyspace: Keyspace, { digest, id }: ItemKey): IndexEntry => [
+  `${bucketOf(keyspace, digest)}`,
+  digest,
+  id,
+];
 
 /** The arguments of steps.lua. `member` and `old` are members of the catalog. */
 type Steps = {
@@ -31,6 +39,7 @@ type Steps = {
   trim: { member: string; last: string };
   listed: { ids: readonly string[] };
   swept: { ids: readonly string[]; cleared: string };
+  lose: { items: readonly IndexEntry[] };
   note: { ids: readonly string[]; unnoted: number };
 };
 

@@ -1,8 +1,6 @@
 -- The steps that bring an empty or older Redis up to date. They add items only to the index, and leave their contents in the
 -- archive. All can be repeated, and `finish` comes last.
 
-local function bytesOf(hex) return (hex:gsub('..', function(pair) return string.char(tonumber(pair, 16)) end)) end
-
 function catchUp.catalog(keys, call)
   for _, member in ipairs(call.added) do redis.call('ZADD', keys.catalog, 0, member) end
   for _, member in ipairs(call.removed) do redis.call('ZREM', keys.catalog, member) end

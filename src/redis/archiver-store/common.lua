@@ -36,6 +36,8 @@ end
 local function sortable(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
 local function isAfter(a, b) return sortable(a) > sortable(b) end
 
+local function bytesOf(hex) return (hex:gsub('..', function(pair) return string.char(tonumber(pair, 16)) end)) end
+
 local function markOf(keys, name) return redis.call('HGET', keys.counts, name) or NO_ID end
 local function countOf(keys, name) return tonumber(redis.call('HGET', keys.counts, name) or 0) end
 local function setCount(keys, name, count) redis.call('HSET', keys.counts, name, string.format('%.0f', count)) end

@@ -117,6 +117,45 @@ function steps.swept(keys, call)
   return 1
 end
 
+-- Counts the lost items that a subscription has not finished. Its keys are described in deliver/parts.lua. Those that it
+-- has read stay, and end without a count when their turn comes.
+local function countMissed(keys, name, ids)
+  local function keyOf(kind) return keys.subscriptions .. name .. keys.subscriptionEndings[kind] end
+  local state, isUnfinished = {}, {}
+  local fields, ordered = READ_BY_TYPE.hash(keyOf('state')), READ_BY_TYPE.hash(keyOf('keys'))
+  for i = 1, #fields, 2 do state[fields[i]] = fields[i + 1] end
+  if not state.pos then return end
+  for i = 1, #ordered, 2 do isUnfinished[sortable(ordered[i])] = true end
+  for _, kind in ipairs({ 'open', 'parked' }) do
+    for _, member in ipairs(redis.call('ZRANGE', keyOf(kind), 0, -1)) do isUnfinished[sortable(member)] = true end
+  end
+  local passed, missed = tonumber(state.passed or 0), tonumber(state.missed or 0)
+  for _, id in ipairs(ids) do
+    if isAfter(id, state.pos) then passed = passed + 1 end
+    if isAfter(id, state.pos) or isUnfinished[sortable(id)] then missed = missed + 1 end
+  end
+  redis.call('HSET', keyOf('state'), 'passed', string.format('%.0f', passed), 'missed', string.format('%.0f', missed))
+end
+
+-- Removes trimmed items whose content is lost, as erase-item.lua would. Each is bucket, digest and id.
+function steps.lose(keys, call)
+  local ids, isMoving = {}, redis.call('HGET', keys.counts, 'moving')
+  for _, item in ipairs(call.items) do
+    local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
+    if redis.call('HGET', index, digest) == id and isAfter(id, markOf(keys, 'expired')) then
+      redis.call('HDEL', index, digest)
+      redis.call('SADD', keys.erased, id)
+      if isMoving then redis.call('HSET', keys.counts, 'erased ' .. id, digest) end
+      ids[#ids + 1] = id
+    end
+  end
+  for name, sign in pairs({ deleted = 1, noted = 1, archived = -1 }) do
+    setCount(keys, name, countOf(keys, name) + sign * #ids)
+  end
+  for _, name in ipairs(redis.call('SMEMBERS', keys.subscriptions)) do countMissed(keys, name, ids) end
+  return 1
+end
+
 -- Notes erasures of release 0.3.0. `unnoted` is how many there were, so that two archivers count them once.
 function steps.note(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SADD', keys.erased, id) end

@@ -13,6 +13,8 @@ import { savedItem } from '../data/stream-entry.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchivedItems } from './archived-items.ts';
 
+const ERASED = 'TRYAGAIN the item was erased meanwhile';
+
 type Duplicate = Extract<Verdict, { kind: 'saved' | 'duplicate' }>;
 
 const lacksOriginal = (verdict: Verdict): verdict is Duplicate => verdict.kind === 'duplicate' && verdict.item === null;
@@ -65,14 +67,22 @@ export class ArchivedOriginals implements SaveStore {
 
   async #withOriginal(redis: Redis, command: SaveCommand, verdict: Duplicate, id: string): Promise<Verdict | Error> {
     const item = await this.#archive.item(redis, verdict.position.partition, id);
-    if (item === null) return unknown(new Error('TRYAGAIN the item was erased meanwhile'));
+    if (item === null) return this.#withKey(redis, command, verdict, id, unknown(new Error(ERASED)));
     if (isOfOtherSource(item, command)) return this.#saveAsOwn(command);
     return { ...verdict, item: savedItem(entryOf(item)[1]), source: item.source, token: item.token };
   }
 
-  async #withKey(redis: Redis, command: SaveCommand, verdict: Duplicate, id: string): Promise<Verdict | Error> {
+  /** For an item without a content: it has expired, or release 0.4.0 has given up its file. */
+  async #withKey(
+    redis: Redis,
+    command: SaveCommand,
+    verdict: Duplicate,
+    id: string,
+    withoutKey: Verdict = verdict,
+  ): Promise<Verdict | Error> {
     const [key] = await this.#archive.keys(redis, verdict.position.partition, { after: idBefore(id), last: id }, 1);
-    return key !== undefined && isOfOtherSource(key, command) ? this.#saveAsOwn(command) : verdict;
+    if (key === undefined) return withoutKey;
+    return isOfOtherSource(key, command) ? this.#saveAsOwn(command) : verdict;
   }
 
   /** See `findShared` in save-items.lua, which cannot see the source of such an entry. */

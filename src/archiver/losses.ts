@@ -1,0 +1,61 @@
+// Records a loss that a person has accepted: the items leave the index, so that a repeat is saved anew, and count as missed.
+import { openSegment } from '../archive/file-reader.ts';
+import { isAfter, msOf } from '../archive/ids.ts';
+import type { JournalPart, SavedKey, SavedSubscriptions } from '../archive/journal-file.ts';
+import type { Segment } from '../archive/names.ts';
+import { indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { chunksOf, type Context } from './context.ts';
+
+/** A step goes through them once for each subscription. */
+const ITEMS_PER_STEP = 500;
+
+/** Names and removes the items of which a segment has only the key, although they have not expired. Returns how many. */
+export async function dropLostItems(context: Context, state: PartitionState, segment: Segment): Promise<number> {
+  const { files, store, observer } = context;
+  const file = await openSegment(files, segment, 'whole');
+  const readable = new Set<string>();
+  for await (const { id } of file.allLines()) readable.add(id);
+  const expired = [state.expired, file.table.about.expired];
+  const keys = (await file.keys()).filter(({ id }) => !readable.has(id) && expired.every((last) => isAfter(id, last)));
+  const lost = await new PartitionReader(store.keyspace, state).existing(keys);
+  for (const some of chunksOf(lost, ITEMS_PER_STEP)) {
+    // First, because nothing knows them afterwards.
+    for (const { id, partition } of some)
+      observer.noticed('warn', `lost: item ${id}-${partition}, saved at ${new Date(msOf(id)).toISOString()}`);
+    await store.step(state, 'lose', { items: some.map((key) => indexEntryOf(store.keyspace, key)) });
+  }
+  return lost.length;
+}
+
+export type Recount = { readonly lost: number; readonly subscriptions: SavedSubscriptions };
+
+/**
+ * For a rebuild without some files, whose ids nobody knows: compares the counts of the journal with the rebuilt index. Null if
+ * the journal lacks the count, as that of release 0.4.0 does.
+ */
+export async function recount(reader: PartitionReader, journaled: JournalPart): Promise<Recount | null> {
+  const { saved, deleted } = journaled.counts;
+  if (saved === undefined) return null;
+  const parts = Object.entries(journaled.subscriptions).map(([name, keys]) => {
+    return { name, keys, state: fieldsOf(keys['state']), unread: 0 };
+  });
+  let found = 0;
+  for await (const keys of reader.index()) {
+    const ids = keys.map(({ id }) => id).filter((id) => !isAfter(id, journaled.last));
+    found += ids.length;
+    for (const part of parts) part.unread += ids.filter((id) => isAfter(id, part.state.get('pos') ?? id)).length;
+  }
+  const lost = Math.max(0, saved - deleted - found);
+  const subscriptions = parts.map(({ name, keys, state, unread }) => {
+    if (!state.has('pos')) return [name, keys] as const;
+    const missed = Math.min(lost, Math.max(0, saved - Number(state.get('passed') ?? 0) - unread));
+    for (const field of ['passed', 'missed']) state.set(field, String(Number(state.get(field) ?? 0) + missed));
+    return [name, { ...keys, state: { type: 'hash', values: [...state].flat() } satisfies SavedKey }] as const;
+  });
+  return { lost, subscriptions: Object.fromEntries(subscriptions) };
+}
+
+const fieldsOf = (hash: SavedKey | undefined): Map<string, string> =>
+  new Map(chunksOf(hash?.values ?? [], 2) as [string, string][]);
