@@ -6,10 +6,13 @@ export type ArchiveErrorCode = 'missing' | 'damaged' | 'unavailable' | 'refused'
 export class ArchiveError extends Error {
   override readonly name = 'ArchiveError';
   readonly code: ArchiveErrorCode;
+  /** The name of the file, if one is missing or damaged. */
+  readonly file: string | undefined;
 
-  constructor(code: ArchiveErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: ArchiveErrorCode, message: string, options?: ErrorOptions & { readonly file?: string }) {
     super(message, options);
     this.code = code;
+    this.file = options?.file;
   }
 }
 
@@ -24,10 +27,14 @@ export class ColdFile extends ArchiveError {
   }
 }
 
-export const missing = (name: string): ArchiveError => new ArchiveError('missing', `${name} is missing in the archive`);
+export const missing = (name: string): ArchiveError =>
+  new ArchiveError('missing', `${name} is missing in the archive`, { file: name });
 
 export const damaged = (name: string, cause?: unknown): ArchiveError =>
-  new ArchiveError('damaged', `${name} in the archive is damaged`, { cause });
+  new ArchiveError('damaged', `${name} in the archive is damaged`, { cause, file: name });
+
+export const lostFileText = (name: string): string =>
+  `A file of the archive is damaged or missing, and its items get 503: copy ${name} back from your backup, or run "archive repair --accept-loss". "archive verify" names all such files.`;
 
 export const isMissing = (error: unknown): boolean => error instanceof ArchiveError && error.code === 'missing';
 

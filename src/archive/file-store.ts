@@ -1,6 +1,8 @@
 // What the archive needs of a folder or a bucket. Redis decides between writers, so there are no locks or conditional writes.
 import { ArchiveError, unlessLost } from './errors.ts';
 
+export type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
+
 /** `name` is a path from the top of the archive. */
 export type StoredFile = { readonly name: string; readonly size: number };
 
@@ -23,7 +25,7 @@ export interface FileStore {
   /** A sentence if the place itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */
   formerCopies?(): Promise<FormerCopies | null>;
   /** Null for a bucket. */
-  diskSpace(): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | null>;
+  diskSpace(): Promise<DiskSpace | null>;
   close(): void;
 }
 

@@ -14,9 +14,8 @@ import { type ArchiverMetrics, createArchiverMetrics } from './archiver-metrics.
 import { Archiver, type Job } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
+import { TOLERANCE_MS } from './problem-report.ts';
 
-/** The archiver is ready if it has written its journal within this time. It is longer than a failover. */
-const JOURNAL_TOLERANCE_MS = 45_000;
 const CONNECT_INTERVAL_MS = 200;
 /** Before it, Redis is probably still starting. */
 const REPORT_AFTER_MS = 10_000;
@@ -39,7 +38,7 @@ export async function startArchiver(
   let archiver: Archiver | null = null;
   const buildInfo = { version, node: process.version };
   const metrics = createArchiverMetrics({ connections: ['feed', 'command'], buildInfo }, files, () => archiver);
-  const readiness = new Readiness(JOURNAL_TOLERANCE_MS);
+  const readiness = new Readiness(TOLERANCE_MS);
   const unobserved = { acknowledged: () => {}, unconfirmed: () => {} };
   const redis = connectToRedis(config, files, { ...observeConnections(metrics, logger), ...unobserved });
   undo.defer(() => redis.close());

@@ -5,12 +5,14 @@
 //   trim     memory is short  the entries of the oldest segment leave Redis
 //   sweep    every hour       erased items and expired contents leave the files; needless files are deleted
 import { explain } from '../archive/errors.ts';
+import { inTime } from '../archive/segment-cache.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { Context } from './context.ts';
 import { Damage } from './damage.ts';
 import { Journal } from './journal.ts';
 import { besideLabel } from './labelled-store.ts';
+import { type Condition, problemsIn } from './problem-report.ts';
 import { ArchiveReconciler, type ReconcilerOptions } from './reconciler.ts';
 import { ItemSize, Sealer } from './seal.ts';
 import { hasErasures, Sweeper } from './sweep.ts';
@@ -41,8 +43,10 @@ export class Archiver {
   /** The last states of the journal. */
   states: readonly PartitionState[] = [];
   readonly #context: Context;
-  /** Why each job has failed the last time. */
-  readonly #failures = new Map<Job, string>();
+  /** Why each job has failed the last time, and since when it fails. */
+  readonly #failures = new Map<Job, Condition['failures'][number]>();
+  #hasReported = false;
+  #isFinished = false;
   readonly #loops: PollLoop[] = [];
   readonly #running = new Set<Promise<unknown>>();
   /** Monotonic. */
@@ -70,7 +74,8 @@ export class Archiver {
   get problems(): readonly string[] {
     const lost = [...this.damage.lost.keys()].slice(0, 3).map((name) => `${name} is damaged or missing`);
     const cold = [...this.damage.cold.keys()].slice(0, 3).map((name) => `${name} is in a cold storage class`);
-    const all = [...this.#failures.values(), this.reconciler.problem, this.trimmer.obstacle, ...lost, ...cold];
+    const reasons = [...this.#failures.values()].map(({ reason }) => reason);
+    const all = [...reasons, this.reconciler.problem, this.trimmer.obstacle, ...lost, ...cold];
     return [...new Set(all.filter((text) => text !== null))];
   }
 
@@ -86,7 +91,8 @@ export class Archiver {
           onResult(job, null);
           return pauseMs;
         } catch (error) {
-          this.#failures.set(job, explain(error as Error));
+          const sinceMs = this.#failures.get(job)?.sinceMs ?? Date.now();
+          this.#failures.set(job, { job, reason: explain(error as Error), sinceMs });
           onResult(job, error as Error);
           return Math.min(this.#context.limits.journalMs * 3, job === 'sweep' ? SWEEP_RETRY_MS : RETRY_MS);
         } finally {
@@ -99,6 +105,25 @@ export class Archiver {
     repeat('seal', () => this.#sealOnce());
     repeat('trim', async () => ((await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS));
     repeat('sweep', () => this.#sweepIfDue());
+    // If it fails, the jobs fail too, and log why.
+    this.#loops.push(new PollLoop(() => this.report(Date.now()).catch(() => {}), this.#context.limits.journalMs));
+  }
+
+  /** Tells the instances its problems. Without any it is silent, so that it hides none of another archiver. */
+  async report(nowMs: number): Promise<void> {
+    const { files, store } = this.#context;
+    const condition = {
+      disk: await inTime(() => files.diskSpace()).catch(() => null),
+      completeAtMs: this.completeAtMs,
+      failures: [...this.#failures.values()],
+      mismatch: this.reconciler.problem,
+      trimObstacle: this.trimmer.obstacle,
+      lost: [...this.damage.lost.keys()],
+      cold: [...this.damage.cold.keys()],
+    };
+    const texts = problemsIn(condition, nowMs);
+    if (texts.length > 0 || this.#hasReported) await store.report(texts);
+    this.#hasReported = texts.length > 0;
   }
 
   /** Begins no further job, and resolves when the running ones have ended. */

@@ -139,6 +139,7 @@ export async function start(
       sources: await sourceTotals(metrics),
       problems: [
         ...(await fileProblems(metrics)),
+        ...store.archiveProblems(),
         ...setupProblems().map(({ text }) => text),
         ...(holding?.state().problems ?? []),
         ...sourceWatch.problems,

@@ -65,6 +65,8 @@ export type RedisStore = OpenStore & {
   readonly eventLog: EventLog;
   readonly holding: HoldingStore;
   readonly lastBackup: () => number;
+  /** What keeps the archive from working, one sentence each. */
+  readonly archiveProblems: () => readonly string[];
   /** Why Redis would reject the commands of subscriptions, or null. */
   readonly subscriptionProblem: () => Promise<StoreProblem | null>;
   /** Why an earlier release must not get this data. */
@@ -125,7 +127,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     deliveries,
     evidence,
     kept: new RedisKeptStore(shards),
-    eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: observers, deadlineMs }),
+    eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
     holding: new RedisHoldingStore(shards),
     erasure: {
       async erase(position, ofSpace) {
@@ -142,6 +144,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       storage: () => readStorage(shards, contentRetentionMs ?? null),
       channel: topology.statusChannel,
     },
+    archiveProblems: () => archive.health?.problems ?? [],
     lastBackup: () => data.lastBackup,
     subscriptionProblem: () => subscriptionRightsProblem(shards),
     obstaclesFor: (release) => findObstacles(shards, release),
@@ -162,6 +165,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         expiry?.run();
         evidence.run(expiry !== null);
         archive.watch.run();
+        archive.health?.run();
         return null;
       } catch (error) {
         setup.hasLayout(error as Error);
@@ -174,6 +178,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       expiry?.close();
       evidence.close();
       archive.watch.close();
+      archive.health?.close();
       tally.close();
       await topology.close(graceMs);
     },

@@ -126,6 +126,12 @@ export class ArchiverStore {
     return (await this.#runFor(state, step, { ...args, round })) as number;
   }
 
+  /** Leaves these problems for the instances to show, in place of the former ones. */
+  async report(texts: readonly string[]): Promise<void> {
+    const call = { partition: 0, round: 0, texts };
+    await this.#run(this.#shards.shardOf(0), 'report', [call]);
+  }
+
   /** Of each master that responds. Without a limit, or if a provider refuses INFO, `limitBytes` is 0. */
   async memory(): Promise<Memory[]> {
     const reads = await Promise.allSettled(

@@ -19,6 +19,7 @@
 --   cleared      no segment has an expired content up to this id
 --   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
 --   raised       when the data version was raised, in milliseconds
+--   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
 --   relieved     when an archiver last did a step to free memory, in milliseconds; see room-wait.ts
 
 local step, calls = ARGV[1], ARGV[2]

@@ -11,6 +11,7 @@ local function run(keys, call)
     local status = statusOf(keys, call)
     return { 'done', { status, describe(keys, call) } }
   end
+  if step == 'report' then return { 'done', report(keys, call) } end
   local round = countOf(keys, 'round')
   if steps[step] then
     -- Redis was replaced by an older one since the archiver has read its state.

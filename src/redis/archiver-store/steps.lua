@@ -62,6 +62,12 @@ local function statusOf(keys, call)
   return 'current'
 end
 
+-- It needs no state, because it matters most when there is none. An empty Redis stays empty.
+local function report(keys, call)
+  if redis.call('EXISTS', keys.meta) == 0 or #call.texts == 0 then return redis.call('HDEL', keys.counts, 'problems') end
+  return redis.call('HSET', keys.counts, 'problems', cjson.encode({ atMs = nowMs(), texts = call.texts }))
+end
+
 function steps.journaled(keys, call)
   advance(keys, 'journaled', call.last)
   return 1

@@ -7,7 +7,9 @@ import type { OpenStore, StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, metaKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
+import { MEMORY_CURE } from '../setup/node-problems.ts';
 import type { ArchiveGuard } from './archive-guard.ts';
+import type { ArchiveHealth } from './archive-health.ts';
 
 /** Until the archiver has begun, only Redis is asked. */
 const START_INTERVAL_MS = 500;
@@ -27,19 +29,29 @@ export class ArchiveWatch {
   #problem: StoreProblem | null = null;
   readonly #shards: Shards;
   readonly #files: FileStore | null;
+  readonly #health: Pick<ArchiveHealth, 'problems'> | null;
   #polls: PollLoop | undefined;
 
-  constructor(shards: Shards, files: FileStore | null) {
+  constructor(shards: Shards, files: FileStore | null, health: Pick<ArchiveHealth, 'problems'> | null = null) {
     this.#shards = shards;
     this.#files = files;
+    this.#health = health;
   }
 
   /** The problems of a store with those of the archive. */
   addedTo(setup: OpenStore['setup'], guard?: Pick<ArchiveGuard, 'problems'>): OpenStore['setup'] {
     const own = (): StoreProblem[] => [...(guard?.problems ?? []), ...(this.#problem === null ? [] : [this.#problem])];
+    // While the archive does not work, more memory only delays the end.
+    const withCure = (problem: StoreProblem): StoreProblem =>
+      problem.kind === 'memory' && (this.#health?.problems.length ?? 0) > 0
+        ? {
+            ...problem,
+            text: problem.text.replace(MEMORY_CURE, 'make the archive work again, so that contents leave it'),
+          }
+        : problem;
     return {
       get problems() {
-        return [...setup.problems, ...own()];
+        return [...setup.problems.map(withCure), ...own()];
       },
       get obstacles() {
         return setup.obstacles && [...setup.obstacles, ...own().filter(({ effect }) => effect !== 'warns')];

@@ -5,18 +5,28 @@ import type { SaveStore } from '../../items/ports.ts';
 import { redisLogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
 import { redisLogs } from '../read/read-log.ts';
+import { ArchiveHealth } from './archive-health.ts';
 import { ArchiveWatch } from './archive-watch.ts';
 import { ArchivedItems, type ArchiveObserver } from './archived-items.ts';
 import { ArchivedOriginals } from './archived-originals.ts';
 import { ReadThrough } from './read-through.ts';
 import { RoomWait } from './room-wait.ts';
 
-export function openArchive(shards: Shards, files: FileStore | null, observer: ArchiveObserver) {
+export function openArchive(shards: Shards, files: FileStore | null, given: ArchiveObserver) {
   const { keyspace } = shards;
+  const health = files && new ArchiveHealth(shards, files);
+  const observer: ArchiveObserver = {
+    archiveFailed(error) {
+      health?.readFailed(error);
+      given.archiveFailed(error);
+    },
+  };
   const items = new ArchivedItems(keyspace, files && new SegmentCache(files), observer);
   const through = new ReadThrough(keyspace, items);
   return {
-    watch: new ArchiveWatch(shards, files),
+    observer,
+    health,
+    watch: new ArchiveWatch(shards, files, health),
     logs: through.logs(redisLogs(keyspace)),
     logReader: through.reader(redisLogReader(shards)),
     trimmedKeys: through.keys.bind(through),

@@ -4,6 +4,7 @@ import { certain, type SetupProblem, uncertain } from './setup-problem.ts';
 
 const MAX_CLOCK_DIFFERENCE_MS = 10_000;
 const NEARLY_FULL = 0.9;
+export const MEMORY_CURE = 'raise maxmemory';
 
 /** `standalone`, `cluster` or `sentinel`. Valkey has another name for the field, unless it imitates Redis. */
 export const modeOf = (fields: NodeInfo['fields']): string | undefined =>
@@ -51,7 +52,7 @@ export function nodeProblems(
   const [used, limit] = [Number(fields.get('used_memory')), Number(fields.get('maxmemory'))];
   if (limit > 0 && used > NEARLY_FULL * limit) {
     const limitMiB = Math.round(limit / 2 ** 20);
-    add('memory', 'warns', `is nearly full, and then rejects new items: raise maxmemory (${limitMiB} MiB)`);
+    add('memory', 'warns', `is nearly full, and then rejects new items: ${MEMORY_CURE} (${limitMiB} MiB)`);
   }
   return problems;
 }

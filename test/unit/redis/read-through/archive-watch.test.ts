@@ -5,6 +5,7 @@ import { writeLabel } from '../../../../src/archive/label.ts';
 import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
+import { MEMORY_CURE } from '../../../../src/redis/setup/node-problems.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { singleShard } from '../../../support/open-store.ts';
@@ -107,4 +108,14 @@ test('a closed watch checks nothing more', async () => {
   const read = vi.spyOn(commands, 'hmget');
   await vi.advanceTimersByTimeAsync(60_000);
   expect(read).not.toHaveBeenCalled();
+});
+
+test('while the archive does not work, the cure for a full Redis is the archive', () => {
+  const health = { problems: [] as string[] };
+  const full = { kind: 'memory', effect: 'warns', text: `redis-1 is nearly full: ${MEMORY_CURE} (64 MiB)` } as const;
+  const watch = new ArchiveWatch(singleShard({} as Shard, KEYSPACE), new MemoryFiles(), health);
+  const setup = watch.addedTo({ problems: [full], obstacles: [], savesForbiddenBy: null });
+  expect(setup.problems).toEqual([full]);
+  health.problems = ['No archiver is working.'];
+  expect(setup.problems).toMatchObject([{ text: expect.stringContaining('full: make the archive work again') }]);
 });

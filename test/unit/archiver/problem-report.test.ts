@@ -1,0 +1,39 @@
+// What the archiver tells the status page, and what it keeps to itself because it passes.
+import { expect, test } from 'vitest';
+import { type Condition, problemsIn } from '../../../src/archiver/problem-report.ts';
+
+const NOW_MS = Date.parse('2027-01-31T12:00:00Z');
+const ago = (seconds: number): number => NOW_MS - seconds * 1_000;
+const WELL: Condition = {
+  completeAtMs: ago(9),
+  failures: [],
+  mismatch: null,
+  trimObstacle: null,
+  lost: [],
+  cold: [],
+  disk: null,
+};
+const failing = (job: string, seconds: number) => ({ job, reason: 'ENOSPC', sinceMs: ago(seconds) });
+
+test.each<[string, Partial<Condition>, string[]]>([
+  ['a failover', { completeAtMs: ago(30), failures: [failing('journal', 20), failing('seal', 20)] }, []],
+  ['a large disk with a tenth left', { disk: { freeBytes: 1e11, totalBytes: 1e12 } }, []],
+  ['a small disk with a tenth left', { disk: { freeBytes: 1e8, totalBytes: 1e9 } }, ['disk of the archive is full']],
+  [
+    'a burst',
+    { completeAtMs: ago(60) },
+    ['since 2027-01-31T11:59:00Z, which a lost Redis would cost: items come faster'],
+  ],
+  [
+    'one cause in two jobs',
+    { completeAtMs: ago(60), failures: [failing('journal', 50), failing('seal', 50)] },
+    ['cost: ENOSPC.'],
+  ],
+  ['another archive', { completeAtMs: ago(60), mismatch: 'correct ARCHIVE_URL' }, ['cost: correct ARCHIVE_URL.']],
+  ['a sweep that keeps failing', { failures: [failing('sweep', 60)] }, ['job "sweep" fails: ENOSPC']],
+  ['a lost file', { lost: ['items/a', 'items/b'], trimObstacle: 'a file is missing' }, ['copy items/a back']],
+  ['a cold file', { cold: ['items/a'] }, ['items/a of the archive is in a cold storage class']],
+  ['memory that cannot be freed', { trimObstacle: 'no instance reads it' }, ['the archive: no instance reads it.']],
+])('%s', (_, changes, expected) => {
+  expect(problemsIn({ ...WELL, ...changes }, NOW_MS)).toEqual(expected.map((text) => expect.stringContaining(text)));
+});
