@@ -45,4 +45,11 @@ export class ArchiverPart extends Part {
     this.url = url;
     this.settings = settings;
   }
+
+  /** After a stop that could not finish the journal: since when the archive may lack items. */
+  lacksSince(): string | undefined {
+    return this.lastLogLines(3)
+      .map((line) => /"since":"([^"]+)","msg":"the archive may lack/.exec(line)?.[1])
+      .findLast((since) => since !== undefined);
+  }
 }

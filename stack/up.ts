@@ -81,6 +81,8 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       restart: true,
       push: true,
       archivers: HAS_CHECKSUM ? 1 : 0,
+      // After a burst, its last journal files take longer than an instance needs to stop.
+      archiverEnv: { SHUTDOWN_GRACE_MS: settings['SHUTDOWN_GRACE_MS'] ?? '15000' },
       onArchivers: ([first]) => saveArchiverSettings(dir, first?.settings ?? {}),
       metricsPorts: hasKeys,
       signal: stop.signal,

@@ -19,6 +19,8 @@ import { TOLERANCE_MS } from './problem-report.ts';
 const CONNECT_INTERVAL_MS = 200;
 /** Before it, Redis is probably still starting. */
 const REPORT_AFTER_MS = 10_000;
+const UNFINISHED_JOURNAL =
+  'the archive may lack the items since this time: keep the data of Redis, and the next archiver adds them';
 
 export type ArchiverOptions = Partial<Pick<Context, 'limits' | 'probe'>> & {
   /** See `ReconcilerOptions`. */
@@ -85,13 +87,20 @@ export async function startArchiver(
     async close() {
       readiness.drain();
       connecting.close();
+      const ending = new AbortController();
+      const closeRest = (): Promise<void> => {
+        ending.abort();
+        const sinceMs = archiver?.lacksSinceMs ?? null;
+        if (sinceMs !== null) logger.error({ since: new Date(sinceMs).toISOString() }, UNFINISHED_JOURNAL);
+        return rest.disposeAsync();
+      };
       const steps = [
         [
-          'write the last journal file',
-          async () => archiver?.journal.write().catch((error: Error) => report('journal', error)),
+          'finish the journal',
+          async () => archiver?.finishJournal(ending.signal).catch((error: Error) => report('journal', error)),
         ],
         ['finish jobs', async () => archiver?.close()],
-        ['close the rest', () => rest.disposeAsync()],
+        ['close the rest', closeRest],
       ] as const;
       await shutDown(steps, config.SHUTDOWN_GRACE_MS, logger);
     },

@@ -132,6 +132,20 @@ export class Archiver {
     await Promise.allSettled(this.#running);
   }
 
+  /** For a stop: begins no further job, and writes journal files until the archive has all items, or `signal` aborts. */
+  async finishJournal(signal: AbortSignal): Promise<void> {
+    for (const loop of this.#loops) loop.close();
+    const startedAtMs = Date.now();
+    // Any other pause means that partitions are away, and the stop cannot wait for them.
+    while (!signal.aborted && (await this.#journalOnce()) === 0);
+    this.#isFinished = this.completeAtMs >= startedAtMs;
+  }
+
+  /** Since when items may be missing in the archive. Null only after `finishJournal` has succeeded. */
+  get lacksSinceMs(): number | null {
+    return this.#isFinished ? null : Math.min(this.completeAtMs, this.journal.lacksSinceMs ?? Infinity);
+  }
+
   async #journalOnce(): Promise<number> {
     const { store, limits } = this.#context;
     const [startedAtMs, startedMs] = [Date.now(), performance.now()];

@@ -2,7 +2,7 @@
 import pLimit from 'p-limit';
 import { storeErased } from '../archive/erased-file.ts';
 import { FileWriter } from '../archive/file-writer.ts';
-import { earliest, isAfter, isEmpty, latest, NO_ID } from '../archive/ids.ts';
+import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../archive/ids.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
@@ -25,7 +25,23 @@ export type Journaling = {
 /** Without what changes even while the service is idle. */
 const textOf = (one: JournalPart | undefined): string => JSON.stringify({ ...one, round: 0, after: '' });
 
+/** Since when items were saved that are in no file, if the files end at these ids. */
+function lackOf(
+  states: readonly PartitionState[],
+  lastOf: (state: PartitionState, i: number) => string,
+): number | null {
+  const oldest = states.flatMap((state, i) => {
+    const last = lastOf(state, i);
+    return isAfter(state.tail, last) ? [latest(last, state.oldestUnsealed ?? last)] : [];
+  });
+  return oldest.length === 0 ? null : msOf(earliest(...oldest));
+}
+
+const archivedUpTo = ({ journaled, sealed, left }: PartitionState): string => latest(journaled, sealed, left);
+
 export class Journal {
+  /** Items that were saved since this time may be in no file. Null if the last write has left none. */
+  lacksSinceMs: number | null = null;
   readonly #context: Context;
   readonly #reconciler: ArchiveReconciler;
   readonly #itemSize: ItemSize;
@@ -48,6 +64,7 @@ export class Journal {
 
   async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling> {
     const { files, store, observer, probe } = this.#context;
+    this.lacksSinceMs = lackOf(states, archivedUpTo);
     await this.#reconciler.checkLabel();
     await this.#listErasures(states);
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
@@ -60,6 +77,7 @@ export class Journal {
 
     await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
     this.#reconciler.remember(parts);
+    this.lacksSinceMs = lackOf(states, (_, i) => parts[i]?.last ?? NO_ID);
     await probe?.('journal-written');
     const marks = states.flatMap((state, i) => {
       const last = parts[i]?.last ?? NO_ID;

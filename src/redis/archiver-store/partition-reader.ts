@@ -14,7 +14,8 @@ import type { PartitionState } from './partition-state.ts';
 
 /** Replies count as memory of Redis, so they stay small. */
 const BYTES_PER_READ = 512 * 1024;
-const MAX_ENTRIES_PER_READ = 32;
+/** Small items come in batches, and each read waits for Redis twice. */
+const MAX_ENTRIES_PER_READ = 128;
 const FIRST_ENTRIES_PER_READ = 8;
 
 /** All methods throw the errors of ioredis, or `Interrupted`. */
