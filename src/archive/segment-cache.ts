@@ -1,6 +1,7 @@
 // Reads segments for an instance, in limited memory and time. A name always has the same bytes, so nothing cached gets stale.
 import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
+import { withTimeout } from '../timeout.ts';
 import { ArchiveError } from './errors.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from './file-store.ts';
@@ -65,25 +66,23 @@ export class SegmentCache {
 
   #cached<T extends object>(cache: LRUCache<string, T, Load<T>>, key: string, load: Load<T>): Promise<T> {
     return cache.forceFetch(key, {
-      context: () => inTime((isLate) => this.#turns(() => (isLate() ? tooLate() : load()))),
+      context: () => inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(tooLate()) : load()))),
     });
   }
 }
 
-const tooLate = (): Promise<never> =>
-  Promise.reject(new ArchiveError('unavailable', 'the archive responds too slowly'));
+const tooLate = (): ArchiveError => new ArchiveError('unavailable', 'the archive responds too slowly');
 
 /** Rejects after the time limit of a read, even if the work goes on. */
 export async function inTime<T>(work: (isLate: () => boolean) => Promise<T>): Promise<T> {
   let isLate = false;
-  const { promise: timeout, resolve } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => {
+  const giveUp = (): ArchiveError => {
     isLate = true;
-    resolve(tooLate());
-  }, READ_TIMEOUT_MS).unref();
-  try {
-    return await Promise.race([work(() => isLate), timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
+    return tooLate();
+  };
+  return withTimeout(
+    work(() => isLate),
+    READ_TIMEOUT_MS,
+    giveUp,
+  );
 }

@@ -1,5 +1,4 @@
 // Samples spans and sends them to an OTLP collector, with bounded memory. Loaded only if tracing is on.
-import { setTimeout } from 'node:timers/promises';
 import { type ExportResult, ExportResultCode } from '@opentelemetry/core';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
@@ -12,6 +11,7 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
+import { waitAtMost } from '../timeout.ts';
 import type { Logger } from './logger.ts';
 import type { MetricSet } from './metric-set.ts';
 import type { Counter } from 'prom-client';
@@ -61,7 +61,10 @@ export function openTracing(settings: TracingSettings, metrics: MetricSet, logge
   return {
     tracer: spanTracer(provider.getTracer('item-integration', settings.version)),
     async close(limitMs) {
-      await Promise.race([provider.shutdown().catch(() => {}), setTimeout(limitMs, undefined, { ref: false })]);
+      await waitAtMost(
+        provider.shutdown().catch(() => {}),
+        limitMs,
+      );
     },
   };
 }

@@ -1,5 +1,4 @@
 // Opens the holding place, and reports it in the metrics and the log.
-import { setTimeout } from 'node:timers/promises';
 import type { FileStore } from '../archive/file-store.ts';
 import { openFileStore, type ArchiveLocation } from '../archive/place.ts';
 import { Holding } from '../holding/holding.ts';
@@ -8,6 +7,7 @@ import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
 import type { AppDeps } from '../http/app-deps.ts';
 import { saveLater } from '../http/webhooks/late-save.ts';
 import type { MetricSet } from '../observability/metric-set.ts';
+import { waitAtMost } from '../timeout.ts';
 import type { Config } from './config.ts';
 
 /** A place that hangs delays the start no longer. */
@@ -61,7 +61,7 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
       return isHeld;
     },
     state: () => holding.state,
-    prepare: async () => void (await Promise.race([holding.pair(), setTimeout(PREPARE_MS, null, { ref: false })])),
+    prepare: async () => void (await waitAtMost(holding.pair(), PREPARE_MS)),
     close() {
       holding.stop();
       files.close();

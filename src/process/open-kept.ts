@@ -1,9 +1,9 @@
 // Keeps the rejected webhooks of this instance.
-import { setTimeout } from 'node:timers/promises';
 import { KeptQueue } from '../evidence/kept-queue.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import { isSignature } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
+import { waitAtMost } from '../timeout.ts';
 
 /** A shutdown does not wait longer for the last ones. */
 const GRACE_MS = 1_500;
@@ -13,6 +13,6 @@ const needsRoom = ({ keepsRejected, signer }: Source): boolean =>
 
 export function openKept(store: KeptStore, sources: () => ReadonlyMap<string, Source>) {
   const queue = new KeptQueue(store, () => [...sources().values()].filter(needsRoom).length);
-  const close = (): Promise<void> => Promise.race([queue.close(), setTimeout(GRACE_MS, undefined, { ref: false })]);
+  const close = (): Promise<void> => waitAtMost(queue.close(), GRACE_MS);
   return { queue, store, close };
 }

@@ -1,11 +1,11 @@
 // Collects the evidence of this instance.
-import { setTimeout } from 'node:timers/promises';
 import { Recorder } from '../evidence/recorder.ts';
 import { countSourceTraffic, type SourceTotal } from '../evidence/source-traffic.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import { inSpace } from '../items/space.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import type { Source } from '../sources/source.ts';
+import { waitAtMost } from '../timeout.ts';
 import { sourceTotals } from './status-totals.ts';
 
 /** A shutdown does not wait longer for the last evidence. */
@@ -23,7 +23,7 @@ export function openRecorder(store: EvidenceStore, metrics: Metrics, sources: ()
   const stopCounting = countSourceTraffic(totals, recorder);
   const close = async (): Promise<void> => {
     await stopCounting();
-    await Promise.race([recorder.flush(), setTimeout(GRACE_MS, undefined, { ref: false })]);
+    await waitAtMost(recorder.flush(), GRACE_MS);
   };
   return { recorder, close };
 }

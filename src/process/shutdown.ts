@@ -1,6 +1,7 @@
 // Stops the service step by step, so that every accepted request gets its response.
 import { setTimeout } from 'node:timers/promises';
 import type { Logger } from '../observability/logger.ts';
+import { waitAtMost } from '../timeout.ts';
 
 /**
  * How long an instance still serves after it stopped being ready, so that load balancers notice. nginx does not need
@@ -22,10 +23,13 @@ export async function shutDown(steps: readonly Step[], graceMs: number, logger: 
   await setTimeout(Math.min(DRAIN_MS, graceMs / 4));
   for (const [i, [name, work]] of steps.entries()) {
     const reservedMs = i === steps.length - 1 ? 0 : Math.min(LAST_STEP_MS, graceMs / 8);
-    const limitMs = Math.max(0, endMs - reservedMs - performance.now());
-    const late = setTimeout(limitMs, 'late', { ref: false });
+    const limitMs = endMs - reservedMs - performance.now();
     try {
-      if ((await Promise.race([work(), late])) === 'late') logger.error({ step: name }, 'shutdown step took too long');
+      const isDone = await waitAtMost(
+        work().then(() => true),
+        limitMs,
+      );
+      if (isDone !== true) logger.error({ step: name }, 'shutdown step took too long');
     } catch (error) {
       logger.error({ step: name, err: error }, 'shutdown step failed');
     }

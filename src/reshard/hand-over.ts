@@ -5,6 +5,7 @@ import { retryUntil } from '../items/retry.ts';
 import { parseInfo } from '../redis/connection/node-info.ts';
 import { recordKeyPrefix } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
+import { waitAtMost } from '../timeout.ts';
 import { ask, type Command, connectToOne, sendAll, sendImported } from './node-connection.ts';
 import { extendLock, MAX_LOCKED_MS, type Move } from './transfer.ts';
 
@@ -40,7 +41,7 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
   let movedAtMs: number | null = null;
   let refusal = null as Error | null;
   const taken = takeSlot(target, commands).then((reason) => (refusal = reason));
-  await Promise.race([taken, sleep(SILENCE_MS)]);
+  await waitAtMost(taken, SILENCE_MS);
   for (;;) {
     if (refusal !== null) throw refusal;
     // The source stays locked until it knows that the slot has moved.
@@ -129,7 +130,7 @@ async function outvoteTarget(move: Move, receiver: string | null): Promise<void>
     const [reply] = await ask(node, access, [['CLUSTER', 'BUMPEPOCH']]);
     latest = Math.max(latest, Number(/\d+/.exec(String(reply))?.[0]));
   });
-  await Promise.race([Promise.allSettled(raised), sleep(SILENCE_MS)]);
+  await waitAtMost(Promise.allSettled(raised), SILENCE_MS);
   const checkSource = async (): Promise<void> => {
     const [info] = await sendAll(source, [['CLUSTER', 'INFO'], extendLock(move)]);
     const known = Number(/^cluster_current_epoch:(\d+)/m.exec(String(info))?.[1]);

@@ -64,6 +64,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },
   'poll-loop': { ours: [], packages: [] },
+  timeout: { ours: [], packages: [] },
   zstd: { ours: [], packages: ['@hpcc-js/wasm-zstd'] },
 };
 
@@ -120,7 +121,7 @@ function whyForbidden(from: string, to: string, sources: Sources): string | null
   const path = to.slice('src/'.length);
   if (sources[path] === undefined) return 'there is no such file in src';
   const target = layerOf(path);
-  if (target === 'poll-loop' || target === 'zstd') return null;
+  if (['poll-loop', 'timeout', 'zstd'].includes(target)) return null;
   if (target === 'redis' && layer === 'redis' && posix.dirname(path) !== posix.dirname(from)) {
     return from === 'redis/store.ts' || floorOf(path) < floorOf(from)
       ? null

@@ -4,6 +4,7 @@ import type { Action } from '../../evidence/store.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.ts';
 import { nameIn } from '../../items/space.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { waitAtMost } from '../../timeout.ts';
 import { audit } from '../access/audit.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
@@ -156,9 +157,6 @@ class Acting {
 
   /** Whoever has acted looks at the timeline next. */
   async written(): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, NOTE_WAIT_MS);
-    await Promise.race([this.#deps.evidence.recorder.writeNotes(), late.promise]);
-    clearTimeout(timer);
+    await waitAtMost(this.#deps.evidence.recorder.writeNotes(), NOTE_WAIT_MS);
   }
 }

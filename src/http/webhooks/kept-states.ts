@@ -1,8 +1,8 @@
 // How many kept webhooks of a source are valid now. Consoles ask every few seconds, so each is verified only once.
-import { setTimeout } from 'node:timers/promises';
 import type { KeptState } from '../../evidence/kept-store.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
+import { waitAtMost } from '../../timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { verifyKept } from './accept-kept.ts';
 
@@ -32,7 +32,7 @@ export class KeptStates {
     const progress = this.#progress.get(source) ?? { verified: [], state: null, running: null };
     this.#progress.set(source, progress);
     const running = (progress.running ??= this.#verifyNew(source, progress).finally(() => (progress.running = null)));
-    const result = await Promise.race([running, setTimeout(WAIT_MS, null, { ref: false })]);
+    const result = await waitAtMost(running, WAIT_MS);
     return result ?? (progress.state === null ? running : { ...progress.state, valid: null });
   }
 

@@ -7,6 +7,7 @@ import { type RequestToken, requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
+import { withTimeout } from '../../timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
 import { formToSave } from './earlier-items.ts';
@@ -123,18 +124,8 @@ function acknowledged(stored: Stored, { source, request, deps }: Saving): Stored
   return stored;
 }
 
-async function within<T>(timeMs: number, saving: Promise<T>): Promise<T> {
-  const late = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => late.reject(new ServiceFailure('not-replicated', 'not confirmed in time')),
-    Math.max(0, timeMs),
-  );
-  try {
-    return await Promise.race([saving, late.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
+const within = <T>(timeMs: number, saving: Promise<T>): Promise<T> =>
+  withTimeout(saving, timeMs, () => new ServiceFailure('not-replicated', 'not confirmed in time'));
 
 function withTokens(items: readonly WebhookItem[], { space, name }: Source, request: FastifyRequest, deps: AppDeps) {
   const source = inSpace(space, name);

@@ -1,6 +1,6 @@
 // Opens and closes Redis connections, and keeps them connected to the master.
-import { setTimeout } from 'node:timers/promises';
 import type { ChainableCommander, Redis } from 'ioredis';
+import { waitAtMost } from '../../timeout.ts';
 import {
   clientOptions,
   type ConnectionName,
@@ -88,7 +88,7 @@ const leaving = new WeakSet<Redis>();
 export async function leave(clients: readonly Redis[], graceMs: number): Promise<void> {
   for (const client of clients) leaving.add(client);
   const goodbyes = clients.map((client) => client.quit().catch(() => {}));
-  await Promise.race([Promise.all(goodbyes), setTimeout(graceMs, undefined, { ref: false })]);
+  await waitAtMost(Promise.all(goodbyes), graceMs);
   for (const client of clients) client.disconnect();
 }
 

@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { ServiceFailure } from '../../items/errors.ts';
 import { retryDelayMs } from '../../items/retry.ts';
+import { waitAtMost } from '../../timeout.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
 import type { Shard } from '../data/shards.ts';
 import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
@@ -87,7 +88,7 @@ export class DeliveryQueue {
   async #gather(): Promise<void> {
     await nextTurn();
     if (this.#holds.size === 0) return;
-    await Promise.race([Promise.allSettled(this.#holds), sleep(MAX_HOLD_MS)]);
+    await waitAtMost(Promise.allSettled(this.#holds), MAX_HOLD_MS);
     await nextTurn();
   }
 
