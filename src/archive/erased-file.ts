@@ -2,7 +2,7 @@
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
 import { FileWriter } from './file-writer.ts';
-import { splitItemId } from './ids.ts';
+import { splitItemId } from '../items/log-id.ts';
 import { newErasedName } from './names.ts';
 
 export async function storeErased(files: FileStore, itemIds: readonly string[]): Promise<void> {

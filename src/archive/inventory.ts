@@ -1,7 +1,7 @@
 // Finds out from the files alone which items an archive has.
 import { unlessLost } from './errors.ts';
 import type { FileStore, StoredFile } from './file-store.ts';
-import { compareIds, gapsIn, type IdRange, isAfter, isEmpty, latest, NO_ID } from './ids.ts';
+import { compareIds, gapsIn, type IdRange, isAfter, isEmpty, latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readJournalParts } from './journal-file.ts';
 import { JOURNAL, listOurs, type Segment } from './names.ts';
 

@@ -3,7 +3,7 @@ import { unlessLost } from './errors.ts';
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
 import type { FileWriter } from './file-writer.ts';
-import type { IdRange } from './ids.ts';
+import type { IdRange } from '../items/log-id.ts';
 import { JOURNAL, listOursBackwards, newJournalName } from './names.ts';
 
 /** One key of a subscription: its fields and values, or its members and scores, in turns. */

@@ -1,5 +1,5 @@
 // An item as a line of JSON. All lines have the same members, and none is an object, so that DuckDB finds one schema.
-import { msOf, splitItemId } from './ids.ts';
+import { msOf, splitItemId } from '../items/log-id.ts';
 
 /** What the index needs of an item. `source` is empty if the content expired before the item was archived. */
 export type ItemKey = {

@@ -1,7 +1,7 @@
 // The names of files. Each contains a checksum and a random part, so no name is ever used for other bytes or by two writers.
 import { hash, randomBytes } from 'node:crypto';
 import type { FileStore, StoredFile } from './file-store.ts';
-import { fromSortable, type IdRange, sortable } from './ids.ts';
+import { fromSortable, type IdRange, sortable } from '../items/log-id.ts';
 
 export const LABEL = 'archive.json';
 export const JOURNAL = 'journal';

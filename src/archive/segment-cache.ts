@@ -5,7 +5,7 @@ import { withTimeout } from '../timeout.ts';
 import { ArchiveError } from './errors.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from './file-store.ts';
-import { type IdRange, isAfter, isIn } from './ids.ts';
+import { type IdRange, isAfter, isIn } from '../items/log-id.ts';
 import type { ItemKey, Line } from './line.ts';
 import type { Segment } from './names.ts';
 import type { AboutSegment } from './table.ts';

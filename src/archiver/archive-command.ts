@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { unlessLost } from '../archive/errors.ts';
 import type { FileStore } from '../archive/file-store.ts';
-import { NO_ID } from '../archive/ids.ts';
+import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
 import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';

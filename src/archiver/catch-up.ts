@@ -2,7 +2,7 @@
 import { readErased } from '../archive/erased-file.ts';
 import { ArchiveError, unlessLost } from '../archive/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
-import { isAfter, latest, NO_ID } from '../archive/ids.ts';
+import { isAfter, latest, NO_ID } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
 import type { SavedSubscriptions } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';

@@ -1,7 +1,7 @@
 // Finds damaged and missing segments, and writes them again where Redis still has their items.
 import { ColdFile, unlessLost } from '../archive/errors.ts';
 import { openSegment, readWhole } from '../archive/file-reader.ts';
-import { earliest, idBefore, isEmpty, latest, NO_ID } from '../archive/ids.ts';
+import { earliest, idBefore, isEmpty, latest, NO_ID } from '../items/log-id.ts';
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';

@@ -2,7 +2,7 @@
 import pLimit from 'p-limit';
 import { storeErased } from '../archive/erased-file.ts';
 import { FileWriter } from '../archive/file-writer.ts';
-import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../archive/ids.ts';
+import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';

@@ -1,6 +1,6 @@
 // Records a loss that a person has accepted: the items leave the index, so that a repeat is saved anew, and count as missed.
 import { openSegment } from '../archive/file-reader.ts';
-import { isAfter, msOf } from '../archive/ids.ts';
+import { isAfter, msOf } from '../items/log-id.ts';
 import type { JournalPart, SavedKey, SavedSubscriptions } from '../archive/journal-file.ts';
 import type { Segment } from '../archive/names.ts';
 import { indexEntryOf } from '../redis/archiver-store/archiver-store.ts';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
 import { ArchiveError } from '../archive/errors.ts';
-import { latest, NO_ID } from '../archive/ids.ts';
+import { latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';

@@ -1,7 +1,7 @@
 // Writes segments. Their items are read from Redis again, so journal files are never merged, only deleted.
 import pLimit from 'p-limit';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../archive/ids.ts';
+import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { itemIn, type Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';

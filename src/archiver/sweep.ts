@@ -3,7 +3,7 @@ import { unlessLost } from '../archive/errors.ts';
 import { openFile, openSegment } from '../archive/file-reader.ts';
 import type { StoredFile } from '../archive/file-store.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../archive/ids.ts';
+import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';

@@ -1,5 +1,5 @@
 // Keeps the memory of each master below its share: the oldest segment is read once more, and then its entries leave Redis.
-import { compareIds } from '../archive/ids.ts';
+import { compareIds } from '../items/log-id.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { isReadByInstances } from '../redis/read-through/archive-watch.ts';
 import type { Memory } from '../redis/archiver-store/archiver-store.ts';

@@ -2,7 +2,7 @@
 import { unlessLost } from '../archive/errors.ts';
 import { openFile, openSegment } from '../archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_ID } from '../archive/ids.ts';
+import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { chainOf, type Journaled } from '../archive/inventory.ts';
 import { type ArchivedItem, itemIn } from '../archive/line.ts';
 import { listSegments, type Segment } from '../archive/names.ts';

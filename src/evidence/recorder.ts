@@ -1,6 +1,7 @@
 // Collects evidence in memory, and writes it in batches. What exceeds a limit is dropped, so a flood costs bounded work.
 import type { NewItem } from '../items/content.ts';
-import { type Item, type ItemPosition, parseItemId } from '../items/item.ts';
+import type { Item } from '../items/item.ts';
+import { type ItemPosition, parseItemId } from '../items/log-id.ts';
 import { differences } from './differences.ts';
 import {
   type Counts,

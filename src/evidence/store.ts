@@ -1,5 +1,5 @@
 // What is kept as evidence, and what a store must do with it. Times are in ms since 1970.
-import type { ItemPosition } from '../items/item.ts';
+import type { ItemPosition } from '../items/log-id.ts';
 
 /** Nothing is kept longer. */
 export const MAX_AGE_MS = 30 * 86_400_000;

@@ -1,4 +1,5 @@
 // Saved items, their ids and their JSON.
+import { formatItemId, type ItemPosition } from './log-id.ts';
 import { nameIn } from './space.ts';
 import { type Content, type ItemDetails, type NewItem, NO_DETAILS } from './content.ts';
 
@@ -17,28 +18,6 @@ export const withoutOrigin = ({ original: _original, ...item }: Item): Item => (
 
 /** What is left of an item whose content has expired. */
 export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & { readonly contentExpired: true };
-
-/** The position of an item in the log: its partition and stream id. Ordered by ms, then seq, then partition. */
-export type ItemPosition = { readonly ms: number; readonly seq: number; readonly partition: number };
-
-// No leading zeros, so that one item has exactly one id; 15 digits stay exact in a double.
-const ITEM_ID = /^(0|[1-9]\d{0,14})-(0|[1-9]\d{0,14})-(0|[1-9]\d{0,3})$/;
-
-/** The id `<milliseconds>-<sequence>-<partition>` of a position. */
-export function formatItemId(position: ItemPosition): string {
-  return `${position.ms}-${position.seq}-${position.partition}`;
-}
-
-/** Parses an id. Returns null if it is invalid. */
-export function parseItemId(id: string): ItemPosition | null {
-  const match = ITEM_ID.exec(id);
-  return match && { ms: Number(match[1]), seq: Number(match[2]), partition: Number(match[3]) };
-}
-
-/** Compares two positions in the order of ids, for `sort`. */
-export function comparePositions(a: ItemPosition, b: ItemPosition): number {
-  return a.ms - b.ms || a.seq - b.seq || a.partition - b.partition;
-}
 
 /** Creates an item. Its id contains the time of creation. */
 export function itemAt(position: ItemPosition, { content, details, original }: NewItem, source: string): Item {

@@ -1,5 +1,6 @@
 // Converts list positions to opaque text.
-import type { ListCursor, ListOrder, StreamPosition } from './ports.ts';
+import type { StreamPosition } from './log-id.ts';
+import type { ListCursor, ListOrder } from './ports.ts';
 
 // The first character is the version of the format.
 const MARK: Readonly<Record<ListOrder, string>> = { asc: 'a', desc: 'd' };

@@ -1,7 +1,8 @@
 // One item that is being saved, with all requests that wait for it.
 import { contentDiffers, type Identity, type NewItem } from './content.ts';
 import { ServiceFailure } from './errors.ts';
-import { expiredItemAt, formatItemId, itemAt, type ItemPosition } from './item.ts';
+import { expiredItemAt, itemAt } from './item.ts';
+import { formatItemId, type ItemPosition } from './log-id.ts';
 import type { Claim, SaveCommand, Verdict } from './ports.ts';
 import { isRepeatable } from './request-token.ts';
 import type { SaveOutcome, SaveRequest, SaveStep, Waiter } from './save.ts';

@@ -2,7 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Identity, NewItem } from './content.ts';
 import type { FailureCode } from './errors.ts';
-import type { ExpiredItem, Item, ItemPosition } from './item.ts';
+import type { ExpiredItem, Item } from './item.ts';
+import type { ItemPosition, StreamPosition } from './log-id.ts';
 import type { SaveRequest } from './save.ts';
 
 /**
@@ -77,7 +78,6 @@ export type ListOptions = {
 
 /** The position of a listing: the last stream id read from each partition, or null. */
 export type ListCursor = { readonly order: ListOrder; readonly positions: readonly (StreamPosition | null)[] };
-export type StreamPosition = Pick<ItemPosition, 'ms' | 'seq'>;
 
 export interface SaveStore {
   /**

@@ -1,5 +1,6 @@
 // The events that their sender has sent again with another content, which was not saved.
-import { type Item, type ItemPosition, parseItemId } from '../items/item.ts';
+import type { Item } from '../items/item.ts';
+import { type ItemPosition, parseItemId } from '../items/log-id.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { compareInPartition, type Scan } from './event-log.ts';
 import { IDS_PER_READ, sliceAt } from './event-states.ts';

@@ -1,6 +1,6 @@
 // What lists and searches need from the store. `src/redis/read-through/event-log.ts` implements it.
 import type { Item } from '../items/item.ts';
-import type { StreamPosition } from '../items/ports.ts';
+import type { StreamPosition } from '../items/log-id.ts';
 import type { YieldToEventLoop } from './pace.ts';
 import type { TermLists } from './query.ts';
 

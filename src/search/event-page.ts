@@ -1,6 +1,6 @@
 // Merges the scans of all partitions into one page, newest first.
-import { comparePositions, type Item, type ItemPosition, parseItemId } from '../items/item.ts';
-import type { StreamPosition } from '../items/ports.ts';
+import type { Item } from '../items/item.ts';
+import { comparePositions, type ItemPosition, parseItemId, type StreamPosition } from '../items/log-id.ts';
 import { BEGINNING, justAfter, type ScanRange, type Slice, type Unreadable } from './event-log.ts';
 
 /** A bucket takes tens of milliseconds for each read. */

@@ -1,6 +1,7 @@
 // What became of events in subscriptions, and the events that are in a state.
-import type { Item, ItemPosition } from '../items/item.ts';
-import type { ItemStore, StreamPosition } from '../items/ports.ts';
+import type { Item } from '../items/item.ts';
+import { idOf, type ItemPosition, type StreamPosition } from '../items/log-id.ts';
+import type { ItemStore } from '../items/ports.ts';
 import type { Deliveries, ItemState, Subscription } from '../subscriptions/deliveries.ts';
 import { wants } from '../subscriptions/selection.ts';
 import { compareInPartition, type Scan, type Slice } from './event-log.ts';
@@ -67,7 +68,7 @@ export const scanTroubled = (
       const lists = await Promise.all(
         names.map((name) => deliveries.newestIn(name, state, partition, from, IDS_PER_READ)),
       );
-      const distinct = new Map(lists.flat().map(({ position }) => [`${position.ms}-${position.seq}`, position]));
+      const distinct = new Map(lists.flat().map(({ position }) => [idOf(position), position]));
       const positions = [...distinct.values()]
         .filter((position) => compareInPartition(position, after) > 0)
         .toSorted((a, b) => compareInPartition(b, a))

@@ -1,5 +1,6 @@
 // What subscriptions need from the store. `src/redis/deliver` implements it.
-import type { ExpiredItem, Item, ItemPosition } from '../items/item.ts';
+import type { ExpiredItem, Item } from '../items/item.ts';
+import type { ItemPosition } from '../items/log-id.ts';
 import type { Condition } from './item-filter.ts';
 
 /** What the store must know of a subscription. It keeps a position and the unfinished items under the name. */

@@ -1,5 +1,5 @@
 // Gives items to workers, and takes their receipts back.
-import type { ItemPosition } from '../items/item.ts';
+import type { ItemPosition } from '../items/log-id.ts';
 import type { Deliveries, Delivery, SettleOutcome, Settlement, TakeOptions } from './deliveries.ts';
 import { readReceipt, type Receipted as Proven, receiptOf } from './receipt.ts';
 import { isHopeless, isLastAttempt, pauseAfter } from './retry-rules.ts';

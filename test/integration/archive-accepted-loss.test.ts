@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Context } from '../../src/archiver/context.ts';
 import { dropLostItems } from '../../src/archiver/losses.ts';
 import { copyFromRedis } from '../../src/archiver/seal.ts';
-import { formatItemId } from '../../src/items/item.ts';
+import { formatItemId } from '../../src/items/log-id.ts';
 import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import {
   finalVerdicts,

@@ -1,9 +1,9 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
+import { formatItemId } from '../../src/items/log-id.ts';
 import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
-import { formatItemId } from '../../src/items/item.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';

@@ -1,6 +1,6 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test, vi } from 'vitest';
-import { NO_ID } from '../../src/archive/ids.ts';
+import { NO_ID } from '../../src/items/log-id.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis, Overtaken } from '../../src/archiver/seal.ts';

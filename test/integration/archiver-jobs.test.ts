@@ -9,7 +9,7 @@ import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import type { Job } from '../../src/archiver/archiver.ts';
 import { LIMITS, type Limits } from '../../src/archiver/context.ts';
-import type { ItemPosition } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import { createLogger } from '../../src/observability/logger.ts';
 import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
 import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';

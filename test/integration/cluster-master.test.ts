@@ -1,7 +1,7 @@
 // Scripts at a master of a real Redis Cluster that has several partitions, but not all.
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
-import { MAX_ID, NO_ID } from '../../src/archive/ids.ts';
+import { MAX_ID, NO_ID } from '../../src/items/log-id.ts';
 import { requestToken } from '../../src/items/request-token.ts';
 import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';

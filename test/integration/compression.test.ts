@@ -1,6 +1,6 @@
 // Contents are compressed only where no earlier release can read the data, and programs cannot tell.
 import { expect, test } from 'vitest';
-import type { ItemPosition } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
 import { redisLogs } from '../../src/redis/read/read-log.ts';
 import { event } from '../../stack/events.ts';

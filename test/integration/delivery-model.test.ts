@@ -3,7 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { itemAt, type ItemPosition } from '../../src/items/item.ts';
+import { itemAt } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { AttemptResult, Deliveries, Subscription } from '../../src/subscriptions/deliveries.ts';
 import { where } from '../../src/subscriptions/item-filter.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/items/content.ts';
-import type { ItemPosition } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { newItem } from '../support/new-item.ts';

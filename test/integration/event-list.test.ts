@@ -1,6 +1,6 @@
 // The list of events: its live view, and its filter by state.
 import { expect, test } from 'vitest';
-import { type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import type { Subscription } from '../../src/subscriptions/deliveries.ts';
 import { webhook, webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, ofShop, openEvents } from '../support/event-service.ts';

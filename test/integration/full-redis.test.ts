@@ -1,10 +1,10 @@
 // A full Redis, over HTTP: duplicates are still recognized, and new items are rejected.
 import { randomUUID } from 'node:crypto';
 import { afterEach, expect, inject, test } from 'vitest';
+import { parseItemId } from '../../src/items/log-id.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
-import { parseItemId } from '../../src/items/item.ts';
 import { read, saveAll, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, confirmed, expire, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';

@@ -1,7 +1,7 @@
 // The feed with a real Redis set: every acknowledged item once and in order.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import type { FeedEvent, ListCursor } from '../../src/items/ports.ts';
-import { type ItemPosition, parseItemId } from '../../src/items/item.ts';
 import { decodeCursor, encodeCursor } from '../../src/items/list-cursor.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectOrder, numbered, read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';

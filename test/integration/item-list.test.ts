@@ -1,8 +1,9 @@
 // Paging through all partitions: complete, in order, both ways, and stable while items are saved.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { comparePositions, type Item, parseItemId } from '../../src/items/item.ts';
+import type { Item } from '../../src/items/item.ts';
 import { decodeCursor, encodeCursor } from '../../src/items/list-cursor.ts';
+import { comparePositions, parseItemId } from '../../src/items/log-id.ts';
 import type { ListCursor, ListOrder } from '../../src/items/ports.ts';
 import { command, confirmed, openTestStore } from '../support/open-store.ts';
 

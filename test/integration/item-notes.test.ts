@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import type { AttemptNote, ItemNote } from '../../src/evidence/store.ts';
-import type { Item, ItemPosition } from '../../src/items/item.ts';
+import type { Item } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { ItemStore } from '../../src/items/ports.ts';
 import { countsKey, evidenceKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
 import type { Budget } from '../../src/redis/evidence/budget.ts';

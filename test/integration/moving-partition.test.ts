@@ -1,7 +1,7 @@
 // While a partition moves, nothing changes it: the change could be missing at its new master.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { parseItemId } from '../../src/items/item.ts';
+import { parseItemId } from '../../src/items/log-id.ts';
 import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { formatItemId } from '../../src/items/item.ts';
+import { formatItemId } from '../../src/items/log-id.ts';
 import { partitionLockKey, subscriptionsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { NewSubscriptions } from '../../src/redis/deliver/new-subscriptions.ts';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { identityOfEvent, type NewItem, NO_DETAILS, type Original } from '../../src/items/content.ts';
-import type { ItemPosition } from '../../src/items/item.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { countsKey, itemsKey, partitionOf, recordKey, recordKeyInSet } from '../../src/redis/data/keys.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';

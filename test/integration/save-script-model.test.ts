@@ -4,9 +4,8 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import type { Lock } from 'redlock';
 import { expect, test } from 'vitest';
-import { formatItemId } from '../../src/items/item.ts';
+import { formatItemId, positionOf } from '../../src/items/log-id.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
-import { positionOf } from '../../src/redis/data/stream-entry.ts';
 import { FakeRedis } from '../support/fake-store.ts';
 import {
   accessTo,

@@ -1,6 +1,6 @@
 // One example for each transition and each limit of src/redis/deliver/README.md. They run against Redis and the store in memory.
 import { describe, expect, test } from 'vitest';
-import { type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import type {
   AttemptResult,
   Deliveries,

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { EventPage, SearchPage } from '../../client/events.ts';
 import type { KeyCheck } from '../../src/access/keyring.ts';
-import { formatItemId } from '../../src/items/item.ts';
+import { formatItemId } from '../../src/items/log-id.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { EventFinder } from '../../src/search/event-finder.ts';
 import type { Subscription } from '../../src/subscriptions/deliveries.ts';

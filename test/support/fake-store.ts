@@ -1,7 +1,7 @@
 // An in-memory store with content locks that decides like Redis and fails on demand.
 import type { Identity, NewItem } from '../../src/items/content.ts';
+import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { Probe } from '../../src/redis/save/save-store.ts';
-import type { ItemPosition } from '../../src/items/item.ts';
 import type { Claim, Clock, EraseOutcome, SaveCommand, SaveStore, Verdict } from '../../src/items/ports.ts';
 
 /** How a commit fails: before it had an effect, or after. */

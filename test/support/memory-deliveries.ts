@@ -1,14 +1,8 @@
 // Subscriptions in memory, for tests of what is above the store. They behave like those in Redis with one partition:
 // delivery-examples.ts runs against both, and delivery-model.test.ts compares them. They have no rate.
 import { ServiceFailure } from '../../src/items/errors.ts';
-import {
-  comparePositions,
-  formatItemId,
-  type Item,
-  itemAt,
-  type ItemPosition,
-  parseItemId,
-} from '../../src/items/item.ts';
+import { type Item, itemAt } from '../../src/items/item.ts';
+import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import {
   type Deliveries,
   type Delivery,

@@ -1,7 +1,7 @@
 // An archiver with one partition, without Redis. Item number `n` has the id `n-0`.
 import { onTestFinished, vi } from 'vitest';
 import { openFile } from '../../src/archive/file-reader.ts';
-import { compareIds, isAfter, isIn, latest, msOf, NO_ID } from '../../src/archive/ids.ts';
+import { compareIds, isAfter, isIn, latest, msOf, NO_ID } from '../../src/items/log-id.ts';
 import { writeLabel } from '../../src/archive/label.ts';
 import type { ArchivedItem } from '../../src/archive/line.ts';
 import { listOurs, type Segment } from '../../src/archive/names.ts';

@@ -1,5 +1,6 @@
 // One subscription of `MemoryDeliveries`. src/redis/deliver/README.md draws the states.
-import { formatItemId, type Item, type ItemPosition, parseItemId } from '../../src/items/item.ts';
+import type { Item } from '../../src/items/item.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import type {
   Blockage,
   Delivery,

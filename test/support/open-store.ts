@@ -4,7 +4,7 @@ import { inject } from 'vitest';
 import { Redis } from 'ioredis';
 import Redlock, { type Lock } from 'redlock';
 import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/items/content.ts';
-import type { ItemPosition } from '../../src/items/item.ts';
+import { type ItemPosition, positionOf } from '../../src/items/log-id.ts';
 import type { Claim } from '../../src/items/ports.ts';
 import type { OpenStore, SaveCommand, Verdict } from '../../src/items/ports.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
@@ -18,7 +18,6 @@ import {
   placeOf,
 } from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../src/redis/data/shards.ts';
-import { positionOf } from '../../src/redis/data/stream-entry.ts';
 import { ContentExpiry } from '../../src/redis/save/content-expiry.ts';
 import { openStore, type StoreObservers, type StoreSettings } from '../../src/redis/store.ts';
 import { MASTER_NAME } from '../../stack/redis-node.ts';

@@ -1,7 +1,7 @@
 // Subscriptions in the shared Redis set, with a key prefix of their own.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { formatItemId } from '../../src/items/item.ts';
+import { formatItemId } from '../../src/items/log-id.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
 import { positionAt } from './delivery-examples.ts';
 import { atEnd } from './ending.ts';

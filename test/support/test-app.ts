@@ -10,16 +10,8 @@ import { buildApp } from '../../src/http/app.ts';
 import { contentDiffers } from '../../src/items/content.ts';
 import { BatchAdmission } from '../../src/http/save/batch-admission.ts';
 import { ENDLESS_TIMES } from '../../src/http/limits/limits.ts';
-import {
-  comparePositions,
-  type ExpiredItem,
-  expiredItemAt,
-  formatItemId,
-  type Item,
-  itemAt,
-  type ItemPosition,
-  parseItemId,
-} from '../../src/items/item.ts';
+import { type ExpiredItem, expiredItemAt, type Item, itemAt } from '../../src/items/item.ts';
+import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import type { SaveOutcome, SaveRequest } from '../../src/items/save.ts';
 import type { ItemErasure, ItemPage, ItemStore, ListCursor, ListOrder } from '../../src/items/ports.ts';
 import { spaceOf } from '../../src/items/space.ts';

@@ -1,6 +1,6 @@
 // The list of events, newest first, and one of its rows.
 import type { FastifyInstance } from 'fastify';
-import { parseItemId } from '../../items/item.ts';
+import { parseItemId } from '../../items/log-id.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { cursorsFor } from '../request/cursors.ts';

@@ -1,6 +1,6 @@
 // What a client may see of events, and what pages of lists and searches have in common.
 import type { FastifyRequest } from 'fastify';
-import type { StreamPosition } from '../../items/ports.ts';
+import type { StreamPosition } from '../../items/log-id.ts';
 import { inSpace } from '../../items/space.ts';
 import type { EventFilter, EventPage } from '../../search/event-finder.ts';
 import type { VisibleSubscriptions } from '../../search/event-states.ts';

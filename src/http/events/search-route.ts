@@ -1,7 +1,6 @@
 // The search. Its text is in the body, because addresses are logged, and no cursor or message contains it.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { parseItemId } from '../../items/item.ts';
-import type { StreamPosition } from '../../items/ports.ts';
+import { parseItemId, type StreamPosition } from '../../items/log-id.ts';
 import type { EventFilter, EventSummary, PageRequest } from '../../search/event-finder.ts';
 import { justAfter, BEGINNING } from '../../search/event-log.ts';
 import { cleaned } from '../../search/letters.ts';

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { seriesOf } from '../../evidence/attempts.ts';
 import { type ErrorGroup, errorGroups } from '../../evidence/error-groups.ts';
-import { formatItemId } from '../../items/item.ts';
+import { formatItemId } from '../../items/log-id.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { parseQuery } from '../request/validation.ts';

@@ -1,6 +1,7 @@
 // /item: subscriptions and items on pages that need no JavaScript. Browsers ask for the API key as a password.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { formatItemId, itemJson, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { itemJson } from '../../items/item.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { fieldIn } from '../../search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';

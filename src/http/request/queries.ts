@@ -1,7 +1,7 @@
 // The query parameters. Unknown ones are ignored, because proxies, caches and trackers add their own.
 import { z } from 'zod';
-import { parseItemId } from '../../items/item.ts';
 import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
+import { parseItemId } from '../../items/log-id.ts';
 import { NO_CURSOR } from './cursors.ts';
 
 const DEFAULT_LIMIT = 50;

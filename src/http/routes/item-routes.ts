@@ -2,7 +2,8 @@
 import { hash } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
 import { comparedForm, contentDiffers, identityOf } from '../../items/content.ts';
-import { formatItemId, itemJson, parseItemId, withMember } from '../../items/item.ts';
+import { itemJson, withMember } from '../../items/item.ts';
+import { formatItemId, parseItemId } from '../../items/log-id.ts';
 import type { ListCursor, ListOrder } from '../../items/ports.ts';
 import { inSpace } from '../../items/space.ts';
 import type { EraseMetricOutcome } from '../../observability/metrics.ts';

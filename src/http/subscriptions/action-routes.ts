@@ -1,7 +1,7 @@
 // Operators: send items again, park and drop them, and move or delete a subscription. Each action is in the audit log.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Action } from '../../evidence/store.ts';
-import { formatItemId, type ItemPosition, parseItemId } from '../../items/item.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { nameIn } from '../../items/space.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { waitAtMost } from '../../timeout.ts';

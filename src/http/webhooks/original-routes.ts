@@ -1,7 +1,8 @@
 // The request that an item came with: GET /v1/items/{id}/original returns its body, and …/request the rest.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { IMPORTED } from '../../items/content.ts';
-import { type Item, parseItemId } from '../../items/item.ts';
+import type { Item } from '../../items/item.ts';
+import { parseItemId } from '../../items/log-id.ts';
 import { requestOf } from '../../items/original.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';

@@ -1,6 +1,6 @@
 // Reads a partition for the archiver, on the connection that confirmed its state. So nothing is archived that a failover removes.
 import type { Redis } from 'ioredis';
-import { compareIds, type IdRange, isAfter, isIn, latest } from '../../archive/ids.ts';
+import { compareIds, type IdRange, isAfter, isIn, latest } from '../../items/log-id.ts';
 import type { ArchivedItem, ItemKey } from '../../archive/line.ts';
 import { identityOfEvent } from '../../items/content.ts';
 import { archiveKeys, itemsKey, type Keyspace } from '../data/keys.ts';

@@ -1,6 +1,6 @@
 // What the archiver knows of a partition: the reply of the step `state`, see steps.lua.
 import type { Redis } from 'ioredis';
-import { latest, NO_ID } from '../../archive/ids.ts';
+import { latest, NO_ID } from '../../items/log-id.ts';
 import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { Segment } from '../../archive/names.ts';
 import { segmentOf } from '../read-through/catalog.ts';

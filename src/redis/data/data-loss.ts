@@ -1,12 +1,11 @@
 // Notices that acknowledged items have vanished: Redis came back empty, from a snapshot, or as a replica that lagged.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import type { ItemPosition } from '../../items/item.ts';
+import { isBefore, type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { Verdict } from '../../items/ports.ts';
 import type { Meta } from './data-version.ts';
 import { countsKey, type Keyspace, metaKey } from './keys.ts';
 import { addToMeta } from './meta-hash.ts';
-import { isBefore, positionOf } from './stream-entry.ts';
 
 /** Each loss is a field of the first meta hash, with its time in the name. So all instances report it, also after a restart. */
 const LOST = 'lost:';

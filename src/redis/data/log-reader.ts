@@ -1,12 +1,12 @@
 // How subscriptions read the logs. Scripts get only ids, so entries can also come from elsewhere.
 import type { Redis } from 'ioredis';
+import { type LogPosition, positionOf } from '../../items/log-id.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { itemsKey } from './keys.ts';
 import type { Shards } from './shards.ts';
-import { positionOf, rawEntry, type RawEntry, readEntry, type StoredEntry } from './stream-entry.ts';
+import { rawEntry, type RawEntry, readEntry, type StoredEntry } from './stream-entry.ts';
 
 /** A stream id in the log of a partition. */
-export type LogPosition = { readonly partition: number; readonly id: string };
 
 export type LogPage = {
   readonly partition: number;

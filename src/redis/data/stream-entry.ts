@@ -1,9 +1,9 @@
 // Reads and writes the fields of log entries, in the order of save-items.lua.
 import type { Redis } from 'ioredis';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { type Item, itemAt, type ItemPosition } from '../../items/item.ts';
+import { type Item, itemAt } from '../../items/item.ts';
+import { positionOf, type StreamPosition } from '../../items/log-id.ts';
 import { originalIn, originalText } from '../../items/original.ts';
-import type { StreamPosition } from '../../items/ports.ts';
 import { decompressed } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
@@ -81,17 +81,6 @@ export const tokenIn = (fields: RawFields): string => (fields[3] ?? '').toString
 
 export const itemOf = ([id, fields]: RawEntry, partition: number): Item =>
   itemAt(positionOf(id, partition), savedItem(fields), sourceIn(fields));
-
-/** The position of a stream id `<ms>-<seq>` in a partition. */
-export function positionOf(streamId: string, partition: number): ItemPosition {
-  const dash = streamId.indexOf('-');
-  return { ms: Number(streamId.slice(0, dash)), seq: Number(streamId.slice(dash + 1)), partition };
-}
-
-/** Whether `a` comes before `b` in their partition. Null comes before all items. */
-export function isBefore(a: StreamPosition | null, b: StreamPosition | null): boolean {
-  return b !== null && (a === null || a.ms < b.ms || (a.ms === b.ms && a.seq < b.seq));
-}
 
 /** The newest item of a partition whose content has expired, or null; see expire-contents.lua. Throws the errors of ioredis. */
 export async function readExpiredOf(

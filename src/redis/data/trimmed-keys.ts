@@ -1,6 +1,6 @@
 // What erasure and expiry need to know of the items whose entries are only in the archive.
 import type { Redis } from 'ioredis';
-import type { IdRange } from '../../archive/ids.ts';
+import type { IdRange } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
 
 /**

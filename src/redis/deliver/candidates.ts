@@ -1,8 +1,6 @@
 // Reads the next entries of all logs in the order of their ids, and judges them. The script gets the result as an offer.
-import { comparePositions, type ItemPosition } from '../../items/item.ts';
+import { comparePositions, isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
 import type { Wanted } from '../../subscriptions/selection.ts';
-import type { LogPosition } from '../data/log-reader.ts';
-import { isBefore, positionOf } from '../data/stream-entry.ts';
 import type { OfferedLog, OfferStep } from './delivery-calls.ts';
 import type { Entry, LogCache, Page } from './log-cache.ts';
 

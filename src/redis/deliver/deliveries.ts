@@ -1,6 +1,7 @@
 // Delivers items to subscriptions. Only the script changes anything; the files of this folder prepare its calls.
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { ExpiredItem, Item, ItemPosition } from '../../items/item.ts';
+import type { ExpiredItem, Item } from '../../items/item.ts';
+import { type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import {
   type Deliveries,
@@ -25,7 +26,6 @@ import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { metaKey, subscriptionsKey } from '../data/keys.ts';
 import { type LogReader, redisLogReader } from '../data/log-reader.ts';
 import type { Shard, Shards } from '../data/shards.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import { parseAttempt } from './attempt.ts';
 import type { ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';

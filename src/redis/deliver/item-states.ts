@@ -1,8 +1,15 @@
 // Many items of a subscription at once: their states, and which are failing or parked.
-import { comparePositions, type ExpiredItem, type Item, type ItemPosition, parseItemId } from '../../items/item.ts';
+import type { ExpiredItem, Item } from '../../items/item.ts';
+import {
+  comparePositions,
+  idOf,
+  type ItemPosition,
+  parseItemId,
+  positionOf,
+  type StreamPosition,
+} from '../../items/log-id.ts';
 import { type ItemState, type Outcome, OUTCOMES, type Trouble } from '../../subscriptions/deliveries.ts';
 import { outcomeUnder } from '../../subscriptions/selection.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import type { ScriptState } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
@@ -11,12 +18,10 @@ type Deps = {
   /** See `SingleItems`. */
   readonly makeFindable: (name: string, partition: number) => Promise<void>;
 };
-type StreamPosition = Pick<ItemPosition, 'ms' | 'seq'>;
 
 /** Each costs the script about six commands. */
 const ITEMS_AT_ONCE = 100;
 
-export const idOf = ({ ms, seq }: StreamPosition): string => `${ms}-${seq}`;
 export const outcomeNamed = (name: string): Outcome | null => OUTCOMES.find((outcome) => outcome === name) ?? null;
 
 export class ItemStates {

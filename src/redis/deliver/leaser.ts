@@ -1,10 +1,10 @@
 // One subscription at one master: offers the next items to the script, and adds the contents to what it has handed out.
 import { hash } from 'node:crypto';
 import { ServiceFailure } from '../../items/errors.ts';
+import { isBefore, positionOf } from '../../items/log-id.ts';
 import type { Delivery, Subscription, TakeOptions } from '../../subscriptions/deliveries.ts';
 import { decide, filterText, type Wanted } from '../../subscriptions/selection.ts';
 import type { Shards } from '../data/shards.ts';
-import { isBefore, positionOf } from '../data/stream-entry.ts';
 import {
   type LogState,
   logsIn,

@@ -2,10 +2,11 @@
 //
 // An entry may not be confirmed yet, and after a failover its id can belong to another item. So entries are read on the
 // connection of the script, and count only while that connection lasts: a confirmed script there confirms them, too.
-import type { Item, ItemPosition } from '../../items/item.ts';
-import type { LogPage, LogPosition, LogReader } from '../data/log-reader.ts';
+import type { Item } from '../../items/item.ts';
+import { isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
+import type { LogPage, LogReader } from '../data/log-reader.ts';
 import type { Shard } from '../data/shards.ts';
-import { isBefore, itemOf, positionOf, type RawEntry } from '../data/stream-entry.ts';
+import { itemOf, type RawEntry } from '../data/stream-entry.ts';
 import type { LogState } from './delivery-calls.ts';
 
 /** Sizes are lengths of fields, in bytes or characters. */

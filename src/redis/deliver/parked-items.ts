@@ -1,10 +1,8 @@
 // Parked items: pages of them, and what operators decide.
-import { comparePositions, type ItemPosition } from '../../items/item.ts';
+import { comparePositions, idBefore, idOf, type ItemPosition, NO_ID, positionOf } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import type { ParkedItem, ParkedPage } from '../../subscriptions/deliveries.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
-import { idBefore } from './delivery-start.ts';
 
 /** Contents of one page; a single one may exceed it. */
 const MAX_PAGE_LENGTH = 8_388_608;
@@ -22,7 +20,7 @@ export async function parkedPage(
   const pages = await Promise.all(
     masters.partitions.map(async (partition) => {
       const start =
-        after === null ? '0-0' : idBefore({ ...after, seq: after.seq + (partition > after.partition ? 0 : 1) });
+        after === null ? NO_ID : idBefore(idOf({ ...after, seq: after.seq + (partition > after.partition ? 0 : 1) }));
       const records = await masters.at(partition, 'parked', { name, partition, after: start, limit: limit + 1 });
       return records.map(([id, parkedAtMs, attempts, reason]) => ({
         position: positionOf(id, partition),
@@ -68,7 +66,7 @@ export async function unpark(
     return total;
   };
   const unparkSome = async (partition: number, positions: readonly ItemPosition[]): Promise<number> => {
-    const all = new Set(positions.filter((one) => one.partition === partition).map(({ ms, seq }) => `${ms}-${seq}`));
+    const all = new Set(positions.filter((one) => one.partition === partition).map(idOf));
     let total = 0;
     for (let from = 0; from < all.size; from += CHANGED_AT_ONCE) {
       const ids = [...all].slice(from, from + CHANGED_AT_ONCE);

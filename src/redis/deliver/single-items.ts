@@ -1,5 +1,6 @@
 // One item in its subscriptions: what became of it, what operators do with it, and forgetting it.
-import type { ExpiredItem, Item, ItemPosition } from '../../items/item.ts';
+import type { ExpiredItem, Item } from '../../items/item.ts';
+import { idBefore, idOf, type ItemPosition } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import {
   type ItemDelivery,
@@ -11,8 +12,7 @@ import {
 import { outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
 import type { DeliveryCalls } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
-import { idBefore } from './delivery-start.ts';
-import { idOf, outcomeNamed } from './item-states.ts';
+import { outcomeNamed } from './item-states.ts';
 
 type Deps = { readonly masters: DeliveryMasters; readonly items: Pick<ItemStore, 'find'> };
 type Found = Item | ExpiredItem | null;
@@ -46,7 +46,7 @@ export class SingleItems {
   async repeatsOf(position: ItemPosition): Promise<ItemRepeat[]> {
     const { partition } = position;
     const repeats: ItemRepeat[] = [];
-    for (let after: string | undefined = idBefore({ ms: position.ms, seq: 0 }); after !== undefined;) {
+    for (let after: string | undefined = idBefore(`${position.ms}-0`); after !== undefined;) {
       const args: DeliveryCalls['repeats']['args'] = { partition, id: idOf(position), after };
       const [found, last] = await this.#deps.masters.at(partition, 'repeats', args);
       repeats.push(...found.map(([atMs, count, differing]) => ({ atMs, count, differing })));

@@ -1,8 +1,8 @@
 // Adds up the state of a subscription over all partitions.
+import { positionOf } from '../../items/log-id.ts';
 import type { Blockage, SubscriptionState } from '../../subscriptions/deliveries.ts';
 import type { LogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
 type Count = 'unread' | 'leased' | 'waiting' | 'parked' | 'missed' | 'done' | 'formerDone' | 'filtered' | 'keyless';

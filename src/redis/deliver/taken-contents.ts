@@ -1,9 +1,8 @@
 // Adds the contents to the ids that the script has handed out.
 import type { ServiceFailure } from '../../items/errors.ts';
-import { comparePositions } from '../../items/item.ts';
+import { comparePositions, positionOf } from '../../items/log-id.ts';
 import type { Delivery, Subscription } from '../../subscriptions/deliveries.ts';
 import { wants } from '../../subscriptions/selection.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import { formatAttempt } from './attempt.ts';
 import type { ScriptSettlement, Taken } from './delivery-calls.ts';
 import type { Entry, LogCache } from './log-cache.ts';

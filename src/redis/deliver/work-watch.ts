@@ -1,12 +1,11 @@
 // Wakes pulls that wait. Nothing is taken or written meanwhile, so waiting costs a few reads a second.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isBefore, type LogPosition, positionOf } from '../../items/log-id.ts';
 import { retryDelayMs } from '../../items/retry.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { keyLine, keysOfSubscription } from '../data/keys.ts';
-import type { LogPosition } from '../data/log-reader.ts';
 import type { Shard, Shards } from '../data/shards.ts';
-import { isBefore, positionOf } from '../data/stream-entry.ts';
 import type { LogState } from './delivery-calls.ts';
 import type { LogCache, Page } from './log-cache.ts';
 

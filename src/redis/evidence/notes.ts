@@ -1,11 +1,10 @@
 // Writes and reads the notes about items, see notes.lua.
 import { readFileSync } from 'node:fs';
 import { type AttemptNote, type ItemNote, type KeptNotes, MAX_AGE_MS, type Note } from '../../evidence/store.ts';
-import type { ItemPosition } from '../../items/item.ts';
+import { idOf, type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import { countsKey, evidenceKeyStart, itemsKey, partitionLockKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
-import { positionOf } from '../data/stream-entry.ts';
 import type { Budget } from './budget.ts';
 import { BEGINNING_OF_REPEATS, beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
 import { EvidenceScript } from './script.ts';
@@ -39,8 +38,6 @@ type Calls = {
 };
 
 type Deps = { readonly shards: Shards; readonly budget: Budget; readonly items: Pick<ItemStore, 'find'> };
-
-const idOf = ({ ms, seq }: ItemPosition): string => `${ms}-${seq}`;
 
 function poolOf(note: Note): Pool {
   if (note.kind === 'repeat') return 'repeats';

@@ -2,7 +2,7 @@
 import { type ArchiveError, isLost, lostFileText, unlessLost } from '../../archive/errors.ts';
 import { readWhole } from '../../archive/file-reader.ts';
 import type { FileStore } from '../../archive/file-store.ts';
-import { idBefore } from '../../archive/ids.ts';
+import { idBefore } from '../../items/log-id.ts';
 import { type Segment, segmentIn } from '../../archive/names.ts';
 import { inTime } from '../../archive/segment-cache.ts';
 import { PollLoop } from '../../poll-loop.ts';

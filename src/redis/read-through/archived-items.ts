@@ -1,7 +1,7 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
 import { ArchiveError, isMissing } from '../../archive/errors.ts';
-import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest } from '../../archive/ids.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';

@@ -1,7 +1,7 @@
 // Completes the verdicts about duplicates whose original has left Redis. The archive is read after the commit, so no other
 // save waits for it.
 import type { Redis } from 'ioredis';
-import { idBefore, isAfter, NO_ID } from '../../archive/ids.ts';
+import { idBefore, idOf, isAfter, NO_ID } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
@@ -52,8 +52,8 @@ export class ArchivedOriginals implements SaveStore {
 
   /** Waits only for Redis. */
   async #complete(command: SaveCommand, verdict: Duplicate): Promise<Verdict> {
-    const { partition, ms, seq } = verdict.position;
-    const id = `${ms}-${seq}`;
+    const { partition } = verdict.position;
+    const id = idOf(verdict.position);
     const redis = this.#shards.shardOf(partition).commands;
     const [expired, sealed] = await redis.hmget(countsKey(this.#shards.keyspace, partition), 'expired', 'sealed');
     const hasExpired = !isAfter(id, expired ?? NO_ID);

@@ -2,17 +2,27 @@
 import type { Redis } from 'ioredis';
 import { ArchiveError, isLost, isMissing } from '../../archive/errors.ts';
 import type { FileStore } from '../../archive/file-store.ts';
-import { idBefore, type IdRange, isAfter, isEmpty, latest, msOf, NO_ID } from '../../archive/ids.ts';
+import {
+  idBefore,
+  idOf,
+  type IdRange,
+  isAfter,
+  isEmpty,
+  latest,
+  msOf,
+  NO_ID,
+  positionOf,
+  type StreamPosition,
+} from '../../items/log-id.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { Item } from '../../items/item.ts';
-import type { StreamPosition } from '../../items/ports.ts';
 import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice } from '../../search/event-log.ts';
 import { paced, textOf, type Work } from '../../search/work.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';
 import { itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
-import { itemOf, positionOf, rawEntry, readExpired, type StoredEntry } from '../data/stream-entry.ts';
+import { itemOf, rawEntry, readExpired, type StoredEntry } from '../data/stream-entry.ts';
 import { retryRead } from '../deliver/retry-read.ts';
 import { type Logs, readStored, redisLogs } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
@@ -41,7 +51,6 @@ type Watermarks = { readonly expired: string; readonly trimmed: string; readonly
 /** A slice, after which the ids up to `last` are left. */
 type Step = Omit<Slice, 'before'> & { readonly last: string };
 
-const idOf = ({ ms, seq }: StreamPosition): string => `${ms}-${seq}`;
 const NOTHING = { items: [], covered: 0, archiveBytes: 0 };
 
 function* itemInSteps(stored: StoredEntry, partition: number): Work<Item> {

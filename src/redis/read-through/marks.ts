@@ -1,6 +1,6 @@
 // How far the entries of a partition have left its log.
 import type { Redis } from 'ioredis';
-import { type IdRange, NO_ID } from '../../archive/ids.ts';
+import { type IdRange, NO_ID } from '../../items/log-id.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';
 import type { Keyspace } from '../data/keys.ts';
 

@@ -1,10 +1,21 @@
 // The readers of the logs, with the archive behind them. Each reads its mark after the log: if entries were missing there,
 // the mark shows it.
 import type { Redis } from 'ioredis';
-import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, MAX_ID, NO_ID } from '../../archive/ids.ts';
+import {
+  earliest,
+  idBefore,
+  type IdRange,
+  isAfter,
+  isEmpty,
+  isIn,
+  latest,
+  type LogPosition,
+  MAX_ID,
+  NO_ID,
+} from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import type { Keyspace } from '../data/keys.ts';
-import type { LogPage, LogPosition, LogReader } from '../data/log-reader.ts';
+import type { LogPage, LogReader } from '../data/log-reader.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
 import type { LogPart, LogRange, Logs } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';

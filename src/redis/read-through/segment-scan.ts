@@ -2,7 +2,7 @@
 import { ArchiveError } from '../../archive/errors.ts';
 import { openSegment } from '../../archive/file-reader.ts';
 import type { FileStore } from '../../archive/file-store.ts';
-import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../archive/ids.ts';
+import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, itemWith, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import { inTime } from '../../archive/segment-cache.ts';

@@ -1,13 +1,13 @@
 // Polls the tail of each partition, which is its last confirmed entry. All readers of the feed share the tails and the reads.
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
-import type { StreamPosition } from '../../items/ports.ts';
+import { idOf, positionOf, type StreamPosition } from '../../items/log-id.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { countsKey, feedMarkKey, itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
-import { positionOf, readExpired, readExpiredOf, type StreamEntry } from '../data/stream-entry.ts';
+import { readExpired, readExpiredOf, type StreamEntry } from '../data/stream-entry.ts';
 import { type Logs, redisLogs, wholeEntry } from './read-log.ts';
 
 const TAIL_SCRIPT = readFileSync(new URL('feed-tail.lua', import.meta.url), 'utf8');
@@ -143,7 +143,7 @@ export class FeedTails {
   async read(partition: number, after: StreamPosition | null): Promise<FeedPart | null> {
     const known = this.#knownOf(partition);
     if (known === null) return null;
-    const first = after === null ? '-' : `(${after.ms}-${after.seq}`;
+    const first = after === null ? '-' : `(${idOf(after)}`;
     const name = `${partition} ${first} ${known.saved}`;
     const shared = this.#reading.get(name);
     if (shared !== undefined) return shared;
@@ -154,7 +154,7 @@ export class FeedTails {
 
   async #range(partition: number, first: string, known: Known): Promise<FeedPart | null> {
     const { tail } = known;
-    const last = `${tail.ms}-${tail.seq}`;
+    const last = idOf(tail);
     const range = { partition, order: 'asc', first, last, count: ENTRIES_PER_READ, maxBytes: BYTES_PER_READ } as const;
     try {
       const { keyspace } = this.#shards;

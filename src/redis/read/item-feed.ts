@@ -1,8 +1,9 @@
 // The feed over the logs in Redis.
 import { ServiceFailure } from '../../items/errors.ts';
-import type { FeedEvent, FeedReader, FeedStart, ItemFeed, ListCursor, StreamPosition } from '../../items/ports.ts';
+import { isBefore, positionOf, type StreamPosition } from '../../items/log-id.ts';
+import type { FeedEvent, FeedReader, FeedStart, ItemFeed, ListCursor } from '../../items/ports.ts';
 import { retryDelayMs } from '../../items/retry.ts';
-import { isBefore, itemOf, positionOf } from '../data/stream-entry.ts';
+import { itemOf } from '../data/stream-entry.ts';
 import type { FeedTails } from './feed-tails.ts';
 
 export class RedisItemFeed implements ItemFeed {

@@ -1,8 +1,16 @@
 // Merges the logs of all partitions into one list, ordered by id.
-import { comparePositions, type Item, type ItemPosition } from '../../items/item.ts';
-import type { ItemPage, ListCursor, ListOptions, ListOrder, StreamPosition } from '../../items/ports.ts';
+import type { Item } from '../../items/item.ts';
+import {
+  comparePositions,
+  idOf,
+  isBefore,
+  type ItemPosition,
+  positionOf,
+  type StreamPosition,
+} from '../../items/log-id.ts';
+import type { ItemPage, ListCursor, ListOptions, ListOrder } from '../../items/ports.ts';
 import { spaceOf } from '../../items/space.ts';
-import { itemOf, positionOf, sourceIn, isBefore, readExpired } from '../data/stream-entry.ts';
+import { itemOf, sourceIn, readExpired } from '../data/stream-entry.ts';
 import { readEach, type Shards } from '../data/shards.ts';
 import { type Logs, type ReadEntry, wholeEntry } from './read-log.ts';
 
@@ -99,7 +107,7 @@ async function refill(
   const partitions = empty.map(({ partition }) => partition);
   await readEach(shards, 'pages', partitions, async (redis, partition) => {
     const log = logs[partition] as PartitionLog;
-    const first = log.read === null ? start : `(${log.read.ms}-${log.read.seq}`;
+    const first = log.read === null ? start : `(${idOf(log.read)}`;
     const part = await reader.part(redis, { partition, order, first, last: end, count, maxBytes });
     log.entries.push(...part.entries);
     log.exhausted = part.isLast;

@@ -3,13 +3,14 @@ import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
 import type { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { type ExpiredItem, expiredItemAt, type Item, type ItemPosition } from '../../items/item.ts';
+import { type ExpiredItem, expiredItemAt, type Item } from '../../items/item.ts';
+import { idOf, isBefore, type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { ItemCounts, ItemPage, ItemStore, ListCursor, ListOptions, ListOrder } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
 import type { StorageReport } from '../../status/report.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
-import { isBefore, readExpiredOf, itemOf, positionOf, sourceIn } from '../data/stream-entry.ts';
+import { readExpiredOf, itemOf, sourceIn } from '../data/stream-entry.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../data/keys.ts';
 import { spaceOf } from '../../items/space.ts';
@@ -35,9 +36,9 @@ export class RedisItemStore implements ItemStore {
   }
 
   async find(position: ItemPosition, space?: string): Promise<Item | ExpiredItem | null> {
-    const { partition, ms, seq } = position;
+    const { partition } = position;
     if (partition >= this.#shards.keyspace.partitions) return null;
-    const entry = await this.#readIn(partition, (redis) => this.#logs.at(redis, { partition, id: `${ms}-${seq}` }));
+    const entry = await this.#readIn(partition, (redis) => this.#logs.at(redis, { partition, id: idOf(position) }));
     const isVisible = entry !== null && (space === undefined || spaceOf(sourceIn(entry[1])) === space);
     if (isVisible) return itemOf(entry, partition);
     // Also for items of other spaces, so that both take the same time.

@@ -1,9 +1,9 @@
 // Reads parts of the logs in limited memory.
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
+import type { LogPosition } from '../../items/log-id.ts';
 import type { ListOrder } from '../../items/ports.ts';
 import { itemsKey, type Keyspace } from '../data/keys.ts';
-import type { LogPosition } from '../data/log-reader.ts';
 import { readEntry, type StoredEntry, type StreamEntry, textEntry } from '../data/stream-entry.ts';
 
 const SCRIPT = readFileSync(new URL('read-log.lua', import.meta.url), 'utf8');

@@ -1,7 +1,7 @@
 // Removes contents after CONTENT_RETENTION, in the background. Their duplicates are still recognised.
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
-import { idBefore, NO_ID } from '../../archive/ids.ts';
+import { idBefore, NO_ID } from '../../items/log-id.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';

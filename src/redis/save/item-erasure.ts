@@ -2,10 +2,9 @@
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
-import { idBefore } from '../../archive/ids.ts';
+import { formatItemId, idBefore, idOf, isBefore, type ItemPosition, NO_ID } from '../../items/log-id.ts';
 import { Identity, identityOf, identityOfEvent } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { formatItemId, type ItemPosition } from '../../items/item.ts';
 import type { EraseOutcome } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
@@ -22,15 +21,7 @@ import {
   partitionLockKey,
   placeOf,
 } from '../data/keys.ts';
-import {
-  isBefore,
-  readEntry,
-  readExpiredOf,
-  savedItem,
-  sourceIn,
-  type StreamEntry,
-  tokenIn,
-} from '../data/stream-entry.ts';
+import { readEntry, readExpiredOf, savedItem, sourceIn, type StreamEntry, tokenIn } from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
 import type { Shards } from '../data/shards.ts';
 import { erasedKeyStart, NOTE_TTL_MS } from './erased-note.ts';
@@ -47,8 +38,6 @@ const MAX_WAITING = 200;
  * Repeated ones mean damaged data.
  */
 const MAX_DISAGREEMENTS = 3;
-/** No entry has this id. */
-const NO_ITEM = '0-0';
 
 type ItemErasureDeps = {
   readonly shards: Shards;
@@ -103,7 +92,7 @@ export class RedisItemErasure {
   /** Throws `ServiceFailure` if another attempt can succeed. */
   async #attempt(position: ItemPosition, ofSpace: string, history: History): Promise<Outcome> {
     const { keyspace } = this.#deps.shards;
-    const { partition, ms, seq } = position;
+    const { partition } = position;
     const { at, found, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
       throw notErased(reasonOf(error));
     });
@@ -116,12 +105,12 @@ export class RedisItemErasure {
       partitionLockKey(keyspace, partition),
     ];
     const args = [
-      isForeign ? NO_ITEM : `${ms}-${seq}`,
+      isForeign ? NO_ID : idOf(position),
       erasable?.identity.digest ?? '',
       archiveKeys(keyspace, partition).erased,
       evidenceKeyStart(keyspace, partition),
       erasable?.webhook ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
-      `${Date.now()} ${ms}-${seq} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
+      `${Date.now()} ${idOf(position)} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
       String(NOTE_TTL_MS),
       newRecordsKey(keyspace, partition),
     ];
@@ -139,9 +128,9 @@ export class RedisItemErasure {
   /** Reads on the connection of the script, because another one may lead to a former master with another item under this id. */
   async #read(position: ItemPosition, ofSpace: string) {
     const { shards } = this.#deps;
-    const { partition, ms, seq } = position;
+    const { partition } = position;
     const at = shards.shardOf(partition).commits;
-    const id = `${ms}-${seq}`;
+    const id = idOf(position);
     const entry = await readEntry(at.redis, itemsKey(shards.keyspace, partition), id);
     if (entry === null) {
       const found = await this.#findRemoved(at.redis, position);
@@ -169,8 +158,8 @@ export class RedisItemErasure {
   /** An item whose entry has left the log, or null. An erasure also works while the archive is away. */
   async #findRemoved(redis: Redis, position: ItemPosition): Promise<Erasable | null> {
     const { shards, trimmedKeys } = this.#deps;
-    const { partition, ms, seq } = position;
-    const id = `${ms}-${seq}`;
+    const { partition } = position;
+    const id = idOf(position);
     try {
       const [key] = await trimmedKeys(redis, partition, { after: idBefore(id), last: id }, 1);
       if (key !== undefined) return removed(key.digest, key.source);
@@ -183,12 +172,13 @@ export class RedisItemErasure {
   }
 
   /** Reads up to the whole index of the partition. */
-  async #findInIndex(redis: Redis, { partition, ms, seq }: ItemPosition): Promise<Erasable | null> {
+  async #findInIndex(redis: Redis, position: ItemPosition): Promise<Erasable | null> {
+    const { partition } = position;
     const { keyspace } = this.#deps.shards;
     const [, , index = ''] = partitionKeys(keyspace, partition);
     for (let first = 0; first < keyspace.buckets; first += BUCKETS_PER_READ) {
       const last = Math.min(first + BUCKETS_PER_READ, keyspace.buckets) - 1;
-      const digest = await redis.callBuffer('EVAL', FIND_SCRIPT, 1, index, `${ms}-${seq}`, first, last);
+      const digest = await redis.callBuffer('EVAL', FIND_SCRIPT, 1, index, idOf(position), first, last);
       if (digest !== null) return removed((digest as Buffer).toString('hex'), '');
     }
     return null;

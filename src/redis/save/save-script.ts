@@ -1,6 +1,7 @@
 // The arguments and replies of save-items.lua. Only this file knows them.
 import { readFileSync } from 'node:fs';
 import type { NewItem } from '../../items/content.ts';
+import { positionOf } from '../../items/log-id.ts';
 import { originalText } from '../../items/original.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
@@ -15,15 +16,7 @@ import {
   setLockKey,
 } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import {
-  detailsText,
-  type EntryFields,
-  hasExpired,
-  kindCode,
-  positionOf,
-  savedItem,
-  textFields,
-} from '../data/stream-entry.ts';
+import { detailsText, type EntryFields, hasExpired, kindCode, savedItem, textFields } from '../data/stream-entry.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { erasedKeyStart } from './erased-note.ts';
 

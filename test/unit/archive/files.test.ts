@@ -6,7 +6,7 @@ import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
 import { writeVerified } from '../../../src/archive/file-store.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { earliest, gapsIn, idBefore, isAfter, isEmpty, isIn, latest, NO_ID } from '../../../src/archive/ids.ts';
+import { earliest, gapsIn, idBefore, isAfter, isEmpty, isIn, latest, NO_ID } from '../../../src/items/log-id.ts';
 import { chainOf } from '../../../src/archive/inventory.ts';
 import { storeJournal } from '../../../src/archive/journal-file.ts';
 import { type ArchivedItem, itemIn, lineOf } from '../../../src/archive/line.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { storeErased } from '../../../src/archive/erased-file.ts';
 import { ArchiveError } from '../../../src/archive/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { readJournal } from '../../../src/archive/inventory.ts';
 import { type JournalPart, readNewestParts, storeJournal } from '../../../src/archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';

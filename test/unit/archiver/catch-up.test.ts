@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { storeErased } from '../../../src/archive/erased-file.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder } from '../../../src/archive/names.ts';
 import { catchUp } from '../../../src/archiver/catch-up.ts';

@@ -1,6 +1,6 @@
 // When a journal file is written, and what Redis learns of it.
 import { expect, test } from 'vitest';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { readNewestParts } from '../../../src/archive/journal-file.ts';
 import { ERASED, JOURNAL } from '../../../src/archive/names.ts';
 import { memoryPartition } from '../../support/memory-partition.ts';

@@ -1,7 +1,7 @@
 // Which partitions an archiver works on, and when it begins an archive.
 import { expect, test, vi } from 'vitest';
 import { FileWriter } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';
 import type { Context } from '../../../src/archiver/context.ts';

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { ColdFile } from '../../../src/archive/errors.ts';
 import { openSegment } from '../../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { storeJournal } from '../../../src/archive/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder, UNFINISHED } from '../../../src/archive/names.ts';
 import { Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';

@@ -2,17 +2,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EncodedContent } from '../../../src/items/content.ts';
-import {
-  comparePositions,
-  formatItemId,
-  itemAt,
-  itemBytes,
-  itemJson,
-  onOneLine,
-  parseItemId,
-  withoutOrigin,
-} from '../../../src/items/item.ts';
+import { itemAt, itemBytes, itemJson, onOneLine, withoutOrigin } from '../../../src/items/item.ts';
 import { decodeCursor, encodeCursor, MAX_CURSOR_LENGTH } from '../../../src/items/list-cursor.ts';
+import { comparePositions, formatItemId, parseItemId } from '../../../src/items/log-id.ts';
 import type { ListCursor } from '../../../src/items/ports.ts';
 import { newItem } from '../../support/new-item.ts';
 

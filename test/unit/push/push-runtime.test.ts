@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
-import { parseItemId } from '../../../src/items/item.ts';
+import { parseItemId } from '../../../src/items/log-id.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';

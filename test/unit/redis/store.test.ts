@@ -1,6 +1,6 @@
 // Tests the checks before the store reads or writes, and the jobs that it starts and stops. Needs no Redis.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { ItemPosition } from '../../../src/items/item.ts';
+import type { ItemPosition } from '../../../src/items/log-id.ts';
 import { ArchiveWatch } from '../../../src/redis/read-through/archive-watch.ts';
 import { DataLoss } from '../../../src/redis/data/data-loss.ts';
 import { StoredData } from '../../../src/redis/data/stored-data.ts';

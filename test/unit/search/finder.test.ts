@@ -1,6 +1,7 @@
 // What a page of events is made of.
 import { expect, test, vi } from 'vitest';
-import { type Item, itemAt, type ItemPosition, parseItemId } from '../../../src/items/item.ts';
+import { type Item, itemAt } from '../../../src/items/item.ts';
+import { type ItemPosition, parseItemId } from '../../../src/items/log-id.ts';
 import type { ItemStore } from '../../../src/items/ports.ts';
 import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
 import type { EventLog } from '../../../src/search/event-log.ts';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/archive/ids.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
 import { itemAt } from '../../../src/items/item.ts';
 import { scanSegment } from '../../../src/redis/read-through/segment-scan.ts';
 import { EventFinder } from '../../../src/search/event-finder.ts';

@@ -1,9 +1,8 @@
 // What wakes the pulls of several subscriptions that wait at one master.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { LogPosition } from '../../../../src/redis/data/log-reader.ts';
+import { type LogPosition, positionOf } from '../../../../src/items/log-id.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
-import { positionOf } from '../../../../src/redis/data/stream-entry.ts';
 import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
 import type { LogCache, Page } from '../../../../src/redis/deliver/log-cache.ts';
 import { type Awaited, WorkWatch } from '../../../../src/redis/deliver/work-watch.ts';

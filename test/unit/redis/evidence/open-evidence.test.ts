@@ -1,7 +1,8 @@
 // Evidence while Redis fails or is short of memory: writes never throw, and a reader learns what may be missing.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../../../src/evidence/store.ts';
-import type { Item, ItemPosition } from '../../../../src/items/item.ts';
+import type { Item } from '../../../../src/items/item.ts';
+import type { ItemPosition } from '../../../../src/items/log-id.ts';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
 import { lineOf } from '../../../../src/redis/evidence/note-lines.ts';
 import { openEvidence } from '../../../../src/redis/evidence/open-evidence.ts';

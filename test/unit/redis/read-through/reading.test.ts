@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { ArchiveError } from '../../../../src/archive/errors.ts';
 import { openSegment } from '../../../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../../../src/archive/file-writer.ts';
-import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/archive/ids.ts';
+import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/items/log-id.ts';
 import type { ArchivedItem } from '../../../../src/archive/line.ts';
 import { newSegment, type Segment } from '../../../../src/archive/names.ts';
 import { SegmentCache } from '../../../../src/archive/segment-cache.ts';
