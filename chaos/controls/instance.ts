@@ -3,11 +3,12 @@
 import { loadConfig } from '../../src/process/config.ts';
 import { runAsProcess } from '../../src/process/entry.ts';
 import { start } from '../../src/process/runtime.ts';
+import { SAVE_SCRIPT } from '../../src/redis/save/save-script.ts';
 import { controlledScript } from './script-control.ts';
 
 const control = process.env['CHAOS_CONTROL'];
 const acks = /^acks-(\d)/.exec(control ?? '')?.[1];
-const saveScript = control === undefined || acks !== undefined ? undefined : controlledScript(control);
+const saveScript = control === undefined || acks !== undefined ? undefined : controlledScript(control, SAVE_SCRIPT);
 
 await runAsProcess(loadConfig, (settings, version, logger, onFatal) => {
   const config = acks === undefined ? settings : { ...settings, ACKS: Number(acks) };

@@ -1,7 +1,4 @@
 // Removes a check from the save script, to prove that the checker finds the errors.
-import { readFileSync } from 'node:fs';
-
-const SAVE_SCRIPT = new URL('../../src/redis/save/save-items.lua', import.meta.url);
 
 type Change = { readonly from: string; readonly to: string };
 
@@ -23,16 +20,12 @@ export type ScriptControl = keyof typeof CHANGES;
 export const SCRIPT_CONTROLS = Object.keys(CHANGES) as readonly ScriptControl[];
 
 /** The script for a value of CHAOS_CONTROL. Throws if the value is unknown. */
-export function controlledScript(control: string, script = readSaveScript()): string {
+export function controlledScript(control: string, script: string): string {
   const change = Object.entries(CHANGES).find(([name]) => name === control)?.[1];
   if (change === undefined) {
     throw new Error(`CHAOS_CONTROL must be one of ${SCRIPT_CONTROLS.join(', ')}, not "${control}".`);
   }
   return changedOnce(script, change);
-}
-
-function readSaveScript(): string {
-  return readFileSync(SAVE_SCRIPT, 'utf8');
 }
 
 /** Throws unless the text occurs exactly once, so that every control has an effect. */

@@ -5,6 +5,7 @@ import type { ItemKey } from '../../archive/line.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { isRefusal } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import {
   archiveKeys,
   type Keyspace,
@@ -18,9 +19,11 @@ import type { Shard, Shards } from '../data/shards.ts';
 import { bucketOf } from '../read-through/index-entries.ts';
 import { type PartitionState, STATE_FIELDS, stateIn, type StateReply } from './partition-state.ts';
 
-const SOURCE = ['common', 'steps', 'catch-up', 'run']
-  .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
-  .join('\n');
+const SOURCE = withIds(
+  ['common', 'steps', 'catch-up', 'run']
+    .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
+    .join('\n'),
+);
 
 export type IndexEntry = readonly [bucket: string, digest: string, id: string];
 

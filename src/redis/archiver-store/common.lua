@@ -29,14 +29,6 @@ local TRIMMED_VERSION, COMPRESSED_VERSION = 6, 7
 
 local steps, catchUp = {}, {}
 
-local function numbersOf(id)
-  local ms, seq = id:match('(%d+)-(%d+)')
-  return tonumber(ms), tonumber(seq)
-end
-
-local function sortable(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
-local function isAfter(a, b) return sortable(a) > sortable(b) end
-
 local function bytesOf(hex) return (hex:gsub('..', function(pair) return string.char(tonumber(pair, 16)) end)) end
 
 local function markOf(keys, name) return redis.call('HGET', keys.counts, name) or NO_ID end

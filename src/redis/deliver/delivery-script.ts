@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { randomUUID } from 'node:crypto';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import {
   countsKey,
   givenKey,
@@ -18,10 +19,12 @@ import type { News } from './delivery-calls.ts';
 /** Each file uses only those before it. */
 const FILES = ['logs', 'parts', 'outcomes', 'states', 'sweep', 'take', 'settle', 'manage', 'report', 'run'];
 /** A full Redis still delivers. Calls use the keys of several partitions, see save-items.lua. */
-const SOURCE = [
-  '#!lua flags=allow-oom,allow-cross-slot-keys',
-  ...FILES.map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8')),
-].join('\n');
+const SOURCE = withIds(
+  [
+    '#!lua flags=allow-oom,allow-cross-slot-keys',
+    ...FILES.map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8')),
+  ].join('\n'),
+);
 
 type DeliveryReplies =
   | {

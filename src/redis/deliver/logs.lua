@@ -37,20 +37,8 @@ end
 
 local function digits(number) return string.format('%.0f', number) end
 
-local function numbersOf(id)
-  local ms, seq = id:match('(%d+)-(%d+)')
-  return tonumber(ms), tonumber(seq)
-end
-
-local function isAfter(id, other)
-  if id == other then return false end
-  local ms, seq = numbersOf(id)
-  local otherMs, otherSeq = numbersOf(other)
-  return ms > otherMs or ms == otherMs and seq > otherSeq
-end
-
 -- A place is an id with leading zeros, so that places sort like ids.
-local function placeOf(id) return string.format('%015.0f-%015.0f', numbersOf(id)) end
+local placeOf = sortable
 local function idAt(place) return string.format('%.0f-%.0f', numbersOf(place)) end
 
 local allLogs, logOf = {}, {}

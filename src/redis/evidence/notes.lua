@@ -44,11 +44,6 @@ local function digits(number) return string.format('%.0f', number) end
 local function msOf(id) return tonumber(id:match('^%d+')) end
 local function keyOf(pool, generation) return start .. pool .. '.' .. generation.slot end
 
-local function isAfter(id, other)
-  local ms, otherMs = msOf(id), msOf(other)
-  return ms > otherMs or ms == otherMs and tonumber(id:match('%d+$')) > tonumber(other:match('%d+$'))
-end
-
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local stored, deletedThen, erasedMs, lostMs = unpack(redis.call('HMGET', state, 'pools', 'deleted', 'erasedMs', 'lostMs'))

@@ -3,13 +3,14 @@ import { readFileSync } from 'node:fs';
 import { type AttemptNote, type ItemNote, type KeptNotes, MAX_AGE_MS, type Note } from '../../evidence/store.ts';
 import { idOf, type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import { countsKey, evidenceKeyStart, itemsKey, partitionLockKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
 import type { Budget } from './budget.ts';
 import { BEGINNING_OF_REPEATS, beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
 import { EvidenceScript } from './script.ts';
 
-const SOURCE = readFileSync(new URL('notes.lua', import.meta.url), 'utf8');
+const SOURCE = withIds(readFileSync(new URL('notes.lua', import.meta.url), 'utf8'));
 
 /** The share of the room that each pool has. Actions are with the failures. */
 const POOLS = { failures: 0.5, successes: 0.3, repeats: 0.2 } as const;

@@ -16,11 +16,9 @@
 local EACH = 3
 local isMarked = false
 
-local function sortable(id) return string.format('%015.0f-%015.0f', (id or '0-0'):match('(%d+)-(%d+)')) end
-
 local function lastRemoved(counts)
   local expired, trimmed = unpack(redis.call('HMGET', counts, 'expired', 'trimmed'))
-  return sortable(trimmed) > sortable(expired) and trimmed or expired or '0-0'
+  return isAfter(trimmed, expired) and trimmed or expired or '0-0'
 end
 
 local function tailOf(mark, items, counts)

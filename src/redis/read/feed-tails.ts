@@ -5,12 +5,13 @@ import { idOf, positionOf, type StreamPosition } from '../../items/log-id.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { ConfirmedScript } from '../confirm/confirmed-script.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import { countsKey, feedMarkKey, itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { readExpired, readExpiredOf, type StreamEntry } from '../data/stream-entry.ts';
 import { type Logs, redisLogs, wholeEntry } from './read-log.ts';
 
-const TAIL_SCRIPT = readFileSync(new URL('feed-tail.lua', import.meta.url), 'utf8');
+const TAIL_SCRIPT = withIds(readFileSync(new URL('feed-tail.lua', import.meta.url), 'utf8'));
 // Without metrics: this runs 20 times a second and would hide failed commits.
 const UNOBSERVED = { acknowledged: () => {}, unconfirmed: () => {} };
 const POLL_INTERVAL_MS = 50;

@@ -5,11 +5,12 @@ import { idBefore, NO_ID } from '../../items/log-id.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import { countsKey, expiredSourcesKey, itemsKey, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import type { TrimmedKeys } from '../data/trimmed-keys.ts';
 
-const SCRIPT = readFileSync(new URL('expire-contents.lua', import.meta.url), 'utf8');
+const SCRIPT = withIds(readFileSync(new URL('expire-contents.lua', import.meta.url), 'utf8'));
 /** While there is more to remove. Each step removes up to 200 contents of each partition. */
 const BUSY_PAUSE_MS = 50;
 const IDLE_PAUSE_MS = 30_000;

@@ -31,13 +31,11 @@ local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local note, noteText, noteTtlMs, newRecords = ARGV[5], ARGV[6], ARGV[7], ARGV[8]
 
-local function sortable(one) return string.format('%015.0f-%015.0f', (one or '0-0'):match('(%d+)-(%d+)')) end
-
 -- See archive/common.lua for these fields.
 local function tellArchiver(wasInLog)
   local archive, expired = unpack(redis.call('HMGET', counts, 'archive', 'expired'))
   if not archive then return end
-  if not wasInLog and sortable(id) > sortable(expired) then redis.call('HINCRBY', counts, 'archived', -1) end
+  if not wasInLog and isAfter(id, expired) then redis.call('HINCRBY', counts, 'archived', -1) end
   if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
 end
 

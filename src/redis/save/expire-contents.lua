@@ -36,12 +36,10 @@ if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the p
 local first = math.min(nowMs, redis.call('TIME')[1] * 1000) - retentionMs
 local firstKept = string.format('%.0f-0', first)
 
-local function sortable(id) return string.format('%015.0f-%015.0f', (id or '0-0'):match('(%d+)-(%d+)')) end
-
 local function expireArchived()
-  if firstId == '' or sortable(lastId) >= sortable(firstKept) then return 0 end
+  if firstId == '' or not isAfter(firstKept, lastId) then return 0 end
   -- Another instance was faster.
-  if sortable(firstId) <= sortable(redis.call('HGET', counts, 'expired')) then return 1 end
+  if not isAfter(firstId, redis.call('HGET', counts, 'expired')) then return 1 end
   redis.call('HSET', counts, 'expired', lastId)
   redis.call('HINCRBY', counts, 'archived', '-' .. count)
   return 1
@@ -80,7 +78,7 @@ local function noteSources(oldest)
   end
   local sourced, expired, trimmed = unpack(redis.call('HMGET', counts, 'sourced', 'expired', 'trimmed'))
   -- An earlier release or the archiver may have removed entries since the last step.
-  local hasGap = sortable(expired) > sortable(sourced) or sortable(trimmed) > sortable(sourced)
+  local hasGap = isAfter(expired, sourced) or isAfter(trimmed, sourced)
   if sourced and hasGap and idAfter(sourced) ~= oldest[1].id then note(idAfter(sourced), UNKNOWN) end
   for _, entry in ipairs(oldest) do
     if entry.source then note(entry.id, entry.source) end

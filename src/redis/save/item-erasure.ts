@@ -9,6 +9,7 @@ import type { EraseOutcome } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import type { TrimmedKeys } from '../data/trimmed-keys.ts';
 import {
   archiveKeys,
@@ -27,7 +28,7 @@ import type { Shards } from '../data/shards.ts';
 import { erasedKeyStart, NOTE_TTL_MS } from './erased-note.ts';
 
 const readScript = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
-const ERASE_SCRIPT = readScript('erase-item.lua');
+const ERASE_SCRIPT = withIds(readScript('erase-item.lua'));
 const FIND_SCRIPT = readScript('find-expired.lua');
 /** Reading them blocks Redis: for 0.3 ms with 30 entries in each bucket, for 3 ms with 500. */
 const BUCKETS_PER_READ = 16;

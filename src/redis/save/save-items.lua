@@ -93,8 +93,7 @@ end
 local clockMs, clockSeq
 
 local function setClock(id)
-  local ms, seq = id:match('(%d+)-(%d+)')
-  clockMs, clockSeq = tonumber(ms), tonumber(seq)
+  clockMs, clockSeq = numbersOf(id)
 end
 
 -- One clock for all logs: ids are in the order of the saves, also in a batch, and if the clock of a new master is behind.
@@ -150,13 +149,11 @@ local function hasLeft(id, counts)
   end
 end
 
-local function sortable(id) return string.format('%015.0f-%015.0f', id:match('(%d+)-(%d+)')) end
-
 -- The source of an item without a deduplication key; nil if Redis does not have it.
 local function sourceOf(id, items, counts, sources)
   local entry = redis.call('XRANGE', items, id, id)[1]
   if entry then return (select(2, entry[2][4]:match(META))) end
-  if sortable(id) > sortable(redis.call('HGET', counts, 'sourced') or '0-0') then return nil end
+  if isAfter(id, redis.call('HGET', counts, 'sourced')) then return nil end
   local noted = redis.pcall('XREVRANGE', sources, id, '-', 'COUNT', 1)[1]
   if noted and noted[2][2] ~= UNKNOWN_SOURCE then return noted[2][2] end
 end

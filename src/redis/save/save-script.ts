@@ -5,6 +5,7 @@ import { positionOf } from '../../items/log-id.ts';
 import { originalText } from '../../items/original.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
+import { withIds } from '../data/ids-in-lua.ts';
 import {
   countsKey,
   expiredSourcesKey,
@@ -20,7 +21,7 @@ import { detailsText, type EntryFields, hasExpired, kindCode, savedItem, textFie
 import { ByteWriter } from './byte-writer.ts';
 import { erasedKeyStart } from './erased-note.ts';
 
-export const SAVE_SCRIPT = readFileSync(new URL('save-items.lua', import.meta.url), 'utf8');
+export const SAVE_SCRIPT = withIds(readFileSync(new URL('save-items.lua', import.meta.url), 'utf8'));
 export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
 /** Of one item in the argument `batch`, with one claim. */
 const EXPECTED_BYTES = 256;

@@ -1,12 +1,12 @@
 // The scripts without a check differ from the real one in that check only.
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { controlledScript, SCRIPT_CONTROLS } from '../../../chaos/controls/script-control.ts';
+import { SAVE_SCRIPT } from '../../../src/redis/save/save-script.ts';
 
-const script = readFileSync(new URL('../../../src/redis/save/save-items.lua', import.meta.url), 'utf8').split('\n');
+const script = SAVE_SCRIPT.split('\n');
 
 test.each(SCRIPT_CONTROLS)('%s changes one line', (control) => {
-  const changed = controlledScript(control).split('\n');
+  const changed = controlledScript(control, SAVE_SCRIPT).split('\n');
   expect(changed).toHaveLength(script.length);
   expect(changed.filter((line, i) => line !== script[i])).toHaveLength(1);
 });
