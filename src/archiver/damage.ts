@@ -1,13 +1,14 @@
 // Finds damaged and missing segments, and writes them again where Redis still has their items.
 import { ColdFile, unlessLost } from '../archive/errors.ts';
 import { openSegment, readWhole } from '../archive/file-reader.ts';
-import { earliest, idBefore, isEmpty, latest, NO_ID } from '../items/log-id.ts';
+import { idBefore, isEmpty, NO_ID } from '../items/log-id.ts';
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { divide } from '../redis/read-through/watermarks.ts';
 import type { Context } from './context.ts';
 import { dropLostItems } from './losses.ts';
 import { copyFromRedis } from './seal.ts';
@@ -18,8 +19,7 @@ const SAMPLED_SEGMENTS = 2;
 const MIN_SWEEPS_PER_ROUND = 24;
 
 /** Whether the segment has the only copy of some contents. */
-const isOnlyCopy = (segment: Segment, { expired, trimmed }: PartitionState): boolean =>
-  !isEmpty({ after: latest(segment.after, expired), last: earliest(segment.last, trimmed) });
+const isOnlyCopy = (segment: Segment, state: PartitionState): boolean => !isEmpty(divide(segment, state).archived);
 
 export class Damage {
   /** The segments that only a person can bring back, by name. While there are any, nothing is trimmed. */

@@ -29,6 +29,7 @@ export const latest = (...ids: readonly LogId[]): LogId => ids.reduce((a, b) => 
 export const earliest = (...ids: readonly LogId[]): LogId => ids.reduce((a, b) => (isAfter(a, b) ? b : a), MAX_ID);
 
 export const isIn = (id: LogId, { after, last }: IdRange): boolean => isAfter(id, after) && !isAfter(id, last);
+export const only = (id: LogId): IdRange => ({ after: idBefore(id), last: id });
 export const isEmpty = ({ after, last }: IdRange): boolean => !isAfter(last, after);
 
 /** The greatest id before this one. */

@@ -8,8 +8,8 @@ import { readEntries, savedItem, sourceIn, type StreamEntry } from '../data/stre
 import { archivedItemOf } from '../read-through/archived-entry.ts';
 import { Catalog } from '../read-through/catalog.ts';
 import { existing, indexEntries, isIndexed } from '../read-through/index-entries.ts';
+import { readWatermarks } from '../read-through/watermarks.ts';
 import { checkConnection } from './archiver-store.ts';
-import { readArchivedRange } from '../read-through/marks.ts';
 import type { PartitionState } from './partition-state.ts';
 
 /** Replies count as memory of Redis, so they stay small. */
@@ -48,9 +48,9 @@ export class PartitionReader {
 
   /** The id up to which entries have left the log by now. Read it after the items, to know whether some were missing. */
   async left(): Promise<string> {
-    const { after, last } = await readArchivedRange(this.#redis, this.#keyspace, this.#state.partition);
+    const { expired, trimmed } = await readWatermarks(this.#redis, this.#keyspace, this.#state.partition);
     checkConnection(this.#state);
-    return latest(after, last);
+    return latest(expired, trimmed);
   }
 
   /** The first keys that the index has in a range. It reads the whole index of the partition. */

@@ -26,10 +26,11 @@ const NUMBERS = [
 /** The fields of the counts; common.lua describes them. */
 export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS] as const;
 
-type Watermarks = Record<(typeof MARKS)[number], string>;
+/** Those of readers, and two that only the archiver needs. */
+type AllWatermarks = Record<(typeof MARKS)[number], string>;
 type Numbers = Record<(typeof NUMBERS)[number], number>;
 
-export type PartitionState = Readonly<Watermarks & Numbers> & {
+export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly partition: number;
   readonly status: Status;
   readonly archive: string | null;
@@ -74,7 +75,7 @@ export function stateIn(
   const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions] =
     description;
   const valueOf = (name: (typeof STATE_FIELDS)[number]): string | null => values[STATE_FIELDS.indexOf(name)] ?? null;
-  const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as Watermarks;
+  const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as AllWatermarks;
   const numbers = Object.fromEntries(NUMBERS.map((name) => [name, Number(valueOf(name))])) as Numbers;
   const { saved, deleted, duplicates, replayed, archived } = numbers;
   return {

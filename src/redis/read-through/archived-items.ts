@@ -1,7 +1,7 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
 import { ArchiveError, isMissing } from '../../archive/errors.ts';
-import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest } from '../../items/log-id.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';
@@ -55,7 +55,7 @@ export class ArchivedItems {
 
   /** Null if it is erased, or never existed. */
   async item(redis: Redis, partition: number, id: string): Promise<ArchivedItem | null> {
-    const range = { after: idBefore(id), last: id };
+    const range = only(id);
     const [item = null] = await this.read(redis, { partition, range, order: 'asc', count: 1, maxBytes: 0 });
     return item;
   }

@@ -1,17 +1,17 @@
 // Completes the verdicts about duplicates whose original has left Redis. The archive is read after the commit, so no other
 // save waits for it.
 import type { Redis } from 'ioredis';
-import { idBefore, idOf, isAfter, NO_ID } from '../../items/log-id.ts';
+import { idOf, isAfter, isEmpty, only } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
-import { countsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import { savedItem } from '../data/stream-entry.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchivedItems } from './archived-items.ts';
+import { divide, readWatermarks } from './watermarks.ts';
 
 const ERASED = 'TRYAGAIN the item was erased meanwhile';
 
@@ -55,10 +55,10 @@ export class ArchivedOriginals implements SaveStore {
     const { partition } = verdict.position;
     const id = idOf(verdict.position);
     const redis = this.#shards.shardOf(partition).commands;
-    const [expired, sealed] = await redis.hmget(countsKey(this.#shards.keyspace, partition), 'expired', 'sealed');
-    const hasExpired = !isAfter(id, expired ?? NO_ID);
+    const marks = await readWatermarks(redis, this.#shards.keyspace, partition);
+    const hasExpired = !isEmpty(divide(only(id), marks).expired);
     // Of an expired item, the archive knows the source.
-    if (hasExpired && (command.identity.shared === undefined || isAfter(id, sealed ?? NO_ID))) return verdict;
+    if (hasExpired && (command.identity.shared === undefined || isAfter(id, marks.sealed))) return verdict;
     const later = hasExpired
       ? this.#withKey(redis, command, verdict, id)
       : this.#withOriginal(redis, command, verdict, id);
@@ -80,7 +80,7 @@ export class ArchivedOriginals implements SaveStore {
     id: string,
     withoutKey: Verdict = verdict,
   ): Promise<Verdict | Error> {
-    const [key] = await this.#archive.keys(redis, verdict.position.partition, { after: idBefore(id), last: id }, 1);
+    const [key] = await this.#archive.keys(redis, verdict.position.partition, only(id), 1);
     if (key === undefined) return withoutKey;
     return isOfOtherSource(key, command) ? this.#saveAsOwn(command) : verdict;
   }

@@ -19,7 +19,6 @@ import type { Segment } from '../../archive/names.ts';
 import type { Item } from '../../items/item.ts';
 import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice } from '../../search/event-log.ts';
 import { paced, textOf, type Work } from '../../search/work.ts';
-import { readKeptCounts } from '../data/kept-counts.ts';
 import { itemsKey } from '../data/keys.ts';
 import { allPartitions, type Shards } from '../data/shards.ts';
 import { itemOf, rawEntry, readExpired, type StoredEntry } from '../data/stream-entry.ts';
@@ -30,6 +29,7 @@ import type { ArchiveObserver } from './archived-items.ts';
 import { Catalog } from './catalog.ts';
 import { existing } from './index-entries.ts';
 import { scanSegment } from './segment-scan.ts';
+import { divide, readWatermarks, type Watermarks } from './watermarks.ts';
 
 /** A page of a list needs few entries of each partition. More than the last would keep Redis from saves. */
 const ENTRIES_PER_READ = { first: 4, most: 16 };
@@ -44,9 +44,6 @@ type Deps = {
   /** How long to retry each read, such as during a failover. */
   readonly deadlineMs: number;
 };
-
-/** Contents up to `expired` are gone. Segments have those up to `sealed`, and the log those after `trimmed`. */
-type Watermarks = { readonly expired: string; readonly trimmed: string; readonly sealed: string };
 
 /** A slice, after which the ids up to `last` are left. */
 type Step = Omit<Slice, 'before'> & { readonly last: string };
@@ -93,14 +90,14 @@ export class RedisEventLog implements EventLog {
     let count = ENTRIES_PER_READ.first;
     for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
       const { expired, trimmed, sealed } = await this.#marks(partition);
-      const left = { after: latest(idOf(after), expired), last };
-      if (isEmpty(left)) return;
       // Filters spare Redis the reading of what is sealed, long before it is trimmed.
       const usesFilters = hasTerms && this.#deps.files !== null && performance.now() >= this.#distrustedUntilMs;
       const inFiles = usesFilters ? latest(sealed, trimmed) : trimmed;
-      const steps = isAfter(last, inFiles)
-        ? [await this.#stepInLog(partition, { after: latest(left.after, inFiles), last }, count, options)]
-        : this.#stepsInArchive(partition, left, trimmed, options);
+      const { archived, inRedis } = divide({ after: idOf(after), last }, { expired, trimmed: inFiles });
+      if (isEmpty(archived) && isEmpty(inRedis)) return;
+      const steps = isEmpty(inRedis)
+        ? this.#stepsInArchive(partition, archived, trimmed, options)
+        : [await this.#stepInLog(partition, inRedis, count, options)];
       for await (const { last: rest, ...slice } of steps) {
         last = rest;
         // Redis copies all entries that are asked for, also if only few of them fit into the reply.
@@ -127,7 +124,7 @@ export class RedisEventLog implements EventLog {
       const found = part.entries.map(([id], i) => ({ id: id.toString(), entry: whole[i] ?? null }));
       // Entries that are missing may have been trimmed since the marks were read.
       const mayLack = part.isLast || whole.includes(null);
-      const trimmed = mayLack ? (await this.#marksOn(redis, partition)).trimmed : NO_ID;
+      const trimmed = mayLack ? (await readWatermarks(redis, keyspace, partition)).trimmed : NO_ID;
       return { entries: found, isLast: part.isLast, isOvertaken: isAfter(trimmed, range.after) };
     });
     if (isOvertaken) return { ...NOTHING, last: range.last };
@@ -196,13 +193,7 @@ export class RedisEventLog implements EventLog {
   }
 
   #marks(partition: number): Promise<Watermarks> {
-    return this.#read(partition, (redis) => this.#marksOn(redis, partition));
-  }
-
-  async #marksOn(redis: Redis, partition: number): Promise<Watermarks> {
-    const { keyspace } = this.#deps.shards;
-    const [expired, trimmed, sealed] = await readKeptCounts(redis, keyspace, partition, 'expired', 'trimmed', 'sealed');
-    return { expired: expired ?? NO_ID, trimmed: trimmed ?? NO_ID, sealed: sealed ?? NO_ID };
+    return this.#read(partition, (redis) => readWatermarks(redis, this.#deps.shards.keyspace, partition));
   }
 
   #read<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {

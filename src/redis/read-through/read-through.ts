@@ -2,16 +2,15 @@
 // the mark shows it.
 import type { Redis } from 'ioredis';
 import {
-  earliest,
   idBefore,
   type IdRange,
   isAfter,
   isEmpty,
-  isIn,
   latest,
   type LogPosition,
   MAX_ID,
   NO_ID,
+  only,
 } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import type { Keyspace } from '../data/keys.ts';
@@ -20,15 +19,10 @@ import type { StreamEntry } from '../data/stream-entry.ts';
 import type { LogPart, LogRange, Logs } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchivedItems } from './archived-items.ts';
-import { readArchivedRange } from './marks.ts';
+import { divide, readWatermarks, type Watermarks } from './watermarks.ts';
 
 /** Of the entries for subscriptions that one partition gives at a time. */
 const PAGE_BYTES = 1024 * 1024;
-
-const overlapOf = (a: IdRange, b: IdRange): IdRange => ({
-  after: latest(a.after, b.after),
-  last: earliest(a.last, b.last),
-});
 
 /** The ids between the bounds of XRANGE or XREVRANGE. */
 function idsOf({ order, first, last }: LogRange): IdRange {
@@ -74,14 +68,14 @@ export class ReadThrough {
 
   /** An entry that is only in the archive, or null. */
   async entry(redis: Redis, { partition, id }: LogPosition): Promise<StreamEntry | null> {
-    if (!isIn(id, await this.#archivedIn(redis, partition))) return null;
+    if (isEmpty(await this.#archivedIn(redis, partition, only(id)))) return null;
     const item = await this.#archive.item(redis, partition, id);
     return item && entryOf(item);
   }
 
   /** The first keys after an id of the items that are only in the archive. None if there are none up to `last`. */
   async keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
-    const archived = overlapOf(range, await this.#archivedIn(redis, partition));
+    const archived = await this.#archivedIn(redis, partition, range);
     return isEmpty(archived) ? [] : this.#archive.keys(redis, partition, archived, count);
   }
 
@@ -92,22 +86,22 @@ export class ReadThrough {
       const part = this.#seemsTrimmed({ partition, id: after })
         ? null
         : inRedis.part(redis, { ...range, first: `(${after}` });
-      const [stored, all] = await Promise.all([part, this.#archivedIn(redis, partition)]);
-      const archived = overlapOf({ after, last: wanted.last }, all);
+      const [stored, marks] = await Promise.all([part, this.#marks(redis, partition)]);
+      const { archived } = divide({ after, last: wanted.last }, marks);
       if (isEmpty(archived)) {
         if (stored !== null) return stored;
       } else {
         const items = await this.#archive.read(redis, { ...range, range: archived });
         if (items.length > 0) return { entries: items.map(entryOf), isLast: false };
       }
-      if (isAfter(all.last, after)) after = all.last;
+      after = latest(after, marks.trimmed);
     }
     return { entries: [], isLast: true };
   }
 
   async #down(inRedis: Logs, redis: Redis, range: LogRange): Promise<LogPart> {
-    const [stored, all] = await Promise.all([inRedis.part(redis, range), this.#archivedIn(redis, range.partition)]);
-    const archived = overlapOf(idsOf(range), all);
+    const [stored, marks] = await Promise.all([inRedis.part(redis, range), this.#marks(redis, range.partition)]);
+    const { archived } = divide(idsOf(range), marks);
     if (isEmpty(archived)) return stored;
     if (stored.entries.length > 0) return { entries: stored.entries, isLast: false };
     const items = await this.#archive.read(redis, { ...range, range: archived });
@@ -145,13 +139,17 @@ export class ReadThrough {
     return isAfter(this.#trimmed.get(partition) ?? NO_ID, id);
   }
 
-  async #archivedAfter(redis: Redis, { partition, id }: LogPosition): Promise<IdRange> {
-    return overlapOf({ after: id, last: MAX_ID }, await this.#archivedIn(redis, partition));
+  #archivedAfter(redis: Redis, { partition, id }: LogPosition): Promise<IdRange> {
+    return this.#archivedIn(redis, partition, { after: id, last: MAX_ID });
   }
 
-  async #archivedIn(redis: Redis, partition: number): Promise<IdRange> {
-    const range = await readArchivedRange(redis, this.#keyspace, partition);
-    this.#trimmed.set(partition, range.last);
-    return range;
+  async #archivedIn(redis: Redis, partition: number, range: IdRange): Promise<IdRange> {
+    return divide(range, await this.#marks(redis, partition)).archived;
+  }
+
+  async #marks(redis: Redis, partition: number): Promise<Watermarks> {
+    const marks = await readWatermarks(redis, this.#keyspace, partition);
+    this.#trimmed.set(partition, marks.trimmed);
+    return marks;
   }
 }

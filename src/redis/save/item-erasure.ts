@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
-import { formatItemId, idBefore, idOf, isBefore, type ItemPosition, NO_ID } from '../../items/log-id.ts';
+import { formatItemId, idOf, isBefore, type ItemPosition, NO_ID, only } from '../../items/log-id.ts';
 import { Identity, identityOf, identityOfEvent } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { EraseOutcome } from '../../items/ports.ts';
@@ -162,7 +162,7 @@ export class RedisItemErasure {
     const { partition } = position;
     const id = idOf(position);
     try {
-      const [key] = await trimmedKeys(redis, partition, { after: idBefore(id), last: id }, 1);
+      const [key] = await trimmedKeys(redis, partition, only(id), 1);
       if (key !== undefined) return removed(key.digest, key.source);
     } catch (error) {
       if (!(error instanceof ServiceFailure)) throw error;

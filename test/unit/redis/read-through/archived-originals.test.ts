@@ -11,12 +11,12 @@ import { command as post, singleShard } from '../../../support/open-store.ts';
 const DUPLICATE = { kind: 'duplicate', item: null, position: { ms: 5, seq: 0, partition: 0 } };
 const WITH_KEY = webhook(1);
 const WITHOUT_KEY = webhook(1, { hasKey: false, source: 'shop' });
-const TRIMMED = async () => [null, '5-0'];
-const EXPIRED = async () => ['5-0', '5-0'];
+const TRIMMED = async () => [null, '5-0', '5-0'];
+const EXPIRED = async () => ['5-0', null, '5-0'];
 const AWAY = () => Promise.reject(new ServiceFailure('store-unavailable', 'cannot read the archive'));
 const DOWN = () => Promise.reject(new Error('Connection is closed.'));
 
-/** `marks` are `expired` and `sealed`. The store finds a duplicate at first, and saves from then on. */
+/** `marks` are `expired`, `trimmed` and `sealed`. The store finds a duplicate at first, and saves from then on. */
 async function verdictOf(command: SaveCommand, marks: () => Promise<unknown>, archived: () => Promise<unknown>) {
   const commit = vi.fn<() => Promise<unknown>>().mockResolvedValue([{ kind: 'saved' }]);
   commit.mockResolvedValueOnce([DUPLICATE]);
@@ -24,7 +24,7 @@ async function verdictOf(command: SaveCommand, marks: () => Promise<unknown>, ar
   const store = new ArchivedOriginals(
     { commit } as unknown as SaveStore,
     singleShard(shard, { prefix: '', partitions: 1, buckets: 8 }),
-    { item: archived, keys: archived } as unknown as ArchivedItems,
+    { item: archived, keys: async () => (await archived()) ?? [] } as unknown as ArchivedItems,
   );
   const [verdict] = (await store.commit([command])) as [Verdict];
   return 'later' in verdict ? verdict.later : verdict;
@@ -47,7 +47,7 @@ test.each([
 });
 
 test('the archive is not asked about an item that has expired and is not sealed', async () => {
-  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', '4-0'], AWAY)).toEqual(DUPLICATE);
+  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', null, '4-0'], AWAY)).toEqual(DUPLICATE);
 });
 
 test('a post of an expired content is a duplicate also while the archive is away', async () => {
