@@ -1,26 +1,25 @@
 // Removes erased items and expired contents from the files, and deletes the files that nobody can need any more.
 import { unlessLost } from '../archive/errors.ts';
-import { openFile, openSegment } from '../archive/file-reader.ts';
+import { openSegment } from '../archive/file-reader.ts';
 import type { StoredFile } from '../archive/file-store.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
-import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { chunksOf, type Context } from './context.ts';
+import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
+import { noteLegacyErasures } from './legacy-erasures.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import { Overtaken, type Sealer } from './seal.ts';
 
 /** Of one partition in one pass. */
 const MAX_ERASURES = 10_000;
-const IDS_PER_STEP = 1_000;
 
 type SweeperDeps = {
   readonly reconciler: ArchiveReconciler;
@@ -63,7 +62,7 @@ export class Sweeper {
     const { files, store, probe } = this.#context;
     const { reconciler, journal, damage } = this.#deps;
     const unfinished = await Array.fromAsync(files.list(UNFINISHED));
-    for (const state of await reconciler.allStates()) await this.#noteFormerErasures(state);
+    for (const state of await reconciler.allStates()) await noteLegacyErasures(this.#context, state);
     const { states: first } = await journal.write();
     const erased = new Map<number, string[]>();
     for (const state of first) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
@@ -209,23 +208,6 @@ export class Sweeper {
       const same = byRange.get(`${file.after} ${file.last}`);
       return same === undefined ? isAfter(sealed, file.after) : same.name !== file.name && same.version >= file.version;
     });
-  }
-
-  /** Release 0.3.0 leaves no note when it erases, so its erasures show only as archived items that the index lacks. */
-  async #noteFormerErasures(state: PartitionState): Promise<void> {
-    const unnoted = state.deleted - state.noted;
-    if (unnoted <= 0) return;
-    const { files, store } = this.#context;
-    const reader = this.#readerOf(state);
-    const journalFiles = await listOurs(files, JOURNAL);
-    for (const file of [...journalFiles, ...(await Array.fromAsync(reader.catalog.allAfter(NO_ID)))]) {
-      const keys = (await unlessLost(openFile(files, file, 'parts').then((opened) => opened.keys()))) ?? [];
-      const own = keys.filter(({ partition, id }) => partition === state.partition && !isAfter(id, state.tail));
-      const existing = new Set<ItemKey>(await reader.existing(own));
-      const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
-      for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });
-    }
-    await store.step(state, 'note', { ids: [], unnoted });
   }
 
   async #readJournal(): Promise<StoredFile[]> {
