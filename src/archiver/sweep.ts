@@ -29,6 +29,16 @@ type SweeperDeps = {
 };
 type JournalRanges = readonly (IdRange & { readonly partition: number })[];
 
+/** What a pass has found at its start. Files and erasures that come later are left to the next one. */
+type Inventory = {
+  readonly unfinished: readonly StoredFile[];
+  readonly states: readonly PartitionState[];
+  /** The ids of erased items that may be in a file, by partition. */
+  readonly erased: ReadonlyMap<number, readonly string[]>;
+  readonly hasErased: boolean;
+  readonly journalFiles: readonly StoredFile[];
+};
+
 /** What a sweep has done in a partition. It counts once the former files are deleted. */
 type Cleaned = {
   readonly state: PartitionState;
@@ -59,31 +69,54 @@ export class Sweeper {
 
   /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
   async #pass(): Promise<boolean> {
-    const { files, store, probe } = this.#context;
-    const { reconciler, journal, damage } = this.#deps;
-    const unfinished = await Array.fromAsync(files.list(UNFINISHED));
+    const inventory = await this.#takeInventory();
+    await this.#sealIfNeeded(inventory);
+    const cleaned = await this.#rewriteSegments(inventory);
+    await this.#deleteObsoleteFiles(inventory, cleaned);
+    await this.#recordProgress(cleaned);
+    return cleaned.some(({ erased }) => erased.length === MAX_ERASURES);
+  }
+
+  async #takeInventory(): Promise<Inventory> {
+    const { reconciler, journal } = this.#deps;
+    const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
     for (const state of await reconciler.allStates()) await noteLegacyErasures(this.#context, state);
-    const { states: first } = await journal.write();
+    // This lists the erasures in the archive, which must come before their items leave its files.
+    const { states } = await journal.write();
     const erased = new Map<number, string[]>();
-    for (const state of first) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
-
-    const journalFiles = await this.#readJournal();
+    for (const state of states) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
     const hasErased = [...erased.values()].some(({ length }) => length > 0);
-    // Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed.
-    if (hasErased || !this.#isJournalWhole(journalFiles, first)) await this.#sealAll();
+    return { unfinished, states, erased, hasErased, journalFiles: await this.#readJournal() };
+  }
 
+  /** Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed. */
+  async #sealIfNeeded({ states, hasErased, journalFiles }: Inventory): Promise<void> {
+    if (hasErased || !this.#isJournalWhole(journalFiles, states)) await this.#sealAll();
+  }
+
+  async #rewriteSegments({ erased }: Inventory): Promise<Cleaned[]> {
     const cleaned: Cleaned[] = [];
-    for (const state of await reconciler.allStates()) {
-      await damage.checkSome(state);
+    for (const state of await this.#deps.reconciler.allStates()) {
+      await this.#deps.damage.checkSome(state);
       cleaned.push(await this.#clean(state, erased.get(state.partition) ?? []));
     }
+    return cleaned;
+  }
+
+  async #deleteObsoleteFiles(
+    { unfinished, hasErased, journalFiles }: Inventory,
+    cleaned: readonly Cleaned[],
+  ): Promise<void> {
+    const { files, probe } = this.#context;
+    // It runs twice. The states at hand say whether a checkpoint is worth a file. Only those in the checkpoint outlast a power
+    // cut, so only they may decide what is deleted.
     const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
       ...journalFiles.slice(0, hasErased ? undefined : -1).filter((file) => this.#isSealed(file, states)),
       ...cleaned.flatMap(({ needless }) => needless),
     ];
     if (journalFiles.length === 0 || needlessOf(cleaned.map(({ state }) => state)).length > 0) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
-      const { states } = await journal.checkpoint();
+      const { states } = await this.#deps.journal.checkpoint();
       if (cleaned.some(({ state }, i) => state.connection.stream !== states[i]?.connection.stream)) {
         throw new Interrupted('the connection to Redis has changed');
       }
@@ -93,12 +126,14 @@ export class Sweeper {
     for (const { name } of unfinished) await files.remove(name);
     // In an empty folder, all removals succeed.
     await requireLabel(files);
+  }
+
+  async #recordProgress(cleaned: readonly Cleaned[]): Promise<void> {
     for (const { state, erased: ids, cleared } of cleaned) {
-      if (ids.length > 0 || cleared !== state.cleared) await store.step(state, 'swept', { ids, cleared });
+      if (ids.length > 0 || cleared !== state.cleared) await this.#context.store.step(state, 'swept', { ids, cleared });
       this.#tidied.set(state.partition, state.sealed);
     }
-    if (cleaned.some(({ erased: { length } }) => length > 0)) await this.#warnOfFormerCopies();
-    return cleaned.some(({ erased: { length } }) => length === MAX_ERASURES);
+    if (cleaned.some(({ erased }) => erased.length > 0)) await this.#warnOfFormerCopies();
   }
 
   async #warnOfFormerCopies(): Promise<void> {
