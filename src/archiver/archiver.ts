@@ -1,9 +1,4 @@
-// Runs the jobs of the archiver. They are as independent as two archivers are, so a long sweep delays no journal and no trim.
-//
-//   journal  every 10 s       one file with the new items of all partitions; only a rebuild reads it
-//   seal     16 MB or 12 h    a segment with items of one partition, which gets into the catalog in Redis
-//   trim     memory is short  the entries of the oldest segment leave Redis
-//   sweep    every hour       erased items and expired contents leave the files; needless files are deleted
+// Runs the four jobs of the archiver, which README.md explains. They are as independent as two archivers are.
 import { explain } from '../archive/errors.ts';
 import { inTime } from '../archive/segment-cache.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
