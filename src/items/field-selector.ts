@@ -16,7 +16,7 @@ export type SelectorOptions = {
   readonly maxPointerLength?: number;
 };
 
-export const HEADER_NAME = /^[\w-]{1,100}$/;
+export const HEADER_NAME = /^[\w.-]{1,100}$/;
 const PARAMETER_NAME = /^[\w.[\]-]{1,100}$/;
 const ANY_PARAMETER_NAME = /^\S{1,100}$/;
 

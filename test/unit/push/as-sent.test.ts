@@ -29,7 +29,7 @@ const rolled = (verify: object) => ({ verify: { ...verify, secretFile: 'both' } 
 const own = (more: object) => rolled({ scheme: 'hmac', encoding: 'hex', ...more });
 const entries = {
   open: { verify: 'none' },
-  naming: { verify: 'none', headers: ['cf-ipcountry', 'verif-hash'], parameters: ['code'] },
+  naming: { verify: 'none', headers: ['cf-ipcountry', 'verif-hash', 'shop.token'], parameters: ['code'] },
   stripe: rolled({ scheme: 'stripe' }),
   standard: rolled({ scheme: 'standard-webhooks' }),
   paddle: rolled({ scheme: 'paddle' }),
@@ -155,7 +155,7 @@ describe('headers', () => {
   test('arrive whatever their names are, if the signature needs them or the source lists them', async () => {
     const signed = { 'x-attempt': '2', 'cf-signature': hmac(OLD, `2${BODY}`) };
     expect(pushed(await saved('counted', signed)).headers).toMatchObject(signed);
-    const listed = { 'cf-ipcountry': 'DE', 'verif-hash': 'of the sender' };
+    const listed = { 'cf-ipcountry': 'DE', 'verif-hash': 'of the sender', 'shop.token': '1' };
     const { headers, url } = pushed(await saved('naming?code=SUMMER27&token=a-secret', listed));
     expect([headers, url.search]).toMatchObject([listed, '?code=SUMMER27']);
   });
