@@ -127,7 +127,12 @@ function Request({ event: { summary, original, webhookSource }, pattern }: Props
       )}
       <h3>Headers</h3>
       <Pairs pairs={Object.entries(headers)} pattern={pattern} />
-      {withheld.length > 0 && <p class="muted">Credentials that were not stored: {withheld.join(', ')}.</p>}
+      {withheld.length > 0 && (
+        <p class="muted">
+          Withheld as credentials: {withheld.join(', ')}. A push has only those that the source checks. If one is no
+          secret, list it in <code>headers</code> or <code>parameters</code> of the source.
+        </p>
+      )}
       <h3>Body</h3>
       {text === null ? (
         <p class="muted">
