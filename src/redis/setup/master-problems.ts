@@ -6,8 +6,8 @@ import { isDownForMost, type Poll } from '../masters/watched-shard.ts';
 import { modeOf, tooFewReplicas } from './node-problems.ts';
 import { certain, nodeQueryProblem, queryProblem, type SetupProblem, uncertain } from './setup-problem.ts';
 
-/** With a keeper, Sentinels query nodes every second, otherwise every 10 s. */
-const INFO_AGE_WITHOUT_KEEPER_MS = 5_000;
+/** With a keeper, Sentinels query nodes every second, otherwise every 10 s. An even older reply means that somebody stood still. */
+const isAgeWithoutKeeper = (ageMs: number): boolean => ageMs > 5_000 && ageMs < 12_000;
 /** With fewer masters, no majority is left when one fails. */
 const MIN_VOTERS = 3;
 /** Keeps the text short. */
@@ -54,7 +54,7 @@ export function setProblems(poll: Poll, infos: Infos, options: SetOptions): Setu
   ];
   const isOld = answers
     .flatMap(({ nodes }) => [...nodes])
-    .some(([node, { infoAgeMs }]) => inSync.sinceMs(node) !== null && (infoAgeMs ?? 0) > INFO_AGE_WITHOUT_KEEPER_MS);
+    .some(([node, { infoAgeMs }]) => inSync.sinceMs(node) !== null && isAgeWithoutKeeper(infoAgeMs ?? 0));
   if (isOld) problems.push(uncertain('keeper', 'warns', NO_KEEPER));
   if (confirmed === null && problems.every(({ effect }) => effect === 'warns')) {
     const named = [...new Set(answers.map(({ master }) => master))];

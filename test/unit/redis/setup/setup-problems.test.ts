@@ -153,6 +153,7 @@ describe('a set', () => {
   test.each<[string, Given]>([
     ['whose first replica the Sentinels have yet to discover', { known: [A], replicas: [B] }],
     ['whose Sentinels have old reports of replicas that are away', { replicas: [], seen: { infoAgeMs: 8_000 } }],
+    ['whose nodes have just woken from a long freeze', { seen: { infoAgeMs: 30_000 } }],
     ['whose barred replicas are away', { replicas: [], seen: { priority: 0 } }],
   ])('%s has no problem', (_name, given) => {
     expect(find(given)).toEqual([]);
