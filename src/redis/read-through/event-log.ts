@@ -27,6 +27,7 @@ import { type Logs, readStored, redisLogs } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchiveObserver } from './archived-items.ts';
 import { Catalog } from './catalog.ts';
+import { GatheredFiles, GatheredScan } from './gathered-scan.ts';
 import { existing } from './index-entries.ts';
 import { scanSegment } from './segment-scan.ts';
 import { divide, readWatermarks, type Watermarks } from './watermarks.ts';
@@ -60,11 +61,13 @@ function* itemInSteps(stored: StoredEntry, partition: number): Work<Item> {
 export class RedisEventLog implements EventLog {
   readonly #deps: Deps;
   readonly #inRedis: Logs;
+  readonly #gathered: GatheredFiles | null;
   #distrustedUntilMs = 0;
 
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#inRedis = redisLogs(deps.shards.keyspace);
+    this.#gathered = deps.files && new GatheredFiles(deps.files);
   }
 
   async ends(): Promise<StreamPosition[]> {
@@ -87,6 +90,9 @@ export class RedisEventLog implements EventLog {
 
   async *#scan({ partition, after, before }: ScanRange, options: ScanOptions): AsyncGenerator<Slice, void> {
     const hasTerms = options.terms.every(({ length }) => length > 0);
+    const readCatalog = (id: string, most: number): Promise<Segment[]> =>
+      this.#inCatalog(partition, (catalog) => catalog.after(id, most));
+    const gathered = hasTerms && this.#gathered ? new GatheredScan(this.#gathered, readCatalog, options) : null;
     let count = ENTRIES_PER_READ.first;
     for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
       const { expired, trimmed, sealed } = await this.#marks(partition);
@@ -96,7 +102,7 @@ export class RedisEventLog implements EventLog {
       const { archived, inRedis } = divide({ after: idOf(after), last }, { expired, trimmed: inFiles });
       if (isEmpty(archived) && isEmpty(inRedis)) return;
       const steps = isEmpty(inRedis)
-        ? this.#stepsInArchive(partition, archived, trimmed, options)
+        ? this.#stepsInArchive(partition, archived, trimmed, options, gathered)
         : [await this.#stepInLog(partition, inRedis, count, options)];
       for await (const { last: rest, ...slice } of steps) {
         last = rest;
@@ -105,7 +111,12 @@ export class RedisEventLog implements EventLog {
           slice.covered < count ? Math.max(1, Math.floor(slice.covered)) : Math.min(ENTRIES_PER_READ.most, 2 * count);
         // The id before one with the sequence 0 has a number that no cursor holds.
         const { ms, seq } = positionOf(last, partition);
-        yield { ...slice, before: idBefore(`${ms + 1}-0`) === last ? { ms: ms + 1, seq: 0 } : justAfter({ ms, seq }) };
+        const archiveBytes = slice.archiveBytes + (gathered?.takeBytes() ?? 0);
+        yield {
+          ...slice,
+          archiveBytes,
+          before: idBefore(`${ms + 1}-0`) === last ? { ms: ms + 1, seq: 0 } : justAfter({ ms, seq }),
+        };
       }
     }
   }
@@ -143,6 +154,7 @@ export class RedisEventLog implements EventLog {
     range: IdRange,
     trimmed: string,
     options: ScanOptions,
+    gathered: GatheredScan | null,
   ): AsyncGenerator<Step> {
     const { files, shards, observer } = this.#deps;
     let { last } = range;
@@ -159,6 +171,8 @@ export class RedisEventLog implements EventLog {
     try {
       if (files === null) throw new ArchiveError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
       segment = await this.#segmentWith(partition, last);
+      const skip = await gathered?.skip(segment, range);
+      if (skip) return yield { ...NOTHING, ...skip };
       const items = new Map<string, Item>();
       const keeps = (line: ArchivedItem): Promise<boolean> => {
         const item = itemOf(entryOf(line), partition);
@@ -181,12 +195,16 @@ export class RedisEventLog implements EventLog {
     }
   }
 
-  async #segmentWith(partition: number, id: string): Promise<Segment> {
+  #segmentWith(partition: number, id: string): Promise<Segment> {
+    return this.#inCatalog(partition, (catalog) => catalog.continuing(idBefore(id)));
+  }
+
+  async #inCatalog<T>(partition: number, read: (catalog: Catalog) => Promise<T>): Promise<T> {
     const { keyspace } = this.#deps.shards;
     const found = await this.#read(partition, (redis) =>
-      new Catalog(redis, keyspace, partition)
-        .continuing(idBefore(id))
-        .catch((error: Error) => (error instanceof ArchiveError ? error : Promise.reject(error))),
+      read(new Catalog(redis, keyspace, partition)).catch((error: Error) =>
+        error instanceof ArchiveError ? error : Promise.reject(error),
+      ),
     );
     if (found instanceof ArchiveError) throw found;
     return found;
