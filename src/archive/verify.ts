@@ -2,6 +2,7 @@
 import { isMissing, isLost } from './errors.ts';
 import { openFile, readWhole } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { listGathered } from './gathered-filter.ts';
 import { chainOf, describeRange, lostRanges, readJournal } from './inventory.ts';
 import { readNewestParts } from './journal-file.ts';
 import { readLabel, writeLabel } from './label.ts';
@@ -98,6 +99,8 @@ export async function copyArchive(
   const names = new Set(wanted.map(({ name }) => name));
   const extra = present.filter(({ name }) => !names.has(name));
   if (extra.length > 0 && (await hasNoGaps(from))) for (const { name } of extra) await to.remove(name);
+  // Gathered filters are not copied, but an archiver may have worked on the copy. They can have terms of erased items.
+  if (extra.length > 0) for (const { name } of await listGathered(to)) await to.remove(name);
   await writeLabel(to, id);
   return { copied: todo.length };
 }

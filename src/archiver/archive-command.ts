@@ -25,6 +25,7 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   copy PLACE  copies the archive to a folder or bucket. A second run copies only what has changed. Needs only ARCHIVE_URL
   rebuild     fills an empty or older Redis from the archive
   sweep       removes erased items and expired contents from the files now
+  gather      gathers the search filters of all files now. The archiver does that every hour
   repair      writes damaged and missing files again, where Redis has their items
 
   --data DIR     take the settings of "up --keep DIR"
@@ -58,7 +59,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
   const [command = '', place] = positionals;
   const isKnown =
-    positionals.length === (command === 'copy' ? 2 : 1) && /^(verify|copy|rebuild|sweep|repair)$/.test(command);
+    positionals.length === (command === 'copy' ? 2 : 1) && /^(verify|copy|rebuild|sweep|gather|repair)$/.test(command);
   if (values.help === true || !isKnown) {
     given.say(ARCHIVE_HELP);
     return values.help === true ? 0 : 2;
@@ -84,7 +85,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
     rebuilds: command === 'rebuild',
     acceptsLoss: acceptsLoss && command === 'rebuild',
   });
-  const run = { rebuild, sweep, repair }[command as 'rebuild' | 'sweep' | 'repair'];
+  const run = { rebuild, sweep, gather, repair }[command as 'rebuild' | 'sweep' | 'gather' | 'repair'];
   return await patiently(() => run(archiver, context, { ...deps, acceptsLoss }));
 }
 
@@ -176,6 +177,12 @@ async function sweep({ sweeper, damage }: Archiver, { files }: Context, { say }:
   if (copies === null) say('No file has an erased item or an expired content.');
   else say(`No current file has an erased item or an expired content, but ${copies.text}`);
   return copies?.isCertain === true ? 1 : 0;
+}
+
+async function gather({ sweeper }: Archiver, _context: Context, { say }: Options): Promise<number> {
+  say('Reading the files that no gathered filter has yet. An interrupted run goes on where it was.');
+  say(`Gathered the filters of ${counted(await sweeper.gather(() => true), 'file')}.`);
+  return 0;
 }
 
 async function repair(

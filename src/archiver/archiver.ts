@@ -42,6 +42,8 @@ export class Archiver {
   readonly #failures = new Map<Job, Condition['failures'][number]>();
   #hasReported = false;
   #isFinished = false;
+  #isClosed = false;
+  #isGatheringDue = false;
   readonly #loops: PollLoop[] = [];
   readonly #running = new Set<Promise<unknown>>();
   /** Monotonic. */
@@ -123,12 +125,14 @@ export class Archiver {
 
   /** Begins no further job, and resolves when the running ones have ended. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const loop of this.#loops) loop.close();
     await Promise.allSettled(this.#running);
   }
 
   /** For a stop: begins no further job, and writes journal files until the archive has all items, or `signal` aborts. */
   async finishJournal(signal: AbortSignal): Promise<void> {
+    this.#isClosed = true;
     for (const loop of this.#loops) loop.close();
     const startedAtMs = Date.now();
     // Any other pause means that partitions are away, and the stop cannot wait for them.
@@ -185,7 +189,16 @@ export class Archiver {
         })
         .finally(() => (this.#sweepEndedMs = performance.now()));
       this.sweptAtMs = startedAtMs;
-    }
+      this.#isGatheringDue = true;
+    } else if (this.#isGatheringDue) await this.#gather();
     return Math.min(RETRY_MS, limits.journalMs);
+  }
+
+  /** Between two sweeps, so that it delays no erasure. If it fails, searches are only slower until the next time. */
+  async #gather(): Promise<void> {
+    this.#isGatheringDue = false;
+    await this.sweeper
+      .gather(() => !this.#isClosed && performance.now() < this.#sweepDueMs)
+      .catch((error: Error) => this.#context.observer.noticed('warn', `no filters were gathered: ${explain(error)}`));
   }
 }

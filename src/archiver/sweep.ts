@@ -12,6 +12,7 @@ import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
+import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
 import { noteLegacyErasures } from './legacy-erasures.ts';
@@ -52,6 +53,7 @@ export const hasErasures = ({ erasures, deleted, noted }: PartitionState): boole
 export class Sweeper {
   readonly #context: Context;
   readonly #deps: SweeperDeps;
+  readonly #gatherer: Gatherer;
   /** By the name of the journal file. */
   #journalRanges = new Map<string, JournalRanges>();
   /** For each partition, the id up to which its folder has no needless files. A bucket charges for listings. */
@@ -60,11 +62,24 @@ export class Sweeper {
   constructor(context: Context, deps: SweeperDeps) {
     this.#context = context;
     this.#deps = deps;
+    this.#gatherer = new Gatherer(context.files);
   }
 
   /** Afterwards no file has an item that was erased before the call, unless a segment is lost or cold. */
   async sweep(): Promise<void> {
     while (await this.#pass());
+  }
+
+  /** Adds segments to the gathered filters as long as `isWanted`, and returns how many. */
+  async gather(isWanted: () => boolean): Promise<number> {
+    return this.#gatherer.gather(this.#catalogued(await this.#deps.reconciler.allStates()), isWanted);
+  }
+
+  #catalogued(states: readonly PartitionState[]): Catalogued[] {
+    return states.map((state) => {
+      const { partition, expired } = state;
+      return { partition, expired, catalog: this.#readerOf(state).catalog };
+    });
   }
 
   /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
@@ -124,6 +139,7 @@ export class Sweeper {
       for (const { name } of needlessOf(states)) await files.remove(name);
     }
     for (const { name } of unfinished) await files.remove(name);
+    await this.#gatherer.tidy(this.#catalogued(cleaned.map(({ state }) => state)));
     // In an empty folder, all removals succeed.
     await requireLabel(files);
   }

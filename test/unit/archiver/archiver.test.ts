@@ -33,6 +33,7 @@ function idleArchiver() {
     // Each run takes a while, so that an hour has few.
     trim: vi.spyOn(archiver.trimmer, 'relieve').mockImplementation(() => after(600, false)),
     sweep: vi.spyOn(archiver.sweeper, 'sweep').mockResolvedValue(),
+    gather: vi.spyOn(archiver.sweeper, 'gather').mockResolvedValue(0),
   };
 }
 
@@ -217,4 +218,26 @@ test('an archiver without Redis and without its volume falls behind from its sta
     archive_trim_blocked: 0,
     archive_disk_free_ratio: 1,
   });
+});
+
+test('filters are gathered once after a sweep, and give way to an erasure and to a stop', async () => {
+  const { archiver, start, journal, sweep, gather } = idleArchiver();
+  gather.mockImplementation(async (isWanted) => {
+    while (isWanted()) await after(1, null);
+    return 0;
+  });
+  gather.mockResolvedValueOnce(0);
+  const erase = async (): Promise<void> => {
+    journal.mockResolvedValueOnce({ states: [{ ...IDLE, erasures: 1 }, IDLE], isComplete: true });
+    await pass(40);
+  };
+  start();
+  await pass(100);
+  expect([sweep.mock.calls.length, gather.mock.calls.length]).toEqual([1, 1]);
+  await erase();
+  await erase();
+  expect([sweep.mock.calls.length, gather.mock.calls.length]).toEqual([3, 3]);
+  const [isWanted] = gather.mock.lastCall!;
+  void archiver.close();
+  expect(isWanted()).toBe(false);
 });

@@ -1,0 +1,147 @@
+// Keeps the gathered filters in step with the catalog. They are derived data: a search without one is only slower.
+import { ColdFile, isLost } from '../archive/errors.ts';
+import { openSegment } from '../archive/file-reader.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import {
+  type Column,
+  columnOf,
+  type GatheredFile,
+  type GatheredTable,
+  listGathered,
+  readColumns,
+  readGatheredTable,
+  storeGathered,
+  widthOf,
+} from '../archive/gathered-filter.ts';
+import { isAfter, latest, NO_ID } from '../items/log-id.ts';
+import { itemIn } from '../archive/line.ts';
+import type { Segment } from '../archive/names.ts';
+import { addTermsOf } from '../archive/search-filter.ts';
+import type { Catalog } from '../redis/read-through/catalog.ts';
+
+/** Contents up to `expired` are gone. */
+export type Catalogued = {
+  readonly partition: number;
+  readonly expired: string;
+  readonly catalog: Pick<Catalog, 'allAfter'>;
+};
+
+/** A file takes no more columns when it has so many, or when its pages have so many bytes. It then has up to about 32 MB. */
+const FULL = { columns: 128, width: 32_768 };
+/** So that a restart loses little work. */
+const SEGMENTS_PER_WRITE = 32;
+
+type Known = { readonly file: GatheredFile; readonly table: GatheredTable };
+
+const isFull = (columns: GatheredTable['columns']): boolean =>
+  columns.length >= FULL.columns || widthOf(columns) >= FULL.width;
+
+/** A lifecycle rule of a bucket can make any file cold. */
+const unlessUnreadable = <T>(read: Promise<T>): Promise<T | null> =>
+  read.catch((error: Error) => (isLost(error) || error instanceof ColdFile ? null : Promise.reject(error)));
+
+export class Gatherer {
+  readonly #files: FileStore;
+  /** By the name of the file. A bucket charges for reads. */
+  readonly #tables = new Map<string, GatheredTable>();
+  /** Segments that are lost or cold. `Damage` reports them. */
+  readonly #unreadable = new Set<string>();
+
+  constructor(files: FileStore) {
+    this.#files = files;
+  }
+
+  /** Afterwards no file has a column of a segment that had left the catalog, such as one with an erased item. */
+  async tidy(partitions: readonly Catalogued[]): Promise<void> {
+    this.#unreadable.clear();
+    await this.#tidy(partitions);
+  }
+
+  /** Adds the missing columns as long as `isWanted`, and returns how many. */
+  async gather(partitions: readonly Catalogued[], isWanted: () => boolean): Promise<number> {
+    let added = 0;
+    let known = await this.#tidy(partitions);
+    for (const partition of partitions) {
+      while (isWanted()) {
+        const own = known.filter(({ file }) => file.partition === partition.partition);
+        const has = new Set(own.flatMap(({ table }) => table.columns.map(({ segment }) => segment)));
+        const segments = await Array.fromAsync(partition.catalog.allAfter(partition.expired));
+        const missing = segments.filter(({ name }) => !has.has(name) && !this.#unreadable.has(name));
+        if (missing.length === 0) break;
+        added += await this.#add(missing, own, isWanted);
+        // Another archiver can have swept meanwhile, and this one has then written the column of a replaced segment.
+        known = await this.#tidy(partitions, partition.partition);
+      }
+    }
+    return added;
+  }
+
+  /** Returns the files that stay. With `only`, those of other partitions are not compared with their catalog. */
+  async #tidy(partitions: readonly Catalogued[], only?: number): Promise<Known[]> {
+    // The list comes before the catalog, which then has every segment that a listed file can rely on.
+    const listed = await listGathered(this.#files);
+    const names = new Set(listed.map(({ name }) => name));
+    for (const name of this.#tables.keys()) if (!names.has(name)) this.#tables.delete(name);
+    const known: Known[] = [];
+    let isChanged = false;
+    for (const [partition, files] of Map.groupBy(listed, (file) => file.partition)) {
+      const isCompared = only === undefined || only === partition;
+      const catalog = isCompared ? partitions.find((one) => one.partition === partition)?.catalog : undefined;
+      const uncovered = new Set((await Array.fromAsync(catalog?.allAfter(NO_ID) ?? [])).map(({ name }) => name));
+      // Two archivers, or one that was killed, leave a column twice. The larger file keeps it.
+      for (const file of files.toSorted((a, b) => b.size - a.size)) {
+        const table = this.#tables.get(file.name) ?? (await unlessUnreadable(readGatheredTable(this.#files, file)));
+        if (table !== null) this.#tables.set(file.name, table);
+        const kept = table?.columns.filter(({ segment }) => !isCompared || uncovered.delete(segment)) ?? [];
+        if (kept.length === table?.columns.length) known.push({ file, table });
+        else {
+          await this.#keepOnly(file, new Set(kept.map(({ segment }) => segment)));
+          isChanged ||= kept.length > 0;
+        }
+      }
+    }
+    return isChanged ? this.#tidy(partitions, only) : known;
+  }
+
+  async #keepOnly(file: GatheredFile, segments: ReadonlySet<string>): Promise<void> {
+    const columns = segments.size === 0 ? null : await unlessUnreadable(readColumns(this.#files, file));
+    // First, because the new file may not fit on the disk, and nothing may keep an erased item.
+    await this.#files.remove(file.name);
+    const kept = columns?.filter(({ segment }) => segments.has(segment)) ?? [];
+    if (kept.length > 0) await storeGathered(this.#files, file, kept);
+  }
+
+  /** Adds the first missing segments to the file that is nearest before them, or to a new one. */
+  async #add(missing: readonly Segment[], own: readonly Known[], isWanted: () => boolean): Promise<number> {
+    const first = missing[0] as Segment;
+    const ordered = own.toSorted((a, b) => (a.file.name < b.file.name ? -1 : 1));
+    const before = ordered.findLast(({ file }) => !isAfter(file.after, first.after));
+    const next = ordered.find(({ file }) => isAfter(file.after, first.after));
+    const old = before === undefined || isFull(before.table.columns) ? undefined : before.file;
+    const columns = (old && (await unlessUnreadable(readColumns(this.#files, old)))) ?? [];
+    const range = { partition: first.partition, after: old?.after ?? first.after, last: old?.last ?? NO_ID };
+    let added = 0;
+    for (const segment of missing.slice(0, SEGMENTS_PER_WRITE)) {
+      if (!isWanted() || isFull(columns) || (next !== undefined && !isAfter(next.file.after, segment.after))) break;
+      const column = await unlessUnreadable(this.#columnOf(segment));
+      if (column === null) this.#unreadable.add(segment.name);
+      else {
+        columns.push(column);
+        range.last = latest(range.last, segment.last);
+        added++;
+      }
+    }
+    if (added === 0) return 0;
+    await storeGathered(this.#files, range, columns);
+    if (old !== undefined) await this.#files.remove(old.name);
+    return added;
+  }
+
+  /** From the lines, because the terms cannot be read back from the filter of the segment, and an old one lacks some. */
+  async #columnOf(segment: Segment): Promise<Column> {
+    const terms = new Set<number>();
+    for await (const line of (await openSegment(this.#files, segment, 'whole')).allLines())
+      addTermsOf(itemIn(line), terms);
+    return columnOf(segment.name, terms);
+  }
+}
