@@ -1,10 +1,12 @@
 // What `npm run archive` tells an operator, and its exit codes.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, inject, test } from 'vitest';
+import { expect, inject, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../src/archive/folder-store.ts';
+import { readLabel } from '../../src/archive/label.ts';
 import { LABEL } from '../../src/archive/names.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../src/archiver/archive-command.ts';
+import * as archiveFiles from '../../src/process/open-archive-files.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';
 import {
@@ -17,11 +19,13 @@ import {
   textOfFiles,
   webhooks,
 } from '../support/archive.ts';
-import { saved } from '../support/open-store.ts';
+import { numberedPartition } from '../support/numbered-partition.ts';
+import { redisAtMaster, saved } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-/** The exit code and the last line. */
-async function run({ files, keyspace }: ArchivePlace, ...args: string[]): Promise<[number, string | undefined]> {
+const redis = await redisAtMaster();
+
+async function runFully({ files, keyspace }: ArchivePlace, ...args: string[]) {
   const { username, password } = loginAs(inject('secrets'), 'archiver');
   const env = {
     ARCHIVE_URL: files.place,
@@ -37,7 +41,21 @@ async function run({ files, keyspace }: ArchivePlace, ...args: string[]): Promis
   };
   const lines: string[] = [];
   const code = await runArchiveCommand(args, { env, readFile: () => '', say: (line) => void lines.push(line) });
+  return { code, lines };
+}
+
+/** The exit code and the last line. */
+async function run(place: ArchivePlace, ...args: string[]): Promise<[number, string | undefined]> {
+  const { code, lines } = await runFully(place, ...args);
   return [code, lines.at(-1)];
+}
+
+/** The command gets the very object `files`, so that a test can change what it does. */
+async function numbered() {
+  const partition = await numberedPartition(redis);
+  vi.spyOn(archiveFiles, 'openArchiveFiles').mockResolvedValue(partition.files);
+  onTestFinished(() => void vi.restoreAllMocks());
+  return partition;
 }
 
 async function filled() {
@@ -122,4 +140,77 @@ test('the settings of --data count, not those of the environment', async () => {
     say: (line) => void lines.push(line),
   });
   expect(lines[0]).toBe(`${ours} has no ${LABEL}`);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])(
+  'a sweep says that the bucket keeps former files; if that is certain (%s), it ends with %i',
+  async (isCertain, code) => {
+    const place = await numbered();
+    Object.assign(place.files, { formerCopies: async () => ({ text: 'old versions stay', isCertain }) });
+    expect(await run(place, 'sweep')).toEqual([
+      code,
+      expect.stringMatching(/^No current file .* but old versions stay$/),
+    ]);
+  },
+);
+
+test('repair names each file that it writes again, and seals the other items', async () => {
+  const place = await numbered();
+  const [segment] = await place.seal(2);
+  await place.files.remove(segment!.name);
+  await place.save(1);
+  const outcome = await runFully(place, 'repair');
+  expect(outcome).toEqual({ code: 0, lines: [`Wrote ${(await place.catalog())[0]?.name}`, 'The archive is whole.'] });
+  expect(await place.state()).toMatchObject({ sealed: '3-0' });
+});
+
+test('repair --accept-loss gives up only the lost segments, and adds up their items', async () => {
+  const place = await numbered();
+  const [first, whole, third] = await place.seal(1, 1, 2);
+  await place.leaveLog('trimmed', 4);
+  for (const lost of [first, third]) await place.files.remove(lost!.name);
+  expect(await run(place, 'repair', '--accept-loss')).toEqual([
+    0,
+    'The archive works again. The contents of 3 items are lost.',
+  ]);
+  expect((await place.catalog())[1]).toEqual(whole);
+});
+
+test('repair replaces a damaged label, but never that of another archive', async () => {
+  const place = await numbered();
+  await place.files.write(LABEL, Buffer.from('torn'));
+  expect([await run(place, 'repair'), await readLabel(place.files)]).toEqual([[0, 'The archive is whole.'], 'ours']);
+  await redis.hset(place.keys.counts, 'archive', 'theirs');
+  await expect(run(place, 'repair')).rejects.toThrow('another archive');
+  expect(await readLabel(place.files)).toBe('ours');
+});
+
+test('only a rebuild lets an older Redis catch up with a loss, not an archiver, and not repair --accept-loss', async () => {
+  const place = await numbered();
+  const { archiver, files, keys } = place;
+  const [segment] = await place.seal(2);
+  await archiver.journal.write();
+  await files.remove(segment!.name);
+  // As in a backup from before the first item.
+  await redis.multi().del(keys.log, keys.index, keys.catalog, keys.counts).hset(keys.counts, 'archive', 'ours').exec();
+
+  await expect(archiver.reconciler.states()).rejects.toThrow('run "rebuild --accept-loss"');
+  await expect(run(place, 'repair', '--accept-loss')).rejects.toThrow('run "rebuild --accept-loss"');
+  expect(await redis.hgetall(keys.counts)).toEqual({ archive: 'ours' });
+});
+
+test('a check shows its progress at the beginning, every two seconds, and at the end', async () => {
+  const place = await numbered();
+  const { archiver, files } = place;
+  await place.seal(1, 1, 1, 1, 1);
+  await archiver.journal.write();
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const read = files.read.bind(files);
+  files.read = (...args) => (vi.advanceTimersByTime(1_000), read(...args));
+  const { code, lines } = await runFully(place, 'verify');
+  expect([code, lines.slice(0, -1)]).toEqual([0, [1, 3, 5, 6].map((count) => `${count} of 6 files, 0.0 MB`)]);
 });

@@ -1,6 +1,8 @@
 // A lost file needs a person only if it has the last copy of a content.
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ArchiveError } from '../../src/archive/errors.ts';
+import { segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { countsKey } from '../../src/redis/data/keys.ts';
@@ -11,9 +13,11 @@ import {
   openArchiver,
   openStoreAt,
   pathsIn,
+  patiently,
   textOfFiles,
   webhook,
 } from '../support/archive.ts';
+import { numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster, saved } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
@@ -59,23 +63,106 @@ test('a damaged segment whose contents have all expired is replaced by its keys'
 });
 
 test('a segment that is given up keeps no expired content, and does not count it as lost', async () => {
-  const { archiver, files, store, states, trimAll, expireUpTo } = await sealed(3);
-  await trimAll();
-  await expireUpTo(0);
-  const [path = ''] = pathsIn(files, 'items');
-  appendFileSync(path, 'x');
-  const [state] = await states();
-  await archiver.damage.checkSome(state!);
-  const [segment] = archiver.damage.lost.values();
-
-  // On a busy machine, Redis can replace the segment but confirm it too late. `giveUp` then throws.
-  const lost = await archiver.damage.giveUp(state!, segment!).catch((error: unknown) => {
-    if (error instanceof Interrupted) return 0;
-    throw error;
+  // On a busy machine, Redis can replace the segment but confirm it too late. All begins again then.
+  const { lost, files, store } = await patiently(async () => {
+    const { archiver, states, trimAll, expireUpTo, ...rest } = await sealed(3);
+    await trimAll();
+    await expireUpTo(0);
+    const [path = ''] = pathsIn(rest.files, 'items');
+    appendFileSync(path, 'x');
+    const [state] = await states();
+    await archiver.damage.checkSome(state!);
+    const [segment] = archiver.damage.lost.values();
+    const count = await archiver.damage.giveUp(state!, segment!);
+    rmSync(path);
+    return { ...rest, lost: count };
   });
-  rmSync(path);
 
   const text = await textOfFiles(files);
   expect([lost, ...[0, 1, 2].map((n) => text.includes(event(n).key))]).toEqual([0, false, true, true]);
   expect(await listAll(store)).toHaveLength(2);
+});
+
+/** Three segments of two items, whose files are gone. Redis has the contents after `trimmed`. */
+async function withoutFiles(trimmed: number) {
+  const partition = await numberedPartition(redis);
+  const { archiver, files, state } = partition;
+  const segments = await partition.seal(2, 2, 2);
+  const backup = new Map(files.bytes);
+  for (const { name } of segments) await files.remove(name);
+  await partition.leaveLog('trimmed', trimmed);
+  const { damage } = archiver;
+  return {
+    ...partition,
+    damage,
+    segments,
+    check: async (n: number) => damage.check(await state(), segments[n]!),
+    bringBack: (n: number) => files.write(segments[n]!.name, backup.get(segments[n]!.name)!),
+    lost: () => [...damage.lost.values()].map(shortName),
+  };
+}
+
+test('a segment whose items are in Redis is written again, and any other one is reported once', async () => {
+  const { check, lost, reports, contentsIn } = await withoutFiles(2);
+  expect([await check(0), await check(0), await check(1)]).toEqual([false, false, false]);
+  expect(reports).toEqual([expect.stringMatching(/^warn: .* is damaged or missing/), 'damage 2-4 v1']);
+  expect([lost(), await contentsIn(segmentFolder(0))]).toEqual([['0-2 v0'], [[3, 4]]]);
+});
+
+test('a segment that another archiver has replaced meanwhile is not reported as written', async () => {
+  const { check, rival, state, segments, beforeStep, reports } = await withoutFiles(0);
+  beforeStep('replace', async () => rival().damage.check(await state(), segments[0]!));
+  await expect(check(0)).rejects.toBeInstanceOf(Interrupted);
+  expect(reports).toEqual([]);
+});
+
+test('a store that does not respond has lost nothing', async () => {
+  const { files, check, lost } = await withoutFiles(6);
+  files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
+  await expect(check(0)).rejects.toThrow('no response');
+  expect(lost()).toEqual([]);
+});
+
+test('lost segments are looked for up to the first that is still lost, and only in an available partition', async () => {
+  const { damage, files, state, check, bringBack, lost } = await withoutFiles(6);
+  for (const n of [0, 1, 2]) await check(n);
+  await bringBack(0);
+  await damage.checkLost([{ ...(await state()), partition: 1 }]);
+  expect(lost()).toHaveLength(3);
+  const read = vi.spyOn(files, 'read');
+  await damage.checkLost([await state()]);
+  expect([lost(), read.mock.calls.length]).toEqual([['2-4 v0', '4-6 v0'], 2]);
+});
+
+test('a lost segment is no longer a problem when its contents have expired', async () => {
+  const { damage, state, leaveLog, check, lost } = await withoutFiles(6);
+  for (const n of [0, 1, 2]) await check(n);
+  await leaveLog('expired', 4);
+  await damage.checkLost([await state()]);
+  expect(lost()).toEqual(['4-6 v0']);
+});
+
+test('a missing segment that is given up loses only the contents that have left Redis and have not expired', async () => {
+  const { archiver, files, state, seal, leaveLog, contentsIn } = await numberedPartition(redis);
+  const [segment] = await seal(5);
+  await files.remove(segment!.name);
+  await leaveLog('expired', 1);
+  await leaveLog('trimmed', 3);
+  expect(await archiver.damage.giveUp(await state(), segment!)).toBe(2);
+  expect(await contentsIn(segmentFolder(0))).toEqual([[4, 5]]);
+});
+
+test('the samples go through all segments, and begin again only after a day', async () => {
+  const { archiver, files, state, seal } = await numberedPartition(redis);
+  await seal(1, 1, 1);
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const read = vi.spyOn(files, 'read');
+  const counts = [];
+  for (const hours of [0, 1, 1, 21, 1]) {
+    vi.advanceTimersByTime(hours * 3_600_000);
+    await archiver.damage.checkSome(await state());
+    counts.push(read.mock.calls.length);
+  }
+  expect(counts).toEqual([2, 3, 3, 3, 5]);
 });

@@ -8,7 +8,6 @@ import type { Context } from '../../../src/archiver/context.ts';
 import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
 import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
-import { memoryPartition } from '../../support/memory-partition.ts';
 
 /** Redis has two partitions, and responds for those that are given. Their round is the one that it was asked about. */
 function reconcilerWith(...partitions: readonly object[]) {
@@ -110,14 +109,4 @@ test('the journal is listed once for each connection, because a bucket charges f
   using list = vi.spyOn(files, 'list');
   for (let n = 0; n < 3; n++) await reconciler.states();
   expect(list).toHaveBeenCalledOnce();
-});
-
-test('a running archiver does not let an older Redis catch up with a loss', async () => {
-  const { archiver, files, state, seal, store } = await memoryPartition();
-  const [segment] = await seal(2);
-  await archiver.journal.write();
-  await files.remove(segment!.name);
-  Object.assign(state, { status: 'behind', tail: NO_ID, sealed: NO_ID, journaled: NO_ID });
-  await expect(archiver.reconciler.states()).rejects.toThrow('--accept-loss');
-  expect(store.catchUp).not.toHaveBeenCalled();
 });

@@ -1,28 +1,30 @@
 // What an empty or older Redis gets from the files, step by step.
-import { expect, test } from 'vitest';
-import { storeErased } from '../../../src/archive/erased-file.ts';
-import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/items/log-id.ts';
-import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
-import { JOURNAL, listSegments, segmentFolder } from '../../../src/archive/names.ts';
-import { catchUp } from '../../../src/archiver/catch-up.ts';
-import type { Limits } from '../../../src/archiver/context.ts';
-import { memberOf } from '../../../src/redis/read-through/catalog.ts';
-import { EMPTY_STATE, itemOf, memoryPartition, shortName } from '../../support/memory-partition.ts';
+import { expect, test, vi } from 'vitest';
+import { storeErased } from '../../src/archive/erased-file.ts';
+import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
+import { msOf, NO_ID } from '../../src/items/log-id.ts';
+import { type JournalPart, storeJournal } from '../../src/archive/journal-file.ts';
+import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { catchUp } from '../../src/archiver/catch-up.ts';
+import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
+import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
+import { redisAtMaster } from '../support/open-store.ts';
 
-const ROUND = 9;
+const redis = await redisAtMaster();
 
-/** Redis takes each item that it is given for the index. */
-async function behind(limits?: Partial<Limits>) {
-  const partition = await memoryPartition(limits);
-  const { files, store, context, stateNow } = partition;
-  store.catchUp.mockImplementation(async (_state, _round, step, args) =>
-    step === 'index' ? (args as { items: [] }).items.length : 0,
-  );
+/** Of the journal files. The steps that prepare a test leave Redis below it. */
+const ROUND = 100;
+
+async function behind(options: Parameters<typeof numberedPartition>[1] = {}) {
+  const partition = await numberedPartition(redis, options);
+  const { files, keys, store, context, states } = partition;
+  const { expired, sealed, counts, meta } = await partition.state();
+  const steps = vi.spyOn(store, 'catchUp');
 
   /** A journal file with the items after one number, up to another. */
   function addJournal(after: number, last: number, more: Partial<JournalPart> = {}): Promise<void> {
-    const part = { ...EMPTY_STATE, after: `${after}-0`, last: `${last}-0`, round: ROUND, ...more };
+    const empty = { partition: 0, expired, sealed, counts, meta, subscriptions: {} };
+    const part = { ...empty, after: `${after}-0`, last: `${last}-0`, round: ROUND, ...more };
     const writer = new FileWriter({ hasFilter: false });
     for (let n = after + 1; n <= last; n++) writer.add(itemOf(n, part.partition));
     return storeJournal(files, writer, { parts: [part] });
@@ -39,27 +41,28 @@ async function behind(limits?: Partial<Limits>) {
     ...partition,
     addSegment,
     addJournal,
-    run: (states = [stateNow()], acceptsLoss = false) =>
-      catchUp(context, 'ours', states, { acceptsLoss, isUnexpected: false }),
-    argsOf: (step: string) => store.catchUp.mock.calls.filter((call) => call[2] === step).map((call) => call[3]),
+    meta,
+    steps,
+    run: async (acceptsLoss = false) => catchUp(context, 'ours', await states(), { acceptsLoss, isUnexpected: false }),
+    /** The numbers of the items in the index. */
+    indexed: async () => (await redis.hvals(keys.index)).map(msOf).toSorted((a, b) => a - b),
     segments: () => Array.fromAsync(listSegments(files, 0), shortName),
   };
 }
 
-const BOTH = [EMPTY_STATE, { ...EMPTY_STATE, partition: 1 }];
-
 test('all partitions are read before one is finished, and the clock gets the newest id of all', async () => {
-  const { addJournal, run, store, argsOf, reports } = await behind();
+  const { addJournal, run, steps, states, keys, reports } = await behind({ partitions: 2 });
   await addJournal(0, 2);
   await addJournal(0, 3, { partition: 1 });
-  await run(BOTH);
-  expect(store.catchUp.mock.calls.map(([{ partition }, round, step]) => `${step} ${partition} ${round}`)).toEqual(
-    ['catalog 0', 'index 0', 'catalog 1', 'index 1', 'finish 0', 'finish 1'].map((step) => `${step} ${ROUND + 1}`),
+  await run();
+  expect(steps.mock.calls.map(([{ partition }, , step]) => `${step} ${partition}`).join()).toBe(
+    'catalog 0,index 0,catalog 1,index 1,finish 0,finish 1',
   );
-  expect(argsOf('finish')).toMatchObject([
-    { archive: 'ours', last: '2-0', clock: '3-0' },
-    { archive: 'ours', last: '3-0', clock: NO_ID },
+  expect(await states()).toMatchObject([
+    { archive: 'ours', round: ROUND + 1, sealed: '2-0', saved: 2 },
+    { archive: 'ours', round: ROUND + 1, sealed: '3-0', saved: 3 },
   ]);
+  expect(await redis.hget(keys.counts, 'clock')).toBe('3-0');
   expect(reports).toEqual([
     'warn: Redis is older than the archive in 2 partitions, and catches up',
     'info: 1 of 2 partitions are read, with 2 items that Redis lacked',
@@ -69,16 +72,17 @@ test('all partitions are read before one is finished, and the clock gets the new
 });
 
 test('the items of a large segment reach the index in steps of 1,000, each once', async () => {
-  const { files, addJournal, run, argsOf, reports } = await behind();
-  const ids = Array.from({ length: 2_001 }, (_, n) => `${n + 1}-0`);
+  const { files, addJournal, run, steps, indexed, reports } = await behind();
+  const numbers = Array.from({ length: 2_001 }, (_, n) => n + 1);
   const writer = new FileWriter();
-  for (const id of ids) writer.addKey({ ...itemOf(0), id });
+  for (const n of numbers) writer.addKey(itemOf(n));
   await storeSegment(files, writer, { partition: 0, after: NO_ID, last: '2001-0', expired: NO_ID }, 0);
   await addJournal(2_001, 2_001);
   await run();
-  const steps = (argsOf('index') as { items: string[][] }[]).map(({ items }) => items.map(([, , id]) => id));
-  expect(steps).toEqual([ids.slice(0, 1_000), ids.slice(1_000, 2_000), ['2001-0']]);
-  expect(reports.at(-1)).toBe('caught up 2001');
+  expect(steps.mock.calls.flatMap(([, , , args]) => ('items' in args ? [args.items.length] : []))).toEqual([
+    1_000, 1_000, 1,
+  ]);
+  expect([await indexed(), reports.at(-1)]).toEqual([numbers, 'caught up 2001']);
 });
 
 test('the reported number of items is that of all segments together', async () => {
@@ -91,10 +95,10 @@ test('the reported number of items is that of all segments together', async () =
 });
 
 test('nothing changes if no journal file describes a partition', async () => {
-  const { addJournal, run, store } = await behind();
+  const { addJournal, run, steps } = await behind({ partitions: 2 });
   await addJournal(0, 2);
-  await expect(run(BOTH, true)).rejects.toThrow('no journal file describes partition 1');
-  expect(store.catchUp).not.toHaveBeenCalled();
+  await expect(run(true)).rejects.toThrow('no journal file describes partition 1');
+  expect(steps).not.toHaveBeenCalled();
 });
 
 test('an accepted loss is logged, with the damaged file and the lost items', async () => {
@@ -103,7 +107,7 @@ test('an accepted loss is logged, with the damaged file and the lost items', asy
   const [torn] = await Array.fromAsync(files.list(JOURNAL));
   await files.write(torn!.name, Buffer.from('torn'));
   await addJournal(2, 3);
-  await run([EMPTY_STATE], true);
+  await run(true);
   expect(reports.slice(1, 3)).toEqual([
     `warn: ${torn!.name} is damaged`,
     'warn: lost: the items of partition 0 after 0-0 up to 2-0',
@@ -120,79 +124,84 @@ async function restoredBackup() {
   const next = await storeSegment(files, writer, { ...former!, expired: NO_ID }, 1);
   await storeErased(files, ['1-0-0', '3-0-0']);
   await addJournal(2, 4, { sealed: '2-0', subscriptions: { billing: {} } });
-  return { ...backup, former: former!, next };
+  return { ...backup, next };
 }
 
 test('a backup gets the newer version of a segment in place of its own, and only the items after it', async () => {
-  const { run, argsOf, former, next, segments } = await restoredBackup();
+  const { run, next, segments, catalog, indexed, dueErasures } = await restoredBackup();
   await run();
   expect(await segments()).toEqual(['0-2 v0', '0-2 v1', '2-4 v2']);
-  expect(argsOf('catalog')).toEqual([
-    { added: [memberOf(next), expect.stringContaining('_v2_')], removed: [] },
-    { added: [], removed: [memberOf(former)] },
+  expect(await catalog()).toMatchObject([next, { after: '2-0', last: '4-0', version: 2 }]);
+  expect([await indexed(), (await dueErasures()).toSorted()]).toEqual([
+    [2, 4],
+    ['1-0', '3-0'],
   ]);
-  const idsOf = (step: string) =>
-    (argsOf(step) as { items: string[][] }[]).flatMap(({ items }) => items.map(([, , id]) => id));
-  expect([idsOf('erase'), idsOf('index')]).toEqual([['1-0', '3-0'], ['4-0']]);
 });
 
-test.each(['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step]))(
-  'catching up ends at once if its step %i fails, which is %s',
-  async (count, failing) => {
-    const { run, store } = await restoredBackup();
-    store.catchUp.mockImplementation(async (_state, _round, step) => {
-      if (store.catchUp.mock.calls.length === count) throw new Error(`${step} is not confirmed`);
-      return 0;
-    });
-    await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
-    expect(store.catchUp).toHaveBeenCalledTimes(count);
-  },
-);
+test.each(
+  ['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step] as const),
+)('catching up ends at once if its step %i fails, which is %s, and can be repeated', async (count, failing) => {
+  const { run, store, steps, state, indexed } = await restoredBackup();
+  steps.mockImplementation(async (...args) => {
+    if (steps.mock.calls.length === count) throw new Error(`${args[2]} is not confirmed`);
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
+  expect(steps).toHaveBeenCalledTimes(count);
+  await run();
+  expect([await indexed(), await state()]).toMatchObject([[2, 4], { round: ROUND + 1, sealed: '4-0' }]);
+});
 
 test.each([
   ['an older Redis gets those of the archive', ROUND - 1, ROUND + 1, 'archive'],
   ['a Redis of the same round keeps its own', ROUND, ROUND + 1, 'Redis'],
-  ['a newer Redis keeps its own, and its round goes on', 20, 21, 'Redis'],
+  ['a newer Redis keeps its own, and its round goes on', 200, 201, 'Redis'],
 ])('of the notes about the service, %s', async (_, round, nextRound, from) => {
-  const { state, addJournal, run, store } = await behind();
-  await addJournal(0, 1, { meta: { ...state.meta, from: 'archive', version: '7' } });
-  Object.assign(state, { round, meta: { from: 'Redis', version: '5' } });
+  const { keys, meta, state, addJournal, run } = await behind();
+  await addJournal(0, 1, { meta: { ...meta, from: 'archive', version: '7' } });
+  await redis.multi().hset(keys.counts, 'round', round).hset(keys.meta, 'from', 'Redis').exec();
   await run();
-  expect(store.catchUp.mock.lastCall?.slice(1)).toMatchObject([nextRound, 'finish', { meta: { from, version: '7' } }]);
+  expect(await state()).toMatchObject({ round: nextRound, meta: { from, version: '7' } });
 });
 
 test.each([
   ['ours', 2],
   [null, 0],
 ])('a Redis with the archive %s keeps %i erasures of release 0.3.0 to look for', async (archive, unnoted) => {
-  const { state, addJournal, run, argsOf } = await behind();
+  const { keys, state, addJournal, run } = await behind();
   await addJournal(0, 1);
-  Object.assign(state, { archive, deleted: 5, noted: 3 });
+  await redis.hset(keys.counts, { deleted: 5, noted: 3 });
+  if (archive === null) await redis.hdel(keys.counts, 'archive');
   await run();
-  expect(argsOf('finish')).toMatchObject([{ unnoted }]);
+  expect(await state()).toMatchObject({ deleted: 5, noted: 5 - unnoted });
 });
 
 test('the items of Redis and of overlapping journal files fill segments, and no empty one follows', async () => {
-  const { state, save, addJournal, run, argsOf, segments, contentsIn } = await behind({ segmentBytes: 300 });
-  save(3);
-  state.journaled = '3-0';
+  const { keys, save, addJournal, run, catalog, segments, contentsIn } = await behind({
+    limits: { segmentBytes: 300 },
+  });
+  // Redis is read eight entries at a time.
+  await save(9);
+  await redis.hset(keys.counts, 'journaled', '9-0');
   for (const [after, last] of [
-    [2, 6],
-    [3, 4],
-    [5, 7],
+    [8, 12],
+    [9, 10],
+    [11, 13],
   ] as const) {
     await addJournal(after, last);
   }
   await run();
-  expect(await segments()).toEqual(['0-2 v0', '2-3 v0', '3-5 v0', '5-7 v0']);
-  expect(await contentsIn(segmentFolder(0))).toEqual([[1, 2], [3], [4, 5], [6, 7]]);
-  expect(argsOf('catalog')).toMatchObject([{ added: { length: 4 } }]);
+  expect(await segments()).toEqual(['0-8 v0', '8-9 v0', '9-11 v0', '11-13 v0']);
+  expect(await contentsIn(segmentFolder(0))).toEqual([[1, 2, 3, 4, 5, 6, 7, 8], [9], [10, 11], [12, 13]]);
+  expect((await catalog()).map(shortName)).toEqual(await segments());
 });
 
 test('of a gap between segments, only the items that are nowhere else are lost', async () => {
-  const { state, save, addJournal, run } = await behind();
-  save(7);
-  Object.assign(state, { expired: '2-0', trimmed: '4-0', journaled: '6-0' });
+  const { keys, save, leaveLog, addJournal, run } = await behind();
+  await save(7);
+  await leaveLog('expired', 2);
+  await leaveLog('trimmed', 4);
+  await redis.hset(keys.counts, 'journaled', '6-0');
   await addJournal(8, 9);
   await expect(run()).rejects.toThrow(
     'lacks the items of partition 0 after 2-0 up to 4-0; the items of partition 0 after 6-0 up to 8-0.',
@@ -226,11 +235,11 @@ test('an old segment is not read whole, and is a loss if its keys cannot be read
 });
 
 test('a segment that cannot be stored stops the catching up before Redis changes', async () => {
-  const { files, addJournal, run, store } = await behind({ segmentBytes: 1 });
+  const { files, addJournal, run, steps } = await behind({ limits: { segmentBytes: 1 } });
   await addJournal(0, 2);
   const { write } = files;
   files.write = (name, bytes) =>
     name.includes('/000000000000001-') ? Promise.reject(new Error('no space left')) : write(name, bytes);
   await expect(run()).rejects.toThrow('no space left');
-  expect(store.catchUp).not.toHaveBeenCalled();
+  expect(steps).not.toHaveBeenCalled();
 });

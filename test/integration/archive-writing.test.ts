@@ -1,0 +1,132 @@
+// What goes into journal files and segments, and what Redis learns of them.
+import { expect, test } from 'vitest';
+import { openSegment } from '../../src/archive/file-reader.ts';
+import { NO_ID } from '../../src/items/log-id.ts';
+import { readNewestParts } from '../../src/archive/journal-file.ts';
+import { ERASED, JOURNAL } from '../../src/archive/names.ts';
+import { Overtaken } from '../../src/archiver/seal.ts';
+import { keysOfSubscription, subscriptionsKey } from '../../src/redis/data/keys.ts';
+import { numberedPartition } from '../support/numbered-partition.ts';
+import { redisAtMaster } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+
+const fail = () => Promise.reject(new Error('no response'));
+
+test('each item is in one file, unless it is sealed before, and an idle service writes none', async () => {
+  const { archiver, state, save, seal, reports, contentsIn } = await numberedPartition(redis);
+  await seal(1);
+  for (const count of [2, 0, 1, 0]) {
+    await save(count);
+    await archiver.journal.write();
+  }
+  expect(await contentsIn(JOURNAL)).toEqual([[2, 3], [4]]);
+  expect([(await state()).journaled, reports]).toEqual(['4-0', ['journaled 2', 'journaled 1']]);
+});
+
+type Partition = Awaited<ReturnType<typeof numberedPartition>>;
+
+test.each<[object, (partition: Partition) => Promise<unknown>]>([
+  [
+    { subscriptions: { billing: {} } },
+    ({ keyspace }) =>
+      redis
+        .multi()
+        .sadd(subscriptionsKey(keyspace, 0), 'billing')
+        .hset(keysOfSubscription(keyspace, 0, 'billing').state, 'done', 1)
+        .exec(),
+  ],
+  [{ counts: { duplicates: 1 } }, ({ keys }) => redis.hincrby(keys.counts, 'duplicates', 1)],
+  [{ meta: { version: '7' } }, ({ keys }) => redis.hset(keys.meta, 'version', 7)],
+  [{ expired: '1-0' }, ({ keys }) => redis.hset(keys.counts, 'expired', '1-0')],
+])('the change %j is written although no item is new', async (expected, change) => {
+  const partition = await numberedPartition(redis);
+  await partition.save(1);
+  await partition.archiver.journal.write();
+  await change(partition);
+  await partition.archiver.journal.write();
+  expect(await readNewestParts(partition.files)).toMatchObject([expected]);
+});
+
+test('items count as journaled only when their file is stored and Redis has confirmed it', async () => {
+  const { archiver, files, state, save, failStep, reports } = await numberedPartition(redis);
+  await save(1);
+  const { write } = files;
+  files.write = fail;
+  await expect(archiver.journal.write()).rejects.toThrow('no response');
+  expect((await state()).journaled).toBe(NO_ID);
+  files.write = write;
+  failStep('journaled');
+  await expect(archiver.journal.write()).rejects.toThrow('no replica');
+  expect(reports).toEqual([]);
+});
+
+test('no item is written before the erasures are listed, in the archive and then in Redis', async () => {
+  const { archiver, files, state, save, erase, failStep, contentsIn } = await numberedPartition(redis);
+  await save(2);
+  await erase(1);
+  const { write } = files;
+  files.write = (name, bytes) => (name.startsWith(ERASED) ? fail() : write(name, bytes));
+  await expect(archiver.journal.write()).rejects.toThrow('no response');
+  expect((await state()).unlistedErasures).toEqual(['1-0']);
+  files.write = write;
+  failStep('listed');
+  await expect(archiver.journal.write()).rejects.toThrow('no replica');
+  expect([await contentsIn(ERASED), await contentsIn(JOURNAL)]).toEqual([[[1]], []]);
+});
+
+test.each(['journal', 'segment'])('the size of items is learnt from a %s', async (kind) => {
+  const { archiver, state, save, seal } = await numberedPartition(redis);
+  await save(100);
+  await (kind === 'journal' ? archiver.journal.write() : seal(0));
+  const one = { ...(await state()), saved: 101, sealedItems: 100, oldestUnsealed: '101-0' };
+  // An item has about 200 bytes here, and a typical webhook 8,192.
+  expect(archiver.sealer.unsealedBytes(one)).toBeLessThan(300);
+});
+
+test('a file describes a partition that is away, and does not claim to have its items', async () => {
+  const { archiver, files, save } = await numberedPartition(redis);
+  await save(2);
+  await archiver.journal.write();
+  const [written] = await readNewestParts(files);
+  archiver.reconciler.remember([{ ...written!, partition: 1 }]);
+  await save(1);
+  await archiver.journal.write();
+  expect(await readNewestParts(files)).toMatchObject([
+    { partition: 0, after: '2-0', last: '3-0' },
+    { partition: 1, after: '2-0', last: '2-0' },
+  ]);
+});
+
+test('a segment ends when it is full, and erased items count as sealed once the last one is', async () => {
+  const { archiver, state, save, erase, reports } = await numberedPartition(redis, { limits: { segmentBytes: 300 } });
+  // Redis is read eight entries at a time.
+  await save(20);
+  await erase(1);
+  const sealedItems = [];
+  for (let n = 0; n < 3; n++) {
+    await archiver.sealer.seal(await state());
+    sealedItems.push((await state()).sealedItems);
+  }
+  expect(reports).toEqual(['sealed 0-9 v0', 'sealed 9-17 v0', 'sealed 17-20 v0']);
+  expect(sealedItems).toEqual([8, 16, 20]);
+});
+
+test('the keys of expired items get a segment of their own, and only that one says that they have expired', async () => {
+  const { files, save, seal, leaveLog } = await numberedPartition(redis);
+  await save(3);
+  await leaveLog('expired', 2);
+  const readers = await Promise.all((await seal(0)).map((segment) => openSegment(files, segment, 'parts')));
+  expect(readers.map(({ table }) => table.about)).toMatchObject([
+    { last: '2-0', expired: '2-0' },
+    { last: '3-0', expired: '0-0' },
+  ]);
+});
+
+test('a segment that another archiver has sealed first is not reported, and ends the sealing', async () => {
+  const { archiver, rival, state, save, beforeStep, reports } = await numberedPartition(redis);
+  await save(1);
+  beforeStep('seal', async () => rival().sealer.sealAll(await state()));
+  await expect(archiver.sealer.sealAll(await state())).rejects.toBeInstanceOf(Overtaken);
+  expect(reports).toEqual([]);
+});
