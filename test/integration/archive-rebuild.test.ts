@@ -200,6 +200,7 @@ test.each(['items', 'journal'])(
     const { place, store, journal } = await filled();
     await saved(store, ...webhooks(400, 5));
     await journal();
+    const before = await listAll(store);
     const [path = ''] = pathsIn(place.files, folder);
     damage(path);
     expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(/\.zst is damaged/);
@@ -212,7 +213,7 @@ test.each(['items', 'journal'])(
     await expect(rebuilt(empty)).rejects.toThrow(/lacks the items of partition 0.*--accept-loss/);
     const items = await listAll(await rebuilt(empty, true));
     expect(items.length).toBeGreaterThan(100);
-    expect(await listAll(store).catch(() => items)).toEqual(expect.arrayContaining(items));
+    expect(before).toEqual(expect.arrayContaining(items));
     expect(items.length).toBeLessThan(165);
   },
 );

@@ -48,7 +48,7 @@ test('an erasure stays due if the sweep has deleted its files only in the empty 
   await sealAll();
   await store.erasure.erase(position!);
 
-  await sweep().catch(() => {});
+  await expect(sweep()).rejects.toThrow('no longer has the archive');
   mount?.();
   expect((await states())[position!.partition]?.erasures).toBe(1);
   await sweep();

@@ -1,6 +1,7 @@
 // Scripts at a master of a real Redis Cluster that has several partitions, but not all.
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
+import type { ServiceFailure } from '../../src/items/errors.ts';
 import { MAX_ID, NO_ID } from '../../src/items/log-id.ts';
 import { requestToken } from '../../src/items/request-token.ts';
 import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
@@ -87,8 +88,12 @@ describe.each([
 
   test('decides the idempotency keys of its partitions in a batch that also has others', async () => {
     await redis.config('SET', 'maxmemory', maxmemory);
-    const answers = await Promise.all(keys.map((key) => claims.claim(key).catch(() => 'unknown')));
-    expect(answers).toEqual(isKeyHere.map((isHere) => isHere || 'unknown'));
+    const answers = await Promise.all(
+      keys.map((key) => claims.claim(key).catch(({ code, message }: ServiceFailure) => `${code}: ${message}`)),
+    );
+    expect(answers).toEqual(
+      isKeyHere.map((isHere) => isHere || 'store-unavailable: the idempotency key is not confirmed: moved'),
+    );
   });
 
   test('confirms the ends of its logs for a feed that also asks for another, and writes for that', async () => {

@@ -2,7 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../src/access/key-file.ts';
@@ -135,6 +137,11 @@ test('a shutdown ends readiness, feeds and status pages first, and then no step 
   const { url, service } = await start({ SHUTDOWN_GRACE_MS: '120000' });
   await using feed = await EventStream.open(`${url}/v1/items/feed`);
   await using status = await EventStream.open(`${url}/status/events`);
+  // A request that has begun holds the shutdown. The instance has read it when it answers a later one.
+  const asking = connect(Number(new URL(url).port), '127.0.0.1');
+  const head = 'GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n';
+  await new Promise((resolve) => asking.write(head, resolve));
+  expect(await statusOf(`${url}/livez`)).toBe(200);
   service.kill('SIGTERM');
   for (const stream of [feed, status]) {
     let last = await stream.next();
@@ -142,8 +149,8 @@ test('a shutdown ends readiness, feeds and status pages first, and then no step 
     // Its client comes back when this instance is gone.
     expect(last).toEqual({ retry: '3000' });
   }
-  // On a busy machine, the port can be closed by now.
-  expect(await statusOf(`${url}/readyz`).catch(() => 503)).toBe(503);
+  asking.write('\r\n');
+  expect(await text(asking)).toMatch(/^HTTP\/1.1 503 .*"draining"/s);
   expect(await service.ended()).toEqual({ code: 0, signal: null });
   expect(service.lines.filter(({ level }) => level === 'error')).toEqual([]);
 });
