@@ -5,7 +5,7 @@ import { identityOfEvent } from '../../src/items/content.ts';
 import type { ServiceFailure } from '../../src/items/errors.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
-import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, keysOfSubscription, placeOf } from '../../src/redis/data/keys.ts';
 import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
@@ -199,6 +199,20 @@ test('a client of another space cannot take an item from a subscription by erasi
   await settle([delivery], PARK);
   expect(await own.erasure.erase(position, 'other')).toBe('absent');
   expect(await state()).toMatchObject({ parked: 1 });
+});
+
+test('an erasure fails if a subscription cannot forget the item, and a retry completes it', async () => {
+  await using own = await openTestStore();
+  const position = await save(command(randomUUID()), own);
+  const { name, take, settle, state } = await subscribe(own);
+  await settle([await waitFor(async () => (await take())[0], { what: 'the item was not handed out' })], PARK);
+  const key = keysOfSubscription(own.keyspace, position.partition, name).state;
+  await redis.multi().rename(key, `${key}:aside`).set(key, 'no hash').exec();
+
+  await expect(own.erasure.erase(position)).rejects.toThrow('the delivery script failed: WRONGTYPE');
+  await redis.rename(`${key}:aside`, key);
+  expect(await own.erasure.erase(position)).toBe('absent');
+  expect(await state()).toMatchObject({ parked: 0 });
 });
 
 test('expired items are erased from every bucket of the index', async () => {

@@ -44,6 +44,9 @@ const reportingTo = (reports: string[]): Context['observer'] => ({
   noticed: (level, text) => reports.push(`${level}: ${text}`),
 });
 
+/** Without the archive, an erasure finds a trimmed item in the index. */
+const trimmedKeys = () => Promise.reject(new ServiceFailure('store-unavailable', 'no archive'));
+
 type Step = Parameters<ArchiverStore['step']>[1];
 type Options = { readonly limits?: Partial<Limits>; readonly partitions?: number };
 
@@ -99,8 +102,6 @@ export async function numberedPartition(redis: Redis, { limits = {}, partitions 
     return catalog();
   }
 
-  // Without the archive, an erasure finds a trimmed item in the index.
-  const trimmedKeys = () => Promise.reject(new ServiceFailure('store-unavailable', 'no archive'));
   const erasure = new RedisItemErasure({ shards, observer: quiet, deadlineMs: 60_000, trimmedKeys });
   async function erase(...numbers: number[]): Promise<void> {
     for (const ms of numbers) {

@@ -137,7 +137,12 @@ function watchUrl({ access, keyspace }: TopologySettings, graceMs: number, obser
   });
 }
 
-function ruleOf(settings: TopologySettings, watched: WatchedShard, url: UrlWatch | null): AckRule {
+/** What confirms a write. `url` is null unless Redis is behind a URL. */
+export function ackRuleOf(
+  settings: Pick<TopologySettings, 'acks' | 'ackTimeoutMs' | 'isOnDisk'>,
+  watched: Pick<WatchedShard, 'fresh'>,
+  url: Parameters<typeof urlRule>[0] | null,
+): AckRule {
   const { acks, ackTimeoutMs, isOnDisk = false } = settings;
   if (acks !== 'all') return countRule(acks, ackTimeoutMs, isOnDisk);
   if (url !== null) return urlRule(url, ackTimeoutMs, isOnDisk);
@@ -161,7 +166,7 @@ type OpenShard = Shard & {
 function openShard(settings: TopologySettings, watched: WatchedShard, deps: ShardDeps): OpenShard {
   const { setup, url, observer, guard } = deps;
   const { ackTimeoutMs, isOnDisk = false } = settings;
-  const rule = ruleOf(settings, watched, url);
+  const rule = ackRuleOf(settings, watched, url);
   const ackRule: AckRule = (connection) => (setup.allowsSaves ? rule(connection) : 'setup');
   const shard = watched.label;
   const connections: Redis[] = [];

@@ -1,31 +1,27 @@
-// The archiver as a program, with jobs that do nothing: how it opens Redis, when it is ready, and how it ends.
+// The archiver as a program, with a Redis without partitions: how it opens Redis, when it is ready, and how it ends.
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { createServer, Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { FolderStore } from '../../../src/archive/folder-store.ts';
+import { writeLabel } from '../../../src/archive/label.ts';
 import type { Segment } from '../../../src/archive/names.ts';
 import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
 import * as archivers from '../../../src/archiver/archiver.ts';
-import { Journal } from '../../../src/archiver/journal.ts';
-import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
-import { Sweeper } from '../../../src/archiver/sweep.ts';
-import { Trimmer } from '../../../src/archiver/trim.ts';
-import { Interrupted, type ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import * as archiveFiles from '../../../src/process/open-archive-files.ts';
+import { type ArchiverStore, Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
 import * as stores from '../../../src/redis/archiver-store/open-archiver-store.ts';
 import * as masters from '../../../src/redis/topology/open-masters.ts';
 import * as migrations from '../../../src/redis/topology/open-migration.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, SENTINELS } from '../../support/load-config.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { listenOn } from '../../support/push.ts';
 import { recordedReporting } from '../../support/reporting.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 
-const LEDGER = { keyspace: { partitions: 0 } } as ArchiverStore;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const after = <T>(ms: number, value: T) => new Promise<T>((resolve) => void setTimeout(() => resolve(value), ms));
 
@@ -35,25 +31,30 @@ beforeEach(() => {
 });
 
 /** Redis is not checked until `setup.obstacles` is set. */
-function mockRedisAndJobs() {
+async function mockRedis() {
   const setup = { obstacles: null as { text: string }[] | null };
   const closeRedis = vi.fn<() => Promise<void>>(async () => {});
   const topology = { setup, close: closeRedis } as unknown as masters.Topology;
+  const files = new MemoryFiles();
+  await writeLabel(files, 'ours');
+  vi.spyOn(archiveFiles, 'openArchiveFiles').mockResolvedValue(files);
+  // What the journal and the trim ask first. Without partitions, no job does a step, and one would throw a TypeError.
+  const journal = vi.fn<() => Promise<never[]>>(async () => []);
+  const trim = vi.fn<() => Promise<never[]>>(async () => []);
+  const states = async ({ isForJournal }: StateQuery) => (isForJournal === true ? journal() : []);
+  const store = { keyspace: { partitions: 0 }, connections: [], states, memory: trim } as unknown as ArchiverStore;
   const spies = {
     openMasters: vi.spyOn(masters, 'openMasters').mockReturnValue(topology),
     openMigration: vi.spyOn(migrations, 'openMigration').mockReturnValue(topology),
-    openArchiverStore: vi.spyOn(stores, 'openArchiverStore').mockResolvedValue(LEDGER),
-    journal: vi.spyOn(Journal.prototype, 'write').mockResolvedValue({ states: [], isComplete: true }),
-    trim: vi.spyOn(Trimmer.prototype, 'relieve').mockResolvedValue(false),
+    openArchiverStore: vi.spyOn(stores, 'openArchiverStore').mockResolvedValue(store),
   };
-  vi.spyOn(ArchiveReconciler.prototype, 'states').mockResolvedValue([]);
-  vi.spyOn(Sweeper.prototype, 'sweep').mockResolvedValue();
-  return { ...spies, setup, closeRedis };
+  return { ...spies, files, store, journal, trim, setup, closeRedis };
 }
 
-async function start(env: Env = {}, mocks = mockRedisAndJobs()) {
+async function start(env: Env = {}, mocking = mockRedis()) {
+  const mocks = await mocking;
   const { logger, lines } = recordedReporting();
-  const settings = { ...SENTINELS, PORT: '0', ARCHIVE_URL: temporaryFolder('archive'), ...env };
+  const settings = { ...SENTINELS, PORT: '0', ARCHIVE_URL: 'archive', ...env };
   const config = loadArchiverConfig(settings, () => '');
   const program = await startArchiver(config, '1.2.3', logger, { rebuilds: false });
   lines.length = 0;
@@ -113,12 +114,12 @@ test('it leaves an unchecked or unsafe Redis alone, and logs the reason once it 
 });
 
 test('it waits for the first instance, and then begins its jobs once', async () => {
-  const { setup, openArchiverStore, journal, readiness } = await start();
+  const { setup, store, openArchiverStore, journal, readiness } = await start();
   setup.obstacles = [];
   openArchiverStore.mockResolvedValue(null);
   await pass(1_000);
   expect(await readiness()).toContain('"starting"');
-  openArchiverStore.mockResolvedValue(LEDGER);
+  openArchiverStore.mockResolvedValue(store);
   await pass(5_000);
   expect([await readiness(), journal.mock.calls.length]).toEqual([expect.stringContaining('"ready"'), 1]);
 });
@@ -181,8 +182,8 @@ test('only a job that fails is counted as failed', async () => {
 });
 
 test('when its shutdown has ended, its files are closed', async () => {
-  const closeFiles = vi.spyOn(FolderStore.prototype, 'close');
-  const { close } = await working();
+  const { files, close } = await working();
+  const closeFiles = vi.spyOn(files, 'close');
   await Promise.all([close().then(() => expect(closeFiles).toHaveBeenCalledOnce()), pass(5_000)]);
 });
 
@@ -198,8 +199,9 @@ test('when its shutdown has ended, its port is closed', async () => {
 test('if its port is taken, it closes Redis and no longer waits for it', async () => {
   const other = createServer();
   atEnd(() => other.close());
-  const mocks = mockRedisAndJobs();
-  await expect(start({ PORT: String(await listenOn(other)) }, mocks)).rejects.toThrow('EADDRINUSE');
+  const mocking = mockRedis();
+  await expect(start({ PORT: String(await listenOn(other)) }, mocking)).rejects.toThrow('EADDRINUSE');
+  const mocks = await mocking;
   mocks.setup.obstacles = [];
   await pass(5_000);
   expect([mocks.closeRedis, mocks.openArchiverStore].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
@@ -207,9 +209,9 @@ test('if its port is taken, it closes Redis and no longer waits for it', async (
 
 test('at a shutdown, it is not ready, and keeps Redis open for its last journal and for a running job', async () => {
   const { journal, trim, closeRedis, close, readiness } = await working();
-  trim.mockImplementation(() => after(8_000, false));
+  trim.mockImplementation(() => after(8_000, []));
   await pass(1_000);
-  journal.mockClear().mockImplementation(() => after(1_000, { states: [], isComplete: true }));
+  journal.mockClear().mockImplementation(() => after(1_000, []));
   const closed = close();
   expect(await readiness()).toContain('"draining"');
   await pass(6_000);
@@ -219,9 +221,9 @@ test('at a shutdown, it is not ready, and keeps Redis open for its last journal 
 });
 
 test('no job begins if Redis responds only during the shutdown', async () => {
-  const { setup, openArchiverStore, trim, close } = await start();
+  const { setup, store, openArchiverStore, trim, close } = await start();
   setup.obstacles = [];
-  openArchiverStore.mockImplementation(() => after(1_500, LEDGER));
+  openArchiverStore.mockImplementation(() => after(1_500, store));
   await pass(1_000);
   await Promise.all([close(), pass(5_000)]);
   expect([openArchiverStore, trim].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);

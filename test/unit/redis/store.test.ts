@@ -1,6 +1,5 @@
 // Tests the checks before the store reads or writes, and the jobs that it starts and stops. Needs no Redis.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { ItemPosition } from '../../../src/items/log-id.ts';
 import { ArchiveWatch } from '../../../src/redis/read-through/archive-watch.ts';
 import { DataLoss } from '../../../src/redis/data/data-loss.ts';
 import { StoredData } from '../../../src/redis/data/stored-data.ts';
@@ -9,7 +8,6 @@ import { RedisNotes } from '../../../src/redis/evidence/notes.ts';
 import { RedisItemFeed } from '../../../src/redis/read/item-feed.ts';
 import { RedisAnswerTally } from '../../../src/redis/save/answer-tally.ts';
 import { ContentExpiry } from '../../../src/redis/save/content-expiry.ts';
-import { RedisItemErasure } from '../../../src/redis/save/item-erasure.ts';
 import { KeyClaims } from '../../../src/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../../src/redis/save/save-store.ts';
 import { openStore, type StoreSettings } from '../../../src/redis/store.ts';
@@ -178,23 +176,4 @@ test.each([
   const acknowledged = vi.spyOn(DataLoss.prototype, 'acknowledged');
   await open({ isCluster }).store.saves.commit([]);
   expect(acknowledged).toHaveBeenCalledTimes(times);
-});
-
-const POSITION: ItemPosition = { ms: 5, seq: 1, partition: 1 };
-
-test.each([
-  ['erased', 'erased', [POSITION, true]],
-  ['absent', 'absent', [POSITION, false]],
-  ['foreign', 'absent', [{ ms: 0, seq: 0, partition: 1 }, false]],
-] as const)('an erasure that finds an item %s answers %s, and subscriptions forget %j', async (found, answer, args) => {
-  vi.spyOn(RedisItemErasure.prototype, 'erase').mockResolvedValue(found);
-  const forget = vi.spyOn(RedisDeliveries.prototype, 'forget').mockResolvedValue();
-  expect([await open().store.erasure.erase(POSITION), forget.mock.calls]).toEqual([answer, [args]]);
-});
-
-test('an erasure fails if subscriptions cannot forget the item', async () => {
-  const failure = new Error('not confirmed');
-  vi.spyOn(RedisItemErasure.prototype, 'erase').mockResolvedValue('erased');
-  vi.spyOn(RedisDeliveries.prototype, 'forget').mockRejectedValue(failure);
-  await expect(open().store.erasure.erase(POSITION)).rejects.toBe(failure);
 });

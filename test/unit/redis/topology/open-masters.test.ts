@@ -6,10 +6,8 @@ import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { UrlConnections } from '../../../../src/redis/masters/url-connections.ts';
-import { type UrlView, UrlWatch } from '../../../../src/redis/masters/url-watch.ts';
-import { WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
-import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
-import { openMasters, type TopologySettings } from '../../../../src/redis/topology/open-masters.ts';
+import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
+import { ackRuleOf, openMasters, type TopologySettings } from '../../../../src/redis/topology/open-masters.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 const BY_URL: StoreTarget = { kind: 'standalone', url: 'redis://127.0.0.1:7000' };
@@ -25,13 +23,7 @@ beforeEach(() => {
   onTestFinished(() => void vi.restoreAllMocks());
 });
 
-/** A master that is known to have two replicas. */
-function open(target: StoreTarget, settings: Partial<TopologySettings> = {}, allowsSaves = true) {
-  const view = { master: '127.0.0.1:7000', required: new Set(['b', 'c']), masterPeers: new Set<string>() };
-  vi.spyOn(WatchedShard.prototype, 'fresh').mockReturnValue(view);
-  vi.spyOn(UrlWatch.prototype, 'view', 'get').mockReturnValue({ waitRefusal: null } as UrlView);
-  vi.spyOn(UrlWatch.prototype, 'awaited', 'get').mockReturnValue(2);
-  vi.spyOn(SetupCheck.prototype, 'allowsSaves', 'get').mockReturnValue(allowsSaves);
+function open(target: StoreTarget, settings: Partial<TopologySettings> = {}) {
   const topology = openMasters(
     { access: { target }, keyspace: new StoredKeyspace(''), acks: 'all', ackTimeoutMs: 700, ...settings },
     { ...UNOBSERVED, masterChanged() {} },
@@ -44,15 +36,21 @@ function open(target: StoreTarget, settings: Partial<TopologySettings> = {}, all
   return { topology, shard: topology.shards.shardOf(0) };
 }
 
+/** Both watch a master with two replicas. */
+const SENTINEL_WATCH = {
+  fresh: () => ({ master: '127.0.0.1:7000', required: new Set(['b', 'c']), masterPeers: new Set<string>() }),
+};
+const URL_WATCH = { view: { waitRefusal: null } as UrlView, awaited: 2, accepts: () => true };
+
 test.each([
-  ['Sentinels', 'all', BY_SENTINELS, '2'],
-  ['Sentinels', 1, BY_SENTINELS, '1'],
-  ['a URL', 'all', BY_URL, '2'],
-  ['a URL', 1, BY_URL, '1'],
-] as const)('with %s and ACKS=%s, only DURABILITY=disk waits for the disks', (_name, acks, target, replicas) => {
+  ['Sentinels', 'all', null, '2'],
+  ['Sentinels', 1, null, '1'],
+  ['a URL', 'all', URL_WATCH, '2'],
+  ['a URL', 1, URL_WATCH, '1'],
+] as const)('with %s and ACKS=%s, only DURABILITY=disk waits for the disks', (_name, acks, url, replicas) => {
   const waitsOf = (settings: Partial<TopologySettings>) => {
-    const { redis, ackRule } = open(target, { acks, ...settings }).shard.commits;
-    return (ackRule(redis) as AckAttempt).commands.filter(([name]) => name.startsWith('WAIT'));
+    const rule = ackRuleOf({ acks, ackTimeoutMs: 700, ...settings }, SENTINEL_WATCH, url);
+    return (rule({} as Redis) as AckAttempt).commands.filter(([name]) => name.startsWith('WAIT'));
   };
   const wait = ['WAIT', replicas, '700'];
   expect(waitsOf({})).toEqual([wait]);
@@ -67,8 +65,8 @@ test('with DURABILITY=disk, commits and feeds have the time for both waits', () 
   expect(onDisk).toEqual(usual?.map((ms) => ms + 700));
 });
 
-test('nothing is written unless the check of the setup allows it', () => {
-  const { commits, feeds, deliveries } = open(BY_URL, { acks: 0 }, false).shard;
+test('nothing is written before the setup is checked', () => {
+  const { commits, feeds, deliveries } = open(BY_URL, { acks: 0 }).shard;
   expect([commits, feeds, deliveries].map(({ redis, ackRule }) => ackRule(redis))).toEqual(['setup', 'setup', 'setup']);
 });
 
