@@ -8,7 +8,6 @@ export const SAVE_MODES = ['single', 'batch', 'stream', 'source'] as const;
 
 /** Of webhooks. `invalid`: a wrong signature or body. `failed`: not saved in time; the sender repeats it. */
 export const SOURCE_OUTCOMES = ['saved', 'duplicate', 'invalid', 'failed'] as const;
-export type SourceMetricOutcome = (typeof SOURCE_OUTCOMES)[number];
 
 const ERASE_OUTCOMES = ['erased', 'absent', 'failed'] as const;
 export type EraseMetricOutcome = (typeof ERASE_OUTCOMES)[number];

@@ -50,8 +50,6 @@ export const patiently = <T>(work: () => Promise<T>): Promise<T> =>
 
 const ignore = (): void => {};
 
-export type TestArchiver = Awaited<ReturnType<typeof openArchiver>>;
-
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
   { files, keyspace: { prefix } }: ArchivePlace,

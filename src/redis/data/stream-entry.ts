@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { type Item, itemAt } from '../../items/item.ts';
 import { positionOf, type StreamPosition } from '../../items/log-id.ts';
-import { originalIn, originalText } from '../../items/original.ts';
+import { originalIn } from '../../items/original.ts';
 import { decompressed } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
@@ -62,14 +62,6 @@ export function savedItem(fields: RawFields): NewItem {
     details: detailsJson === '{}' ? NO_DETAILS : (JSON.parse(detailsJson) as ItemDetails),
     ...(original !== undefined && { original: originalIn(original.toString()) }),
   };
-}
-
-/** The fields that save-items.lua writes for this item. */
-export function entryFieldsOf({ content, details, original }: NewItem, source: string, token: string): EntryFields {
-  const fields = ['c', content.text, 'm', `${kindCode(content)} ${source} ${token}`];
-  const detailsJson = detailsText(details);
-  if (original !== undefined) return [...fields, 'd', detailsJson || '{}', 'o', originalText(original)];
-  return detailsJson === '' ? fields : [...fields, 'd', detailsJson];
 }
 
 /** Whether save-items.lua returned these fields because the content has expired. */

@@ -2,9 +2,9 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
 import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
 import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
+import { entryFieldsOf } from '../../../support/entry-fields.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());

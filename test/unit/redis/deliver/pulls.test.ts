@@ -5,7 +5,6 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { entryFieldsOf } from '../../../../src/redis/data/stream-entry.ts';
 import { NEWS, type TakeArgs, type TakeReply } from '../../../../src/redis/deliver/delivery-calls.ts';
 import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
 import { Pulls } from '../../../../src/redis/deliver/pulls.ts';
@@ -14,6 +13,7 @@ import type { Awaited } from '../../../../src/redis/deliver/work-watch.ts';
 import type { Delivery, Subscription, TakeOptions } from '../../../../src/subscriptions/deliveries.ts';
 import { event } from '../../../../stack/events.ts';
 import { idsOf } from '../../../support/delivery-examples.ts';
+import { entryFieldsOf } from '../../../support/entry-fields.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());
