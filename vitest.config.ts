@@ -1,5 +1,9 @@
 // Projects follow the folders of test/; CONTRIBUTING.md says which test belongs where. `npm test` runs all but the slow ones.
+import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
+
+// The tests start hundreds of programs. With this cache, Node strips the types of a file and compiles it only once.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
 
 /**
  * These limits end tests that hang. Slow ones must stay far below: with 20 busy processes for each core, the slowest test

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
+import { COMPILE_CACHE } from './compile-cache.ts';
 import { atEnd, spawnForTest } from './ending.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
@@ -28,7 +29,13 @@ export class ServiceProcess implements AsyncDisposable {
   constructor(settings: Readonly<Record<string, string>>, preload?: string, entry: readonly string[] = [MAIN]) {
     const flags = preload === undefined ? [] : ['--import', `data:text/javascript,${encodeURIComponent(preload)}`];
     // Saves on a busy machine can take longer than the default.
-    const env = { PATH: process.env['PATH'] ?? '', PORT: '0', SAVE_DEADLINE_MS: '40000', ...settings };
+    const env = {
+      PATH: process.env['PATH'] ?? '',
+      PORT: '0',
+      SAVE_DEADLINE_MS: '40000',
+      ...COMPILE_CACHE,
+      ...settings,
+    };
     this.#child = spawnForTest(process.execPath, [...flags, ...entry], { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child.stdout?.on('data', (data: Buffer) => (this.stdout += data.toString()));
     this.#child.stderr?.on('data', (data: Buffer) => (this.stderr += data.toString()));

@@ -9,6 +9,7 @@ import { join, resolve } from 'node:path';
 import { engineProgram } from '../../../../stack/engine.ts';
 import { Ports } from '../../../../stack/ports.ts';
 import { Hopeless, waitFor } from '../../../../stack/wait.ts';
+import { COMPILE_CACHE } from '../../compile-cache.ts';
 import { commands } from './commands.ts';
 import { batches, deduplicationKeys, metrics, ORIGIN, otherRoutes, singleItems } from './items.ts';
 import { apiKeys, FEED_PLACES, SECRET, sourcesWith, SUBSCRIPTIONS, subscriptions, webhooks } from './senders.ts';
@@ -90,7 +91,7 @@ async function recordPart({ prepare }: Part, root: string, version: string, spaw
   const [settings, ...steps] = prepare(dir, root, version);
   start(engineProgram() ?? 'redis-server', ['--port', redisPort, '--bind', '127.0.0.1', '--dir', dir, '--save', '']);
   const env = { PORT, REDIS_URL: `redis://127.0.0.1:${redisPort}`, SAVE_DEADLINE_MS: '40000', ...settings };
-  const service = start(process.execPath, [join(root, 'src/main.ts')], env);
+  const service = start(process.execPath, [join(root, 'src/main.ts')], { ...COMPILE_CACHE, ...env });
   const session = new Session(`http://127.0.0.1:${PORT}`, root, dir);
   const isReady = async (): Promise<boolean> => {
     if (service.exitCode !== null) throw new Hopeless(`the service of ${root} has ended`);

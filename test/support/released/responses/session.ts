@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
+import { COMPILE_CACHE } from '../../compile-cache.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 /** By the name of the request. */
@@ -93,7 +94,7 @@ export class Session {
   }
 
   run(program: string, ...args: string[]): Promise<{ readonly exitCode: unknown; readonly stdout: string }> {
-    const options = { cwd: this.dir, env: { ITEMS_URL: this.url } };
+    const options = { cwd: this.dir, env: { ...COMPILE_CACHE, ITEMS_URL: this.url } };
     return new Promise((resolve) => {
       execFile(process.execPath, [join(this.#root, program), ...args], options, (error, stdout) =>
         resolve({ exitCode: error?.code ?? 0, stdout }),
