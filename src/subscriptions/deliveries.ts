@@ -106,7 +106,7 @@ export type SubscriptionState = {
   /** Items that workers have confirmed since the beginning. */
   readonly done: number;
   /** Version 0.3.0 has counted in `done`, and included the items that `where` left out. */
-  readonly hasFormerDone: boolean;
+  readonly hasLegacyDone: boolean;
   /** Items that the subscription did not want. */
   readonly filtered: number;
   /** Wanted items that had no value for the order key. */

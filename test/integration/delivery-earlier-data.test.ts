@@ -149,9 +149,9 @@ describe('what earlier versions have left', () => {
     await redis.del(keys.keys, keys.marks);
     await redis.hdel(keys.state, 'own', 'filter');
     const updated = await subscribe({ deliveries: await store.instance() }, { ...ORDERED, ...ofType('paid') });
-    expect(await state()).toMatchObject({ hasFormerDone: true });
+    expect(await state()).toMatchObject({ hasLegacyDone: true });
     expect(await updated.take()).toEqual([]);
-    expect(await state()).toMatchObject({ hasFormerDone: true });
+    expect(await state()).toMatchObject({ hasLegacyDone: true });
     expect(await history(ids[4])).toMatchObject({ state: 'waiting' });
     await erase(ids[1]!);
     for (const id of [ids[2], ids[4]]) {

@@ -273,7 +273,7 @@ export class MemorySubscription {
       oldestUnfinishedMs: oldest === undefined ? null : Date.parse(oldest.createdAt),
       missed: expired + later.filter(({ id }) => gone.get(id) === 'expired').length,
       done,
-      hasFormerDone: false,
+      hasLegacyDone: false,
       filtered,
       keyless,
       blockedBy: this.#blockage(),

@@ -71,5 +71,5 @@ function estimatesIn(state: SubscriptionState, consumer: Consumer | undefined, s
   const leavesOut = consumer === undefined || isSelective(consumer);
   const hasOtherSpaces = senders.some((sender) => spaceOf(sender) !== (consumer?.space ?? ''));
   const isUnreadExact = !state.isUnreadGuessed && (state.unread === 0 || !(leavesOut || hasOtherSpaces));
-  return [...(isUnreadExact ? [] : ['unread']), ...(state.hasFormerDone && leavesOut ? ['done'] : [])];
+  return [...(isUnreadExact ? [] : ['unread']), ...(state.hasLegacyDone && leavesOut ? ['done'] : [])];
 }

@@ -69,7 +69,7 @@ function run.seek(call)
     setField(part, 'sought', part.pos)
     setField(part, 'seeking', direction)
     if isAfter(part.pos, before) then setMark(part, before, 'skipped') else setMark(part, part.pos, 'unknown') end
-    if isFormer(part, part.pos) then setField(part, 'former', part.pos) end
+    if isLegacy(part, part.pos) then setField(part, 'former', part.pos) end
     beginSweep(part)
   end)
 end

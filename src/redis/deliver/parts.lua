@@ -20,7 +20,7 @@
 --   trial                   the item that is on trial, see take.lua
 --   receiver                only in partition 0: when the push workers reported its problem, and the text
 --   filter, forgotten       see outcomes.lua
---   own, former, formerDone, unindexed   see `adopt` in outcomes.lua
+--   own, former, formerDone, unindexed   see `adopt` in legacy.lua
 
 local KEY_NAMES = { 'state', 'open', 'tried', 'parked', 'failures', 'lanes', 'keys', 'marks', 'endings' }
 local FIELDS = { 'pos', 'passed', 'replay', 'sought', 'space', 'own', 'former', 'filter', 'seeking', 'guessed' }

@@ -256,5 +256,5 @@ local COUNT_OF = { done = 'done', filtered = 'filtered', expired = 'missed' }
 local function finish(item, outcome)
   discard(item)
   if COUNT_OF[outcome] then count(item.part, COUNT_OF[outcome], 1) end
-  if outcome and (outcome ~= 'done' or isFormer(item.part, item.id)) then setEnding(item.part, item.id, outcome) end
+  if outcome and (outcome ~= 'done' or isLegacy(item.part, item.id)) then setEnding(item.part, item.id, outcome) end
 end

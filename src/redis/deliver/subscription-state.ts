@@ -50,7 +50,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     oldestUnfinishedMs: Math.min(...oldest) === Infinity ? null : Math.min(...oldest),
     missed: sum('missed'),
     done: sum('done'),
-    hasFormerDone: sum('formerDone') > 0,
+    hasLegacyDone: sum('formerDone') > 0,
     filtered: sum('filtered'),
     keyless: sum('keyless'),
     blockedBy: blockageOf(parts, queues?.heldBy),

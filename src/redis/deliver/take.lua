@@ -188,7 +188,7 @@ local function handOut(items, pull)
   for i, item in ipairs(items) do
     local part, tries = item.part, item.tries or FIRST
     lease(item, item.tries, now + pull.leaseMs, #items == 1)
-    local isUndecided = isFormer(part, item.id) and not tries.isWanted
+    local isUndecided = isLegacy(part, item.id) and not tries.isWanted
     local flags = (item.isRetry and 'r' or '') .. (item.mayBeParked and 'p' or '') .. (isUndecided and 'u' or '')
     local attempt = table.concat({ part.log.number, item.id, tries.serial, part.replay, item.key }, ' ')
     handedOut[#handedOut + 1] = part.name .. ' ' .. attempt

@@ -415,8 +415,8 @@ test.each<[string, Partial<SubscriptionState>, object]>([
   // Other spaces have senders, too.
   ['shop', { unread: 5 }, { estimates: ['unread'] }],
   ['shop', { isUnreadGuessed: true }, { estimates: ['unread'] }],
-  ['shop', { hasFormerDone: true }, { estimates: [] }],
-  ['billing', { hasFormerDone: true }, { estimates: ['done'] }],
+  ['shop', { hasLegacyDone: true }, { estimates: [] }],
+  ['billing', { hasLegacyDone: true }, { estimates: ['done'] }],
 ])('the state of %s with %j has %j', async (name, figures, expected) => {
   await pull(name);
   const state = (await deliveries.state(name))!;

@@ -162,7 +162,7 @@ describe('the state', () => {
       { paused: 5_001, rate: 5_001 },
       { pausedUntilMs: 5_001, isAtRate: true },
     ],
-    ['no limit, and no count of 0.3.0, unless a partition has one', {}, {}, { blockedBy: null, hasFormerDone: false }],
+    ['no limit, and no count of 0.3.0, unless a partition has one', {}, {}, { blockedBy: null, hasLegacyDone: false }],
     ['the estimate of one partition', {}, { isGuessed: true }, { isUnreadGuessed: true }],
     ['the limit of one partition', {}, { limit: 'parked-items' }, { blockedBy: { limit: 'parked-items' } }],
     [
