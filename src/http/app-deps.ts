@@ -30,7 +30,7 @@ export type OpsDeps = {
   readonly metrics: CommonMetrics;
   readonly readiness: Readiness;
   /** Whether /metrics also has the label values of 0.1.0. */
-  readonly hasFormerLabels?: boolean;
+  readonly hasLegacyLabels?: boolean;
   readonly isTrustedProxy: (address: string | undefined) => boolean;
 };
 

@@ -172,7 +172,7 @@ export async function start(
     saveDeadlineMs: config.SAVE_DEADLINE_MS,
     maxContentBytes: config.MAX_CONTENT_BYTES,
     maxContentLevels: config.MAX_CONTENT_LEVELS,
-    hasFormerLabels: config.FORMER_METRICS === 'on',
+    hasLegacyLabels: config.FORMER_METRICS === 'on',
     admission,
     servesMetrics: config.METRICS_PORT === undefined,
     corsOrigins: config.CORS_ORIGINS ?? null,

@@ -1,7 +1,7 @@
 // Health checks and metrics.
 import type { FastifyInstance } from 'fastify';
 import type { Scope } from '../../access/key-file.ts';
-import { withFormerLabels, withFormerNames } from '../../observability/former-metrics.ts';
+import { withLegacyLabels, withLegacyNames } from '../../observability/legacy-metrics.ts';
 import type { ReadinessReport } from '../../observability/readiness.ts';
 import type { AppDeps, OpsDeps } from '../app-deps.ts';
 import { rejectInSpace } from '../access/authentication.ts';
@@ -46,14 +46,14 @@ export function metricsRoute(
     metrics: { registry },
     allowedHosts = [],
     keys,
-    hasFormerLabels,
+    hasLegacyLabels,
   }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys'>>,
 ): void {
   installChecks(app, [checkHost(allowedHosts)]);
   const scope = (): Scope | null => (keys?.hasSpaces?.() === true ? 'items:read' : null);
   app.get('/metrics', { config: { isProbe: true, scope } }, async (request, reply) => {
     rejectInSpace(request);
-    const text = withFormerNames(await registry.metrics());
-    return reply.type(registry.contentType).send(hasFormerLabels === true ? withFormerLabels(text) : text);
+    const text = withLegacyNames(await registry.metrics());
+    return reply.type(registry.contentType).send(hasLegacyLabels === true ? withLegacyLabels(text) : text);
   });
 }

@@ -13,7 +13,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { toProblem } from '../response/error-handler.ts';
 import type { Preferences } from '../request/prefer.ts';
 import { ProblemError } from '../response/problems.ts';
-import { formToSave } from '../webhooks/earlier-items.ts';
+import { formToSave } from '../webhooks/legacy-items.ts';
 import { type BatchCounts, type BatchResult, failureResult, resultOf } from './batch-result.ts';
 import type { SentItem } from './item-body.ts';
 import { outcomeOf, readRequestIds, rejectIfNew, submitItem, visibleTo } from './save-request.ts';

@@ -6,7 +6,7 @@ import type { SaveOutcome } from '../../items/save.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../save/save-request.ts';
-import { formToSave } from './earlier-items.ts';
+import { formToSave } from './legacy-items.ts';
 import { saveEach } from './save-each.ts';
 import { countStored, type StoredOutcome } from './webhook-records.ts';
 

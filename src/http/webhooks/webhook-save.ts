@@ -10,7 +10,7 @@ import type { WebhookItem } from '../../sources/webhook-items.ts';
 import { withTimeout } from '../../timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
-import { formToSave } from './earlier-items.ts';
+import { formToSave } from './legacy-items.ts';
 import { wasPassedOn } from './passed-on.ts';
 import { saveEach } from './save-each.ts';
 import {

@@ -9,10 +9,10 @@ export const SHARED_VERSION = 5;
  * Format 2 has one meta hash for all partitions, and all records of idempotency keys in one slot. Such data keeps both, so
  * that old instances can work beside new ones.
  */
-const FORMER_VERSION = 2;
+const LEGACY_VERSION = 2;
 /** Format 5 with entries that are only in the archive, which earlier releases would skip. It is set before the first trim. */
 const TRIMMED_VERSION = 6;
-const VERSIONS = [FORMER_VERSION, SHARED_VERSION, TRIMMED_VERSION, DATA_VERSION];
+const VERSIONS = [LEGACY_VERSION, SHARED_VERSION, TRIMMED_VERSION, DATA_VERSION];
 
 /** The fields of a hash that describes the data, as stored. */
 export type Meta = Readonly<Record<string, string>>;

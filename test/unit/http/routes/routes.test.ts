@@ -120,7 +120,7 @@ test('with a port for operators, clients find no metrics, and operators no items
 });
 
 test('/metrics has the label values of the first release only on request', async () => {
-  await using asked = await createTestApp({ hasFormerLabels: true });
+  await using asked = await createTestApp({ hasLegacyLabels: true });
 
   expect((await asked.get('/metrics')).body).toContain('former="true"');
   expect((await service.get('/metrics')).body).not.toContain('former="true"');

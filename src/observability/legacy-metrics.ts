@@ -20,7 +20,7 @@ const LABELS = [
  * Adds copies with the former label values to the text of a registry. Only on request, because a sum counts them twice unless
  * it excludes their label `former="true"`.
  */
-export function withFormerLabels(text: string): string {
+export function withLegacyLabels(text: string): string {
   let all = text;
   for (const [metric, now, former] of LABELS) {
     all = all.replaceAll(new RegExp(`(?:^${metric}.*\n)+`, 'gm'), (family) => {
@@ -32,7 +32,7 @@ export function withFormerLabels(text: string): string {
 }
 
 /** Adds the counters with former names to the text of a registry. */
-export function withFormerNames(text: string): string {
+export function withLegacyNames(text: string): string {
   let all = text;
   for (const [name, now] of NAMES) {
     const line = text.split('\n').find((one) => one.startsWith(`${now} `));

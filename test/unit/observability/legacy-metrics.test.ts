@@ -1,6 +1,6 @@
 // Alerts and dashboards of earlier releases get the values of today's series.
 import { expect, test } from 'vitest';
-import { withFormerLabels, withFormerNames } from '../../../src/observability/former-metrics.ts';
+import { withLegacyLabels, withLegacyNames } from '../../../src/observability/legacy-metrics.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 
@@ -13,7 +13,7 @@ test('former names and labels have the current values, and copies can be told fr
   metrics.httpAuthentications.inc({ outcome: 'rejected' }, 4);
   metrics.contentLockAcquire.observe({ outcome: 'busy' }, 5);
   metrics.itemSaveDuration.observe({ outcome: 'busy' }, 6);
-  const series = readSeries(withFormerLabels(withFormerNames(await metrics.registry.metrics())));
+  const series = readSeries(withLegacyLabels(withLegacyNames(await metrics.registry.metrics())));
   expect(Object.fromEntries(series)).toMatchObject({
     keeper_looks_total: 23,
     api_key_reload_failures_total: 1,
@@ -28,5 +28,5 @@ test('former names and labels have the current values, and copies can be told fr
 });
 
 test('a process gets no former names for metrics that it does not have', () => {
-  expect(withFormerNames('up 1\n')).toBe('up 1\n');
+  expect(withLegacyNames('up 1\n')).toBe('up 1\n');
 });
