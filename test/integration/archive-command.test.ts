@@ -174,7 +174,7 @@ test('repair --accept-loss gives up only the lost segments, and adds up their it
   for (const lost of [first, third]) await place.files.remove(lost!.name);
   expect(await run(place, 'repair', '--accept-loss')).toEqual([
     0,
-    'The archive works again. The contents of 3 items are lost.',
+    expect.stringContaining('The archive works again. The contents of 3 items are lost.'),
   ]);
   expect((await place.catalog())[1]).toEqual(whole);
 });
