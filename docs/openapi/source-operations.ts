@@ -36,7 +36,7 @@ const forEventGrid = z
 
 const forOthers = z.record(z.string(), z.unknown()).meta({
   description:
-    'What `echo` in the sources file describes, which can also be a text or a header. Or what Amazon Data Firehose expects.',
+    'What `response`, `checks` or `echo` in the sources file describe, which can have any type and headers. Or what Amazon Data Firehose expects.',
 });
 
 const ownText = { 'text/plain': { schema: z.string() }, 'text/xml': { schema: z.string() } };
@@ -45,7 +45,7 @@ const { id: _id, ...unauthorized } = responseOf(['unauthorized']);
 
 const responses = {
   201: {
-    description: 'Saved.',
+    description: 'Saved. A source can also ask for this status with a body of its own.',
     headers: headersOf([], ['Location']),
     content: jsonOf(z.union([delivered, deliveredItems]), { delivered: { id: ITEM.id, isDuplicate: false } }),
   },
@@ -60,6 +60,12 @@ const responses = {
       ...ownText,
     },
   },
+  202: {
+    description: 'Like 200, if the source asks for this status.',
+    headers: headersOf([], ['Location']),
+    content: { 'application/json': { schema: forOthers }, ...ownText },
+  },
+  204: { description: 'Like 200, if the source asks for this status.', headers: headersOf([], ['Location']) },
   401: {
     ...unauthorized,
     description: `${unauthorized.description}\n\nXero gets an empty text, because it accepts no body.`,

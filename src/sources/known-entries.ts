@@ -42,6 +42,7 @@ export function withKnownEntry(given: unknown): unknown {
     ...(compares && { dedupKey, ignore }),
     preset: new Preset(name, compares),
     ...given,
+    ...(Array.isArray(given['checks']) && { checks: [given['checks'], known['checks'] ?? []].flat() }),
     verify: { ...known.verify, ...given['verify'], scheme: known.verify['scheme'] },
   };
 }

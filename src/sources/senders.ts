@@ -1,12 +1,10 @@
 // The habits of well-known senders that an entry of the sources file cannot express. Their entries are in senders.json.
-import { createHmac } from 'node:crypto';
 import type { JsonValue } from '../items/body/json-value.ts';
 import type { FieldSelector } from '../items/field-selector.ts';
 import type { KeyPlace } from './dedup-key.ts';
-import { membersOf } from './signing/signed-text.ts';
 import { templateOf } from './signing/template.ts';
 import { hmacIn, type Signature, type AuthScheme } from './signing/auth-scheme.ts';
-import { headerOf, parameterOf, type Webhook } from './webhook.ts';
+import { headerOf, type Webhook } from './webhook.ts';
 
 export type Sender = {
   /** Added to the signature of its entry. */
@@ -33,22 +31,11 @@ export type Sender = {
   readonly wantsEmpty401?: true;
   /** The members that the body of its check has besides the challenge of `echo`. */
   readonly checkMembers?: readonly string[];
-  /** The response to a check of the address, as text or JSON; undefined for other requests. */
-  readonly handshake?: {
-    /** Whether the check is signed. */
-    readonly isSigned: boolean;
-    /** `secret` is the one that signed the request; empty if none did. */
-    readonly responseTo: (webhook: Webhook, secret: string) => string | object | undefined;
-  };
 };
 
 const inHeader = (name: string): FieldSelector => ({ place: 'header', name });
 const inBody = (...path: string[]): FieldSelector => ({ place: 'body', path });
 const signing = (text: string) => ({ signs: templateOf(text) ?? [] });
-const textIn = ({ body }: Webhook, ...path: string[]): string | undefined => membersOf(body)?.scalarAt(path);
-/** Whether the body is this short text. */
-const isOnly = ({ unpacked }: Webhook, text: RegExp): boolean =>
-  unpacked.length < 100 && text.test(unpacked.toString());
 
 const withHubSha1 = (first: Signature): AuthScheme[] => [
   { ...first, in: inHeader('x-hub-signature'), prefix: 'sha1=', algorithm: 'sha1', isOutdated: true },
@@ -122,37 +109,15 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
     ],
   },
   // Checks a new address with an empty list, before the key of the webhook exists.
-  mandrill: {
-    wants200: true,
-    handshake: {
-      isSigned: false,
-      responseTo: (webhook) => (isOnly(webhook, /^mandrill_events=(?:%5B%5D|\[\])$/i) ? 'OK' : undefined),
-    },
-  },
-  // https://developers.facebook.com/docs/graph-api/webhooks/getting-started. Accept any verify token. An unknown app
-  // gains nothing, because it signs with another secret.
-  meta: {
-    otherWays: withHubSha1,
-    handshake: {
-      isSigned: false,
-      responseTo: (webhook) =>
-        webhook.method === 'GET' && parameterOf(webhook, 'hub.mode') === 'subscribe'
-          ? parameterOf(webhook, 'hub.challenge')
-          : undefined,
-    },
-  },
-  // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks
+  mandrill: { wants200: true },
+  // https://developers.facebook.com/docs/graph-api/webhooks/getting-started. Its check is answered for any verify token. An
+  // unknown app gains nothing, because it signs with another secret.
+  meta: { otherWays: withHubSha1 },
+  // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks. Lists of SharePoint check an address with
+  // `validationtoken` in lower case.
   'microsoft-graph': {
     isNotice: (members) => noticesIn(members).some((notice) => !hasVersion(notice)),
     maxSecrets: 1_000,
-    handshake: {
-      isSigned: false,
-      // Lists of SharePoint use lower case.
-      responseTo: (webhook) =>
-        isOnly(webhook, /^\s*(?:\{\s*\})?$/)
-          ? (parameterOf(webhook, 'validationToken') ?? parameterOf(webhook, 'validationtoken'))
-          : undefined,
-    },
   },
   monday: { wants200: true },
   notion: { wants200: true },
@@ -162,14 +127,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   quickbooks: { wants200: true },
   shopify: { wants200: true },
   // https://docs.slack.dev/reference/events/url_verification. Slash commands and buttons are forms.
-  slack: {
-    answersFormsEmpty: true,
-    handshake: {
-      isSigned: true,
-      responseTo: (webhook) =>
-        textIn(webhook, 'type') === 'url_verification' ? textIn(webhook, 'challenge') : undefined,
-    },
-  },
+  slack: { answersFormsEmpty: true },
   smartsheet: { wants200: true, checkMembers: ['challenge', 'webhookId'] },
   square: {
     otherWays: (first) => [{ ...first, in: inHeader('x-square-signature'), algorithm: 'sha1', isOutdated: true }],
@@ -189,22 +147,11 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   woocommerce: {
     isNotice: (_members, webhook) => /^action\.|\.deleted$|^$/.test(headerOf(webhook, 'x-wc-webhook-topic') ?? ''),
     wants200: true,
-    handshake: { isSigned: false, responseTo: (webhook) => (isOnly(webhook, /^webhook_id=\d+$/) ? 'OK' : undefined) },
   },
   xero: { wantsEmpty401: true },
   zendesk: { signature: { timeFormat: 'iso' } },
   // https://developers.zoom.us/docs/api/webhooks
-  zoom: {
-    earlierKey: null,
-    handshake: {
-      isSigned: true,
-      responseTo(webhook, secret) {
-        const plainToken = textIn(webhook, 'payload', 'plainToken');
-        if (textIn(webhook, 'event') !== 'endpoint.url_validation' || plainToken === undefined) return undefined;
-        return { plainToken, encryptedToken: createHmac('sha256', secret).update(plainToken).digest('hex') };
-      },
-    },
-  },
+  zoom: { earlierKey: null },
 };
 
 /** The notifications in a webhook of Microsoft Graph, or a single one. */

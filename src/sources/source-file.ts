@@ -1,6 +1,7 @@
 // Reads the sources file.
 import { dirname, resolve } from 'node:path';
 import { FileError, parseFile, type ReadFile } from '../access/json-file.ts';
+import { exposedSecretsOf, type Report, withForgeryGuard, withResponseSecrets } from './response-secrets.ts';
 import { sourceFile } from './source-schema.ts';
 import { type Source, sourceFrom } from './source.ts';
 
@@ -13,21 +14,25 @@ export type { Source } from './source.ts';
 export function readSources(path: string, needsVerify: boolean, readFile: ReadFile): ReadonlyMap<string, Source> {
   const given = parseFile(sourceFile, readFile(path));
   const mistakes: string[] = [];
-  const sources = new Map<string, Source>();
+  const reportFor =
+    (name: string): Report =>
+    (member, mistake) =>
+      void mistakes.push(`sources.${name}.${member}: ${mistake}`);
+  const readSecret: ReadFile = (file) => readFile(resolve(dirname(path), file));
+  const sources: Source[] = [];
   for (const [name, entry] of Object.entries(given.sources)) {
     if (entry.verify === undefined && needsVerify) mistakes.push(`sources.${name}: ${OPEN}`);
     try {
-      sources.set(
-        name,
-        sourceFrom(name, entry, (file) => readFile(resolve(dirname(path), file))),
-      );
+      sources.push(withResponseSecrets(sourceFrom(name, entry, readSecret), readSecret, reportFor(name)));
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
-      mistakes.push(`sources.${name}.verify.secretFile: ${error.message}`);
+      reportFor(name)('verify.secretFile', error.message);
     }
   }
+  const exposed = exposedSecretsOf(sources);
+  const guarded = sources.map((source) => withForgeryGuard(source, exposed, reportFor(source.name)));
   if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));
-  return sources;
+  return new Map(guarded.map((source) => [source.name, source]));
 }
 
 const OPEN = 'needs verify, because there are no API keys; "none" accepts everything';

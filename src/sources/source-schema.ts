@@ -6,6 +6,7 @@ import { type FieldSelector, HEADER_NAME } from '../items/field-selector.ts';
 import { pathOf } from '../items/json/json-pointer.ts';
 import { keyPlace } from './dedup-key.ts';
 import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
+import { addressCheck, response } from './response-schema.ts';
 import { placeIn, templateOf } from './signing/template.ts';
 
 const MAX_SOURCES = 200;
@@ -93,7 +94,8 @@ const source = z.strictObject({
   items: readBy(itemsPath, 'like body:/* or body:/events, or none').optional(),
   hold: z.boolean().optional(),
   keepRejected: z.boolean().optional(),
-  response: z.string().max(1_000).optional(),
+  response: response.optional(),
+  checks: z.array(addressCheck).max(16).optional(),
   timeout: readBy(durationMs, 'a duration like 10s').optional(),
   expectEvery: readBy(durationMs, 'a duration like 1h').optional(),
   echo: z

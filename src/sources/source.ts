@@ -2,7 +2,9 @@
 import { FileError, type ReadFile, secretsIn } from '../access/json-file.ts';
 import { isCredentialName } from '../items/credentials.ts';
 import { type FieldSelector, selectorText } from '../items/field-selector.ts';
+import type { AddressCheck } from './address-check.ts';
 import type { KeyPlace } from './dedup-key.ts';
+import type { ResponseTemplate } from './response-template.ts';
 import type { Sender } from './senders.ts';
 import { publicKeysIn } from './signing/public-keys.ts';
 import { hasSlot, WHOLE_BODY } from './signing/template.ts';
@@ -58,8 +60,11 @@ export type Source = Comparison & {
   readonly takesQueries: boolean;
   /** The query parameter that contains the secret. */
   readonly secretParameter: string | null;
-  /** The text that the sender expects after each webhook, with 200; null for our own response. */
-  readonly response: string | null;
+  /** The headers that can be the event of a request without a body. */
+  readonly eventHeaders: readonly string[];
+  /** What the sender expects after each event; null for our own response. A text is sent with 200. */
+  readonly response: string | ResponseTemplate | null;
+  readonly checks: readonly AddressCheck[];
   /** How long the sender waits for a response. */
   readonly timeoutMs: number;
   /** The longest normal pause between webhooks; null if it is unknown. */
@@ -67,7 +72,7 @@ export type Source = Comparison & {
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
-  readonly sender: Pick<Sender, 'handshake' | 'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
+  readonly sender: Pick<Sender, 'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
   /** The scheme of a well-known sender, such as `stripe`. */
   readonly senderName: string | null;
   /** For the log. */
@@ -106,7 +111,9 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     usedPlaces: usedPlacesOf({ ...entry, headers }, ways),
     takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),
     secretParameter: first?.kind === 'token' && first.in.place === 'query' ? first.in.name : null,
+    eventHeaders: [...headers, ...(comparison.key ?? []).flatMap((at) => (at.place === 'header' ? at.name : []))],
     response: entry.response ?? null,
+    checks: entry.checks ?? [],
     timeoutMs: entry.timeout ?? USUAL_TIMEOUT_MS,
     expectEveryMs: entry.expectEvery ?? null,
     echo: entry.echo ?? null,

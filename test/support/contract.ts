@@ -46,7 +46,7 @@ ajv.addSchema(JSON.parse(JSON.stringify(DOCUMENT), withoutOthers) as object, 'op
 
 /** Headers about the connection, the encoding or browsers, which are not part of the contract. */
 const TRANSPORT =
-  /^(connection|content-(encoding|length|security-policy|type)|date|keep-alive|transfer-encoding|cache-control|vary|link|server|referrer-policy|x-content-type-options|x-accel-buffering|x-hook-secret|smartsheet-hook-response|access-control-.*)$/;
+  /^(connection|content-(encoding|length|security-policy|type)|date|keep-alive|transfer-encoding|cache-control|vary|link|server|referrer-policy|x-content-type-options|x-accel-buffering|x-hook-secret|x-adobesign-clientid|smartsheet-hook-response|access-control-.*)$/;
 
 /** All differences between an exchange and the document. */
 export function contractFaults(exchange: Exchange): string[] {

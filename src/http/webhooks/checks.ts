@@ -17,13 +17,14 @@ export const checkListOf = ({ space, name }: Source): string => `${inSpace(space
 
 export function recordCheck(
   reason: keyof typeof DETAILS,
+  status: number,
   source: Source,
   request: FastifyRequest,
   { evidence }: AppDeps,
 ): void {
   evidence.recorder.rejected(checkListOf(source), reason, () => ({
     detail: DETAILS[reason],
-    status: reason === 'options' ? 204 : 200,
+    status,
     ...describeRequest(request, source),
   }));
 }

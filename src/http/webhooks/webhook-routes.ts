@@ -1,6 +1,7 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
-import { answerToCheck, type Echo } from '../../sources/echo.ts';
+import { answerToCheck, answerToEvent } from '../../sources/echo.ts';
+import type { Answer } from '../../sources/response-template.ts';
 import type { Source } from '../../sources/source.ts';
 import { itemsOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -20,7 +21,7 @@ import {
   webhookOf,
   withEventInQuery,
 } from './webhook-request.ts';
-import { NO_EVENT, sendConsent, sendEcho, sendHeld, sendSaved, sendText } from './webhook-response.ts';
+import { NO_EVENT, sendAnswer, sendConsent, sendHeld, sendSaved, sendText } from './webhook-response.ts';
 import { saveWebhook } from './webhook-save.ts';
 
 const PATH = '/v1/sources/:source';
@@ -56,7 +57,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     app[method](PATH, options, (request, reply) => receive(request, reply, deps));
   app.options(PATH, { config: { isSigned, statusCodes: [204] } }, async (request, reply) => {
     const source = findSource(request, deps);
-    if (source !== undefined) recordCheck('options', source, request, deps);
+    if (source !== undefined) recordCheck('options', 204, source, request, deps);
     return sendConsent(reply, source);
   });
 }
@@ -69,9 +70,9 @@ const needsApiKey = (request: FastifyRequest, source: Source | undefined): boole
 async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDeps): Promise<FastifyReply> {
   const source = visibleSource(request, deps);
   const webhook = webhookOf(request, deps);
-  const sendCheck = (reason: Parameters<typeof recordCheck>[0], answer: Echo): FastifyReply => {
-    recordCheck(reason, source, request, deps);
-    return sendEcho(reply, answer);
+  const sendCheck = (reason: Parameters<typeof recordCheck>[0], answer: Answer): FastifyReply => {
+    recordCheck(reason, answer.status ?? 200, source, request, deps);
+    return sendAnswer(reply, answer);
   };
 
   rejectUnreadBody(request, source);
@@ -83,12 +84,14 @@ async function receive(request: FastifyRequest, reply: FastifyReply, deps: AppDe
   }
 
   const proof = proofOf(webhook, source, request, deps);
-  const provenAnswer = answerToCheck(source, webhook, source.signer?.secrets[proof?.secret ?? 0] ?? '');
+  const secret = source.signer?.secrets[proof?.secret ?? 0] ?? '';
+  const provenAnswer = answerToCheck(source, webhook, secret);
   if (provenAnswer !== undefined) return sendCheck('challenge', provenAnswer);
 
   const event = withEventInQuery(webhook, source);
   const items = itemsOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));
   watchProxy(request, reply, source, deps);
   const stored = await saveWebhook(items, source, request, deps);
-  return stored === 'held' ? sendHeld(reply, source, webhook) : sendSaved(reply, stored, source, webhook);
+  const expected = answerToEvent(source, { webhook, secret, nowMs: Date.now() });
+  return stored === 'held' ? sendHeld(reply, expected) : sendSaved(reply, stored, source, expected);
 }

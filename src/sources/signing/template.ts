@@ -14,7 +14,7 @@ export type Template = readonly Slot[];
 export const WHOLE_BODY: Template = [{ place: 'whole' }];
 
 const WORDS = { body: 'whole', url: 'url', method: 'method', crc32: 'crc32', form: 'form', secret: 'secret' } as const;
-const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
+export const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
 /** Placeholders with such names must be recent times. */
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
 

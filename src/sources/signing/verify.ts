@@ -19,7 +19,17 @@ export type Verifier = {
   /** The lines of the secret file. */
   readonly secrets: readonly string[];
   readonly publicKeys: readonly KeyObject[];
+  /** A response tells anybody the HMAC of a `CHALLENGE_TEXT` with one of these secrets, so that proves nothing. */
+  readonly signsChallenges?: boolean;
 };
+
+const MAX_CHALLENGE_LENGTH = 512;
+/** The only texts whose HMAC a response can have. No JSON object, XML or form of several fields is one. */
+export const CHALLENGE_TEXT = new RegExp(`^[\\w+/=.-]{1,${MAX_CHALLENGE_LENGTH}}$`);
+
+const isChallenge = (pieces: Pieces): boolean =>
+  pieces.reduce((length, piece) => length + piece.length, 0) <= MAX_CHALLENGE_LENGTH &&
+  CHALLENGE_TEXT.test(pieces.map(String).join(''));
 
 /** `stale`: the signature is right, but its time is not recent. */
 export type Refusal = 'wrong' | 'stale';
@@ -113,7 +123,8 @@ export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number)
 }
 
 /** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used. */
-function signedBy(way: Signature, { secrets, publicKeys }: Verifier, webhook: Webhook, bytes: Buffer): Signed | null {
+function signedBy(way: Signature, verifier: Verifier, webhook: Webhook, bytes: Buffer): Signed | null {
+  const { secrets, publicKeys, signsChallenges = false } = verifier;
   const given = signaturesIn(way, textAt(webhook, way.in) ?? '');
   if (given.length === 0) return null;
   const urls = hasSlot(way.signs, 'url') ? urlsOf(way, webhook) : [''];
@@ -136,6 +147,7 @@ function signedBy(way: Signature, { secrets, publicKeys }: Verifier, webhook: We
   let position = -1;
   const secret = secrets.findIndex((one) =>
     isSignedWith(one, (pieces) => {
+      if (signsChallenges && isChallenge(pieces)) return false;
       const expected = digestOf(way, one, pieces);
       position = digests.findIndex((digest) => expected !== null && timingSafeEqual(digest.bytes, expected));
       return position !== -1;
