@@ -15,6 +15,8 @@ const otherKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki',
 const wrong = senderSources({
   ...Object.fromEntries(NAMES.map((name) => [name, btoa('the secret of another account')])),
   adyen: 'user:another password',
+  discord: otherKey,
+  'discord-interactions': otherKey,
   paypal: otherKey,
   sendgrid: otherKey,
 });
@@ -59,7 +61,7 @@ async function reject(name: string, sent: Sent): Promise<void> {
   expect((await post(name, sent)).statusCode).toBe(401);
 }
 
-const WITH_PASSWORDS = 'adyen google microsoft-graph monday okta pubsub sns telegram'.split(' ');
+const WITH_PASSWORDS = 'acrobat-sign adyen firehose google microsoft-graph monday okta pubsub sns telegram'.split(' ');
 
 test.each(NAMES.filter((name) => ![...WITH_PASSWORDS, 'dropbox'].includes(name)))(
   '%s: an accepted webhook becomes the item that it would have been',

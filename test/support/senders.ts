@@ -11,6 +11,8 @@ export const HOST = 'hooks.example.com';
 /** The time of day in the bodies. Tests set their clock to it. */
 export const NOW_MS = Date.UTC(2027, 0, 5);
 const ec = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+const ed25519 = generateKeyPairSync('ed25519');
+const DISCORD_KEY = ed25519.publicKey.export({ type: 'spki', format: 'der' }).subarray(-32).toString('hex');
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });
 
 const [, paypal = ''] = /```json\n(\{[^`]*paypal[^`]*)```/.exec(readFileSync('docs/webhooks.md', 'utf8')) ?? [];
@@ -20,6 +22,8 @@ export const NAMES = Object.keys(file.sources);
 export const SECRETS: Readonly<Record<string, string>> = {
   adyen: `user:${SECRET}`,
   airtable: btoa(SECRET),
+  discord: DISCORD_KEY,
+  'discord-interactions': DISCORD_KEY,
   gitlab: `whsec_${btoa(SECRET)}`,
   'standard-webhooks': btoa(SECRET),
   paypal: rsa.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
@@ -29,7 +33,9 @@ export const SECRETS: Readonly<Record<string, string>> = {
 /** Each has the name of its sender. `secrets` replace the usual ones. */
 export function senderSources(secrets: Readonly<Record<string, string>> = {}) {
   const files = NAMES.map((name) => [`/etc/${name}`, secrets[name] ?? SECRETS[name] ?? SECRET] as const);
-  return sourcesIn(JSON.stringify(file), Object.fromEntries(files), true);
+  // In one file, the check of X would expose the secret that all of them share, and Mailgun could prove nothing.
+  const alone = Object.entries(file.sources).map(([name, entry]) => JSON.stringify({ sources: { [name]: entry } }));
+  return new Map(alone.flatMap((text) => [...sourcesIn(text, Object.fromEntries(files), true)]));
 }
 
 export const hmac = (text: string, encoding: 'hex' | 'base64' = 'hex', algorithm = 'sha256') =>
@@ -55,7 +61,14 @@ const hubSignatures = (body: string) => ({
   'x-hub-signature': `sha1=${hmac(body, 'hex', 'sha1')}`,
 });
 
+const byDiscord = (body: string, t: string) => ({
+  'x-signature-ed25519': sign(null, Buffer.from(t + body), ed25519.privateKey).toString('hex'),
+  'x-signature-timestamp': t,
+});
+
 const RULES: Record<string, Rule> = {
+  // https://helpx.adobe.com/sign/developer/webhook/overview.html
+  'acrobat-sign': [{ webhookNotificationId: 'n1', event: 'AGREEMENT_CREATED' }],
   // https://docs.adyen.com/development-resources/webhooks/secure-webhooks
   adyen: [
     { notificationItems: [{ NotificationRequestItem: { eventCode: 'CAPTURE', pspReference: '7', success: 'true' } }] },
@@ -69,10 +82,18 @@ const RULES: Record<string, Rule> = {
   bitbucket: [{ push: {} }, (body) => ({ 'x-hub-signature': `sha256=${hmac(body)}`, 'x-request-uuid': 'u1' })],
   // https://developer.calendly.com/api-docs/4c305798a61d3-webhook-signatures
   calendly: [{ event: 'a' }, (body, t) => ({ 'calendly-webhook-signature': `t=${t},v1=${hmac(`${t}.${body}`)}` })],
+  // https://discord.com/developers/docs/events/webhook-events
+  discord: [{ version: 1, application_id: '7', type: 1, event: { type: 'APPLICATION_AUTHORIZED' } }, byDiscord],
+  'discord-interactions': [{ id: '17', type: 2, data: { name: 'deploy' } }, byDiscord],
   // https://developers.docusign.com/platform/webhooks/connect/validate
   docusign: [{ event: 'a', retryCount: 0 }, (body) => ({ 'x-docusign-signature-1': hmac(body, 'base64') })],
   // https://www.dropbox.com/developers/reference/webhooks
   dropbox: [{ list_folder: { accounts: ['dbid:1'] } }, (body) => ({ 'x-dropbox-signature': hmac(body) })],
+  // https://docs.aws.amazon.com/firehose/latest/dev/httpdeliveryrequestresponse.html
+  firehose: [
+    { requestId: 'r1', records: [{ data: 'MTc=' }] },
+    () => ({ 'x-amz-firehose-access-key': SECRET, 'x-amz-firehose-request-id': 'r1' }),
+  ],
   // https://docs.github.com/webhooks/using-webhooks/validating-webhook-deliveries
   github: [{ action: 'opened' }, (body) => ({ ...hubSignatures(body), 'x-github-delivery': 'g1' })],
   gitlab: STANDARD,
@@ -189,6 +210,8 @@ const RULES: Record<string, Rule> = {
     { id: 17 },
     (body) => ({ 'x-wc-webhook-signature': hmac(body, 'base64'), 'x-wc-webhook-topic': 'order.created' }),
   ],
+  // https://developer.twitter.com/en/docs/twitter-api/enterprise/account-activity-api/guides/securing-webhooks
+  x: [{ for_user_id: '7' }, (body) => ({ 'x-twitter-webhooks-signature': `sha256=${hmac(body, 'base64')}` })],
   // https://developer.xero.com/documentation/guides/webhooks/configuring-your-server
   xero: [{ events: [], entropy: 'S0m' }, (body) => ({ 'x-xero-signature': hmac(body, 'base64') })],
   // https://developer.zendesk.com/documentation/webhooks/verifying

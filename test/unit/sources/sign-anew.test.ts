@@ -59,7 +59,7 @@ function isAccepted({ method, url, headers, body }: SignedRequest, source: Sourc
   return secretOf(source, { ...webhook({ method, headers, query, body }), urls: () => [address] }, LATER_MS) !== null;
 }
 
-const WITH_SECRETS = NAMES.filter((name) => name !== 'paypal' && name !== 'sendgrid');
+const WITH_SECRETS = NAMES.filter((name) => !/^(?:paypal|sendgrid|discord)/.test(name));
 
 test.each(WITH_SECRETS)('%s: it is what the sender would send now', async (name) => {
   const signed = signedLater(await itemOf(name), sourceNamed(name));

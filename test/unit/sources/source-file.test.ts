@@ -150,7 +150,9 @@ test('a source that is null is a mistake with its name', () => {
 });
 
 test('the mistake of an unknown scheme lists the known ones', () => {
-  expect(() => sourceWith(withSecret('secret', 'strype'))).toThrow(/must be hmac, .* senders: adyen, .*stripe/);
+  expect(() => sourceWith(withSecret('secret', 'strype'))).toThrow(
+    /must be hmac, .* senders: acrobat-sign, adyen, .*stripe/,
+  );
 });
 
 test.each([

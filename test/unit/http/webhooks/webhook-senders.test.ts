@@ -33,8 +33,9 @@ afterEach(() => void vi.useRealTimers());
 const forge = (text: string) => text.replace(/[a-z0-9]{2}/gi, (two) => (two === 'aa' ? 'bb' : 'aa'));
 
 test.each(NAMES)('%s: a signed event is saved once, a forged one never', async (name) => {
-  expect([200, 201]).toContain((await post(name, sentBy(name))).statusCode);
-  expect((await post(name, sentBy(name))).statusCode).toBe(200);
+  const usual = name === 'discord' ? 204 : 200;
+  expect([usual, 201]).toContain((await post(name, sentBy(name))).statusCode);
+  expect((await post(name, sentBy(name))).statusCode).toBe(usual);
   expect(service.items.saves).toHaveLength(2);
   expect(identities().size).toBe(name === 'dropbox' ? 2 : 1);
 
@@ -111,6 +112,44 @@ test.each<[string, string, string, Headers]>([
 ])('%s also proves itself with %s', async (name, _way, body, headers) => {
   expect((await post(name, { body, headers, query: '' })).statusCode).toBeLessThan(300);
   expect(service.items.saves).toHaveLength(1);
+});
+
+test('Acrobat Sign gets its client id back from a check and from an event', async () => {
+  const headers = { 'x-adobesign-clientid': 'C17' };
+  const sent = { ...sentBy('acrobat-sign'), headers };
+  const check = await service.app.inject(requestTo('acrobat-sign', { ...sent, body: '' }, 'GET'));
+  expect([check, await post('acrobat-sign', sent)]).toMatchObject([
+    { statusCode: 200, headers },
+    { statusCode: 200, headers },
+  ]);
+  expect(service.items.saves).toHaveLength(1);
+});
+
+test.each([
+  ['discord', { version: 1, application_id: '7', type: 0 }, 204, ''],
+  ['discord-interactions', { id: '17', type: 1, user: { id: '7' } }, 200, '{"type":1}'],
+])('%s: a ping gets its response with a type, but only with a signature', async (name, ping, statusCode, body) => {
+  const headers = { 'content-type': expect.stringMatching(/^application\/json/) };
+  expect(await post(name, sentBy(name, ping))).toMatchObject({ statusCode, body, headers });
+  expect((await post(name, { ...sentBy(name, ping), headers: sentBy(name).headers })).statusCode).toBe(401);
+  expect(service.items.saves).toEqual([]);
+});
+
+test('equal records of Firehose are different items', async () => {
+  const answer = await post('firehose', sentBy('firehose', { records: [{ data: 'MTc=' }, { data: 'MTc=' }] }));
+  expect([answer.headers['content-type'], answer.json()]).toEqual([
+    'application/json',
+    { requestId: 'r1', timestamp: NOW_MS },
+  ]);
+  expect(identities().size).toBe(2);
+});
+
+test('X gets the HMAC of its token, which is no signature', async () => {
+  const check = await service.app.inject(
+    requestTo('x', { body: '', headers: {}, query: '?crc_token=YWJj&nonce=1' }, 'GET'),
+  );
+  expect(check.json()).toEqual({ response_token: `sha256=${hmac('YWJj', 'base64')}` });
+  expect((await post('x', sentBy('x', 'YWJj'))).statusCode).toBe(401);
 });
 
 test('an outdated signature alone is not accepted', async () => {
@@ -253,7 +292,10 @@ test.each([
 test('senders that do not wait five seconds have their own time limit', () => {
   const others = [...sources.values()].filter(({ timeoutMs }) => timeoutMs !== 5_000);
   expect(Object.fromEntries(others.map(({ name, timeoutMs }) => [name, timeoutMs / 1_000]))).toEqual({
+    discord: 3,
+    'discord-interactions': 3,
     dropbox: 10,
+    firehose: 180,
     github: 10,
     gitlab: 10,
     'microsoft-graph': 3,
@@ -263,6 +305,7 @@ test('senders that do not wait five seconds have their own time limit', () => {
     square: 10,
     twilio: 15,
     woocommerce: 60,
+    x: 3,
     zoom: 3,
   });
 });
