@@ -42,6 +42,8 @@ export const POSTED_MEMBERS = ['content', 'dedupKey'] as const satisfies readonl
 /** The request that an item came with. */
 export type Original = {
   readonly method: string;
+  /** What followed the name of the source in the address, like `/orders/paid`. */
+  readonly path?: string;
   /** Without the question mark. */
   readonly query: string;
   /** Names are in lower case. */

@@ -44,7 +44,7 @@ export type TimelineDelivery = EventDelivery & {
 
 /** One difference between a repeated request and the saved item. */
 export type Change = {
-  readonly in: 'body' | 'query';
+  readonly in: 'body' | 'query' | 'path';
   /** A JSON pointer for JSON, the name of a field for a form or query, and empty for other text. */
   readonly path: string;
   /** Only for other text: how many characters before the difference are equal. */

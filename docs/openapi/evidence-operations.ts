@@ -26,7 +26,7 @@ const failure = {
 
 const value = text('JSON for a JSON body, else text. Null if it is missing there. `…` marks a cut.').nullable();
 const change = z.strictObject({
-  in: z.enum(['body', 'query']),
+  in: z.enum(['body', 'query', 'path']),
   path: text('A JSON pointer for JSON, the name of a field for a form or query, and empty for other text.'),
   offset: count('Only for other text: where these two parts begin.').optional(),
   saved: value,

@@ -93,6 +93,10 @@ const LIKE_POST = 'For senders that use this method. It is treated like POST.';
 const request = z
   .strictObject({
     method: z.string(),
+    path: z
+      .string()
+      .optional()
+      .meta({ description: 'What followed the name of the source in the address, like `/orders/paid`.' }),
     query: z.string().meta({ description: 'As it was written, without the question mark and without credentials.' }),
     headers: z
       .record(z.string(), z.string())
@@ -130,7 +134,7 @@ export const sourceOperations: ZodOpenApiPathsObject = {
       operationId: 'deliver',
       summary: 'Deliver an event',
       description:
-        'Accepts any body, such as JSON, a form or XML. Without a body, the query is the event, unless the sender signs only the body. The sources file defines the deduplication key and the required signature, password or token. Without these, an API key may be required.',
+        'Accepts any body, such as JSON, a form or XML. Without a body, the query is the event, unless the sender signs only the body. The sources file defines the deduplication key and the required signature, password or token. Without these, an API key may be required.\n\nWith every method, a path of up to 1,000 characters can follow the name of the source, such as `/v1/sources/shop/orders/paid`. It is kept with the item. The other operations below a source have priority.',
       ...delivering,
     },
     put: { operationId: 'deliverByPut', summary: 'Deliver an event with PUT', description: LIKE_POST, ...delivering },

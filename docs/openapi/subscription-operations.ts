@@ -59,6 +59,10 @@ const delivery = z
     original: z
       .looseObject({
         method: z.string(),
+        path: z
+          .string()
+          .optional()
+          .meta({ description: 'What followed the name of the source in the address, like `/orders/paid`.' }),
         query: z.string().meta({ description: 'Without the question mark.' }),
         headers: z.record(z.string(), z.string()).meta({ description: 'In lower case, and without credentials.' }),
         bodyBase64: z.string(),

@@ -2,7 +2,7 @@
 import { Body } from '../items/body/body.ts';
 import { fieldsOf } from '../items/body/form.ts';
 import { JsonValue } from '../items/body/json-value.ts';
-import { type NewItem, queryBeside, queryDiffers } from '../items/content.ts';
+import { type NewItem, pathDiffers, queryBeside, queryDiffers } from '../items/content.ts';
 import { type Change, cut } from './store.ts';
 
 type Found = Generator<Omit<Change, 'in'>, void, undefined>;
@@ -25,6 +25,7 @@ export function differences(saved: NewItem, repeated: NewItem): { changes: Chang
 
 function* allChanges(saved: NewItem, repeated: NewItem): Generator<Change, void, undefined> {
   const [first, second] = [saved.original, repeated.original];
+  if (pathDiffers(first, second)) yield { in: 'path', ...changeOf('', first?.path ?? null, second?.path ?? null) };
   if (first !== undefined && second !== undefined && queryDiffers(first, second)) {
     const [before, after] = [queryBeside(first, second), queryBeside(second, first)];
     const fields = inFields(JsonValue.of(fieldsOf(before, null)), JsonValue.of(fieldsOf(after, null)));

@@ -33,7 +33,7 @@ export type ActionNote = {
 
 /** See `Change` in the client. */
 export type Change = {
-  readonly in: 'body' | 'query';
+  readonly in: 'body' | 'query' | 'path';
   readonly path: string;
   readonly offset?: number;
   readonly saved: string | null;

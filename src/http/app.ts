@@ -34,12 +34,13 @@ import { installResponseShare, limitBodies } from './limits/memory-share.ts';
 import { leaveToNextInstance } from './server/next-instance.ts';
 import { checkProtocol } from './response/protocol-errors.ts';
 import { limitRate } from './limits/rate-limit.ts';
-import { originForm, requestIdOf } from './request/request-headers.ts';
+import { requestIdOf } from './request/request-headers.ts';
 import { installRequestLog, recordRequest } from './server/request-log.ts';
 import { traceRequests } from './server/request-trace.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
 import { withoutPorts } from './access/trusted-proxy.ts';
 import { originalRoutes } from './webhooks/original-routes.ts';
+import { routedUrl } from './webhooks/sub-path.ts';
 import { webhookRoutes } from './webhooks/webhook-routes.ts';
 
 /** Every application for clients. */
@@ -194,7 +195,7 @@ function serverOptions({ logger, metrics, readiness, isTrustedProxy }: OpsDeps):
       ignoreTrailingSlash: true,
       ignoreDuplicateSlashes: true,
     },
-    rewriteUrl: originForm,
+    rewriteUrl: routedUrl,
     // Accept requests on open connections during a shutdown.
     return503OnClosing: false,
     allowErrorHandlerOverride: false,

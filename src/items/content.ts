@@ -43,6 +43,8 @@ export type ItemDetails = {
 /** The request of a webhook as it came, without credentials. It is stored as JSON, and has no part in the item's identity. */
 export type Original = {
   readonly method: string;
+  /** What followed the name of the source in the address, like `/orders/paid`. Absent if nothing did. */
+  readonly path?: string;
   /** Without the question mark. */
   readonly query: string;
   /** Names are in lower case. */
@@ -139,9 +141,9 @@ function contentIdentity(content: Content, space: string): Identity {
   return new Identity(markedDigest(hex.slice(0, 2 * DIGEST_BYTES), space));
 }
 
-/** Whether the saved item with the same identity has another content or query. Undefined if neither can differ. */
+/** Whether the saved item with the same identity has another content, path or query. Undefined if none can differ. */
 export function contentDiffers(sent: NewItem, saved: NewItem): boolean | undefined {
-  if (queryDiffers(sent.original, saved.original)) return true;
+  if (queryDiffers(sent.original, saved.original) || pathDiffers(sent.original, saved.original)) return true;
   if (sent.details.dedupKey === undefined) return undefined;
   const [a, b] = [sent.content, saved.content];
   if (a.kind !== b.kind) return true;
@@ -157,6 +159,9 @@ export function queryDiffers(a: Original | undefined, b: Original | undefined): 
   if (a.query === b.query || a.proof?.way === IMPORTED || b.proof?.way === IMPORTED) return false;
   return queryBeside(a, b) !== queryBeside(b, a);
 }
+
+export const pathDiffers = (a: Original | undefined, b: Original | undefined): boolean =>
+  a !== undefined && b !== undefined && a.path !== b.path && a.proof?.way !== IMPORTED && b.proof?.way !== IMPORTED;
 
 /** The query without what was withheld of the other request. An earlier release may have stored that. */
 export function queryBeside({ query }: Original, { withheld = [] }: Original): string {

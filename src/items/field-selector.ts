@@ -7,6 +7,10 @@ export type FieldSelector =
   | { readonly place: 'query'; readonly name: string }
   | { readonly place: 'body'; readonly path: readonly string[] };
 
+/** `path`: what follows the name of the source in the address of a webhook. Keys and filters can name it. */
+export const SUB_PATH = { place: 'path' } as const;
+export type ItemSelector = FieldSelector | typeof SUB_PATH;
+
 /** How the members of the files differ. None may become stricter, because existing files must stay valid. */
 export type SelectorOptions = {
   /** `/id` stands for `body:/id`. */

@@ -44,7 +44,8 @@ export function eventTypeOf({ details, original }: NewItem, members: JsonValue |
     const [value] = members?.at(path) ?? [];
     return value?.isString === true && isName(value.scalar) ? value.scalar : undefined;
   };
-  if (inHeader === undefined) return TYPE_PATHS.map(nameAt).find((name) => name !== undefined) ?? null;
+  if (inHeader === undefined)
+    return TYPE_PATHS.map(nameAt).find((name) => name !== undefined) ?? (isName(original?.path) ? original.path : null);
   // GitHub and Linear name only the subject in the header.
   const action = /[./:]/.test(inHeader) ? undefined : nameAt(['action']);
   return action === undefined ? inHeader : `${inHeader}.${action}`;

@@ -2,24 +2,25 @@
 import { hash } from 'node:crypto';
 import type { Body } from '../items/body/body.ts';
 import type { JsonValue } from '../items/body/json-value.ts';
-import { type FieldSelector, parseSelector } from '../items/field-selector.ts';
+import { type ItemSelector, parseSelector, SUB_PATH } from '../items/field-selector.ts';
 import { canonicalJson } from '../items/json/canonical-json.ts';
 import { partsOf } from '../items/json/json-scan.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
-/** A part of the key: a member of the body, a header, a query parameter, the whole body, or the id of the webhook. */
-export type KeyPlace = FieldSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
+/** A part of the key: a member of the body, a header, a query parameter, the sub-path, the whole body, or the id of the webhook. */
+export type KeyPlace = ItemSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
 
 /** What a key can take from a webhook besides its body. */
-export type Head = Pick<Webhook, 'id' | 'headers' | 'query'>;
+export type Head = Pick<Webhook, 'id' | 'headers' | 'path' | 'query'>;
 
 const MAX_KEY_LENGTH = 255;
 /** The prefix of digests. A sender's key with this prefix is replaced by its digest, so they never collide. */
 const DIGEST = 'sha256:';
 
-/** Parses `body:/order/id`, `header:x-request-id`, `query:id`, `body` or `delivery`. Returns null if the text is invalid. */
+/** Parses `body:/order/id`, `header:x-request-id`, `query:id`, `path`, `body` or `delivery`. Returns null if the text is invalid. */
 export function keyPlace(text: string): KeyPlace | null {
   if (text === 'delivery') return { place: 'delivery' };
+  if (text === 'path') return SUB_PATH;
   return text === 'body' ? { place: 'whole' } : parseSelector(text);
 }
 
@@ -51,9 +52,14 @@ function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
   if (at.place === 'body') return comparedMembers(body)?.scalarAt(at.path);
   if (at.place === 'header') return headerOf(head, at.name);
   if (at.place === 'query') return parameterOf(head, at.name);
+  if (at.place === 'path') return head.path ?? '/';
   if (at.place === 'delivery') return head.id;
   return keyOfParts(body) ?? (body.json && keyOfRest(body.text, [])) ?? digestOf('text', body.text);
 }
+
+/** For a key that stands for the content: equal contents at different sub-paths are different events. */
+export const keyBelow = ({ path }: Head, key: string | null): string | null =>
+  key === null || path === undefined ? key : digestOf('path', JSON.stringify([path, key]));
 
 /** The key from the text between the boundaries of a multipart form, which differ each time. Null for other bodies. */
 export function keyOfParts(body: Body): string | null {

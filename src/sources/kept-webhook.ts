@@ -11,7 +11,7 @@ import type { Webhook } from './webhook.ts';
 const FORMAT = 1;
 const PREFIX_BYTES = 5;
 
-type Head = Pick<Webhook, 'id' | 'method' | 'headers' | 'headerNames' | 'query' | 'emptied'> & {
+type Head = Pick<Webhook, 'id' | 'method' | 'path' | 'headers' | 'headerNames' | 'query' | 'emptied'> & {
   readonly receivedMs: number;
   readonly urls: readonly string[];
   /** Only for a compressed body: its size. The decompressed one follows it. */
@@ -21,12 +21,13 @@ type Head = Pick<Webhook, 'id' | 'method' | 'headers' | 'headerNames' | 'query' 
 export type KeptWebhook = { readonly webhook: Webhook; readonly receivedMs: number };
 
 export function packWebhook({ webhook, receivedMs }: KeptWebhook, source: Source): Buffer {
-  const { id, method, headerNames = [], bytes, unpacked } = webhook;
+  const { id, method, path, headerNames = [], bytes, unpacked } = webhook;
   const isPacked = unpacked !== bytes;
   const head: Head = {
     id,
     receivedMs,
     method,
+    path,
     headerNames,
     urls: webhook.urls(),
     ...withoutCredentials(webhook, source),

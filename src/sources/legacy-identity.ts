@@ -7,6 +7,8 @@ import { contentOf, eventsOf, isTooDeep, keyOf, type WebhookEvent } from './webh
 
 /** For each event of a webhook, its `WebhookItem.earlier`. */
 export function legacyFormsOf(events: readonly WebhookEvent[], source: Source, head: Head, body: Body): NewItem[][] {
+  // None of them took an address with a sub-path.
+  if (head.path !== undefined) return [];
   // Releases up to 0.3.0 compared the webhooks of some senders in another way, and misread some charsets.
   const [rules, read] = [source.earlier ?? source, body.asReadEarlier ?? body];
   const legacy = rules === source && read === body ? [] : eventsOf(rules, head, read);

@@ -60,8 +60,11 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
   }
   const query = webhook.query && filteredQuery(webhook.query, (name, value) => isKept('query', name, value));
   const spelling = spellingOf(webhook.headerNames?.filter((name) => !NOT_OF_SENDER.has(name.toLowerCase())) ?? []);
+  const { path = '' } = webhook;
+  if (hasSecret(path)) withheld.add('path');
   return {
     method: webhook.method,
+    ...(path !== '' && !withheld.has('path') && { path }),
     query,
     headers,
     ...(spelling !== undefined && { spelling }),
@@ -113,8 +116,9 @@ export function headOfCut(head: Original): Original {
 }
 
 /** The head for an element without its envelope. */
-export const headOfPartial = ({ method, proof }: Original): Original => ({
+export const headOfPartial = ({ method, path, proof }: Original): Original => ({
   method,
+  ...(path !== undefined && { path }),
   query: '',
   headers: { 'content-type': 'application/json' },
   isPartial: true,

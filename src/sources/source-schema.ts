@@ -83,7 +83,7 @@ const source = z.strictObject({
     .transform((given) => [given].flat())
     .pipe(
       z
-        .array(readBy(keyPlace, 'delivery, body, or like body:/order/id, header:x-request-id or query:id'))
+        .array(readBy(keyPlace, 'delivery, body, path, or like body:/order/id, header:x-request-id or query:id'))
         .min(1)
         .max(8),
     )

@@ -2,7 +2,7 @@
 import { isAscii } from 'node:buffer';
 import { Body } from '../items/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
-import { comparedMembers, type Head, keyAt, keyOfParts, keyOfRest } from './dedup-key.ts';
+import { comparedMembers, type Head, keyAt, keyBelow, keyOfParts, keyOfRest } from './dedup-key.ts';
 import { type Element, elementsOf } from './elements.ts';
 import type { Comparison } from './source.ts';
 import { webhookPrefix } from './webhook.ts';
@@ -19,6 +19,7 @@ export type WebhookEvent = NewItem & {
 const MAX_EVENTS_IN_ENVELOPES = 100;
 /** Each webhook is another event. */
 const EACH = [{ place: 'delivery' }] as const;
+const WHOLE = [{ place: 'whole' }] as const;
 /** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
 const CLOUD_EVENT = [
   { place: 'header', name: 'ce-source' },
@@ -54,13 +55,14 @@ export function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: He
   const ownKey = places && keyAt(places, head, body, index);
   const dedupKey =
     ownKey ??
-    (members === null || ignored.length === 0 ? null : keyOfRest(members.text, ignored)) ??
+    (members === null || ignored.length === 0 ? null : keyBelow(head, keyOfRest(members.text, ignored))) ??
     keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
     keyAt(CLOUD_EVENT, head, body, index) ??
     (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
-    keyOfParts(body) ??
+    keyBelow(head, keyOfParts(body)) ??
     // Two webhooks without any content are two events.
-    (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null);
+    (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null) ??
+    (head.path === undefined ? null : keyBelow(head, keyAt(WHOLE, head, body)));
   return { dedupKey, lacksKey: key !== null && ownKey === null };
 }
 

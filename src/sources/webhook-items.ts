@@ -27,8 +27,8 @@ export function itemsOf(
   elements: readonly Element[] = listedIn(source, webhook.body),
 ): WebhookItem[] {
   const request = requestHeadOf(webhook, source, proof);
-  // A key must not take the secret from the query.
-  const head: Head = { id: webhook.id, headers: webhook.headers, query: request.query };
+  // A key must not take the secret from the address.
+  const head: Head = { id: webhook.id, headers: webhook.headers, path: request.path, query: request.query };
   const events = eventsOf(source, head, webhook.body, elements);
   const originals = originalsOf(events, request, webhook);
   const legacyForms = legacyFormsOf(events, source, head, webhook.body);

@@ -11,6 +11,8 @@ export type Webhook = {
   readonly headerNames?: readonly string[];
   /** Only of a webhook that was kept: the places that have lost their values, like `query:code`. */
   readonly emptied?: readonly string[];
+  /** What follows the name of the source in its address, like `/orders/paid`. Missing or empty if nothing does. */
+  readonly path?: string | undefined;
   /** As it was written, without the question mark. */
   readonly query: string;
   /** The addresses that the sender may have used, without the query. Proxies change the protocol and the host. */

@@ -1,6 +1,6 @@
 // Finds sources, filters and order keys of a subscription that cannot match, or that probably mean something else.
 import { isCredentialName } from '../items/credentials.ts';
-import type { FieldSelector } from '../items/field-selector.ts';
+import type { ItemSelector } from '../items/field-selector.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
@@ -50,7 +50,7 @@ function ofCondition({ place, choices }: Condition, items: readonly Item[]): str
 
 const ONLY_OBJECTS = 'recent items have an object there; name one of its members';
 
-function ofOrderKey(place: FieldSelector, items: readonly Item[]): string[] {
+function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
   const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
   if (missing !== null) return [`${missing}. Items without a key have no order`];
   const hasSeveral =
@@ -58,7 +58,7 @@ function ofOrderKey(place: FieldSelector, items: readonly Item[]): string[] {
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
 }
 
-function whyMissing(place: FieldSelector, items: readonly Item[]): string | null {
+function whyMissing(place: ItemSelector, items: readonly Item[]): string | null {
   if (items.some((item) => valuesAt(place, item).length > 0)) return null;
   const name = 'name' in place ? place.name : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
@@ -67,7 +67,7 @@ function whyMissing(place: FieldSelector, items: readonly Item[]): string | null
   return `${which} value there`;
 }
 
-function isAlwaysObject(place: FieldSelector, items: readonly Item[]): boolean {
+function isAlwaysObject(place: ItemSelector, items: readonly Item[]): boolean {
   const values = items.flatMap((item) => valuesAt(place, item));
   return values.length > 0 && values.every(({ scalar }) => scalar === undefined);
 }

@@ -6,7 +6,7 @@ import { isLongNumber } from '../access/json-syntax.ts';
 import { messageOf } from '../access/schema-messages.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
-import type { FieldSelector } from '../items/field-selector.ts';
+import type { ItemSelector } from '../items/field-selector.ts';
 import { compareNumbers } from '../items/json/canonical-number.ts';
 import { A_PLACE, placeIn, type Value, valuesAt } from './item-places.ts';
 
@@ -59,7 +59,7 @@ export type Choice = z.output<typeof choice>;
 export type Operators = Extract<Choice, object>;
 
 /** The place must meet one of the choices. `text` is the place as it was written. */
-export type Condition = { readonly place: FieldSelector; readonly text: string; readonly choices: readonly Choice[] };
+export type Condition = { readonly place: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
 
 const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
 

@@ -25,6 +25,7 @@ function checkOf(way: AuthScheme): string {
 function placeOf(at: KeyPlace): string {
   if (at.place === 'body') return pointer(at.path);
   if (at.place === 'header') return code(at.name);
+  if (at.place === 'path') return 'the path';
   if (at.place === 'query') return code(`?${at.name}`);
   return at.place === 'whole' ? 'content' : 'nothing: always new';
 }

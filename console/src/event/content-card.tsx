@@ -116,6 +116,7 @@ function Request({ event: { summary, original, webhookSource }, pattern }: Props
         <div class="row">
           <code>
             <b>{method}</b> {webhookSource?.path}
+            {original.path}
             {query !== '' && `?${query}`}
           </code>
           {isVerified && (

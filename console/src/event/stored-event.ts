@@ -37,7 +37,7 @@ export function requestOf({ summary, json, original, webhookSource }: StoredEven
     const query = original.query === '' ? '' : `?${original.query}`;
     return {
       ...original,
-      url: `${location.origin}${webhookSource.path}${query}`,
+      url: `${location.origin}${webhookSource.path}${original.path ?? ''}${query}`,
       needsKey: needsKey && webhookSource.asksFor === 'api-key',
     };
   }

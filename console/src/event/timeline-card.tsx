@@ -130,7 +130,7 @@ function Difference({ in: part, path, offset, saved, repeated }: Change) {
     path === '' && offset !== undefined ? `from character ${number(offset + 1)}` : path || 'the whole content';
   return (
     <div class="change">
-      <code>{part === 'query' ? `query: ${place}` : place}</code>
+      <code>{{ body: place, query: `query: ${place}`, path: 'the path of the address' }[part]}</code>
       <p>
         <span class="muted">saved</span>
         {saved === null ? <i class="muted">missing</i> : <del>{saved}</del>}

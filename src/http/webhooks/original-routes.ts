@@ -46,10 +46,11 @@ async function findItem(request: FastifyRequest<{ Params: Params }>, { store }: 
 }
 
 function requestJson(item: Item): object {
-  const { method, query, headers, withheld = [], isPartial, proof } = requestOf(item);
+  const { method, path, query, headers, withheld = [], isPartial, proof } = requestOf(item);
   const isImported = proof?.way === IMPORTED;
   return {
     method,
+    path,
     query,
     headers,
     withheld,

@@ -9,6 +9,7 @@ import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { proxyAttemptOf } from '../save/save-request.ts';
+import { checkedSubPath, sentUrlOf, subPathOf } from './sub-path.ts';
 import { receivedIn } from './webhook-body.ts';
 
 export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
@@ -18,6 +19,7 @@ export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
     method: request.method,
     headers: headersAsSent(request),
     headerNames: request.raw.rawHeaders.filter((_, i) => i % 2 === 0),
+    path: checkedSubPath(request),
     query: queryOf(request),
     urls: () => addressesOf(request),
     bytes: sent,
@@ -32,9 +34,13 @@ export function withEventInQuery(webhook: Webhook, source: Source): Webhook {
   return event === '' ? webhook : { ...webhook, body: Body.ofText(Buffer.from(event), FORM_TYPE) };
 }
 
-/** Some senders check a new address with a GET; most accept any 200. Others send events with GET. */
+/** Some senders check a new address with a GET; most accept any 200. Others send events in its query or path. */
 export const hasNoEvent = (request: FastifyRequest, source: Source): boolean =>
-  request.method === 'HEAD' || (request.method === 'GET' && eventIn(queryOf(request), source) === '');
+  request.method === 'HEAD' ||
+  (isGetWithoutEvent(request, source) && !(source.takesQueries && subPathOf(request) !== ''));
+
+const isGetWithoutEvent = (request: FastifyRequest, source: Source): boolean =>
+  request.method === 'GET' && eventIn(queryOf(request), source) === '';
 
 /** Whether the query has more than the secret. */
 export const hasQuery = ({ query }: Webhook, { secretParameter }: Source): boolean =>
@@ -47,7 +53,7 @@ const MAX_EMPTY_BODY_BYTES = 2;
 export function rejectUnreadBody(request: FastifyRequest, source: Source): void {
   const { 'content-length': length, 'transfer-encoding': coding } = request.headers;
   const hasBody = Number(length) > MAX_EMPTY_BODY_BYTES || coding !== undefined;
-  if (request.method === 'GET' && hasBody && hasNoEvent(request, source))
+  if (hasBody && isGetWithoutEvent(request, source))
     throw new ProblemError('bad-request', 'the body of a GET is not read; send the event with POST');
 }
 
@@ -76,8 +82,9 @@ function headersAsSent({ headers, raw: { rawHeaders } }: FastifyRequest): Webhoo
   return type === headers['content-type'] ? headers : { ...headers, 'content-type': type };
 }
 
-function addressesOf({ url, headers }: FastifyRequest): string[] {
-  const [path] = url.split('?', 1);
+function addressesOf(request: FastifyRequest): string[] {
+  const { headers } = request;
+  const [path] = sentUrlOf(request).split('?', 1);
   const hosts = [headers['x-forwarded-host'], headers.host].map((host) =>
     String(host ?? '')
       .split(',')[0]

@@ -175,8 +175,10 @@ function signaturesIn({ prefix, encoding, in: at }: Signature, written: string):
 
 /** Senders sign with or without the port, and some escape the query anew. */
 function urlsOf({ url, bodyHashIn }: Signature, webhook: Webhook): string[] {
-  const { query } = webhook;
-  const addresses = url === undefined ? webhook.urls() : [url.split('?', 1)[0] ?? ''];
+  const { query, path = '' } = webhook;
+  const [given = ''] = url?.split('?', 1) ?? [];
+  const hasOtherPath = !given.endsWith(path);
+  const addresses = url === undefined ? webhook.urls() : [hasOtherPath ? given.replace(/\/$/, '') + path : given];
   const withPorts = addresses.flatMap((address) => {
     const bare = address.replace(/^(https?:\/\/[^/]*?):\d+(?=\/|$)/, '$1');
     return [address, bare, bare.replace(/^https?:\/\/[^/]*/, bare.startsWith('https') ? '$&:443' : '$&:80')];
@@ -189,7 +191,7 @@ function urlsOf({ url, bodyHashIn }: Signature, webhook: Webhook): string[] {
   // A proxy can also change the query. That cannot be accepted if the event or its hash is there.
   const hasHash = bodyHashIn !== undefined && parameterOf(webhook, bodyHashIn) !== undefined;
   const needsQuery = hasHash || (webhook.unpacked.length === 0 && query !== '');
-  return [...new Set(url === undefined || needsQuery ? urls : [url, ...urls])];
+  return [...new Set(url === undefined || needsQuery || hasOtherPath ? urls : [url, ...urls])];
 }
 
 /** Unix time in seconds or milliseconds, or ISO 8601. NaN for other texts. */

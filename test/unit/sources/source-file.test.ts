@@ -82,7 +82,7 @@ test('every mistake has a line, and no line has a secret', () => {
   ]);
   expect(lines[1]).toBe('sources.anonymous: must not be anonymous');
   expect(lines[2]).toBe(
-    'sources.a.dedupKey.0: must be delivery, body, or like body:/order/id, header:x-request-id or query:id',
+    'sources.a.dedupKey.0: must be delivery, body, path, or like body:/order/id, header:x-request-id or query:id',
   );
   expect(lines.join()).not.toContain('hunter2');
 
