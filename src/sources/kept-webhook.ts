@@ -1,11 +1,10 @@
 // A rejected webhook as it is kept: all that its signature can cover, and no credential that verifying does not need.
-import { Body } from '../items/body/body.ts';
 import { compress, decompress } from '../zstd.ts';
 import { requestHeadOf } from './original.ts';
 import { hasSlot } from './signing/template.ts';
 import { isSignature } from './signing/auth-scheme.ts';
 import type { Source } from './source.ts';
-import type { Webhook } from './webhook.ts';
+import { bodyOf, type Webhook } from './webhook.ts';
 
 /** A record is this byte, four with the size of the rest, and the rest in zstd: a line of JSON, and the body. */
 const FORMAT = 1;
@@ -65,7 +64,7 @@ export function unpackWebhook(record: Buffer): KeptWebhook | null {
   const rest = plain.subarray(end + 1);
   const [bytes, unpacked] =
     sentBytes === undefined ? [rest, rest] : [rest.subarray(0, sentBytes), rest.subarray(sentBytes)];
-  const body = Body.ofRequest(unpacked, String(head.headers['content-type'] ?? ''));
+  const body = bodyOf(unpacked, head.headers);
   return { webhook: { ...head, urls: () => urls, bytes, unpacked, body }, receivedMs };
 }
 

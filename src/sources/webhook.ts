@@ -1,5 +1,7 @@
 // The request of a sender.
-import type { Body } from '../items/body/body.ts';
+import { isUtf8 } from 'node:buffer';
+import { Body } from '../items/body/body.ts';
+import { withCharsetOfCoding } from '../items/body/media-type.ts';
 
 export type Webhook = {
   /** Unique, but the same for all attempts of the proxy. */
@@ -23,6 +25,13 @@ export type Webhook = {
   readonly unpacked: Buffer;
   readonly body: Body;
 };
+
+/** A charset in Content-Encoding counts only if the bytes are not plain UTF-8, because such labels are often wrong. */
+export function bodyOf(unpacked: Buffer, headers: Webhook['headers']): Body {
+  const { 'content-type': type = '', 'content-encoding': coding } = headers;
+  const isPlain = coding === undefined || (isUtf8(unpacked) && !unpacked.includes(0));
+  return Body.ofRequest(unpacked, isPlain ? String(type) : withCharsetOfCoding(String(type), String(coding)));
+}
 
 /** The prefix of the headers of Standard Webhooks. Svix, which sends for many others, has its own names. */
 export const webhookPrefix = (webhook: Pick<Webhook, 'headers'>): 'svix' | 'webhook' =>

@@ -29,9 +29,10 @@ export function addBodyParser(
   app: FastifyInstance,
   types: string | string[] | RegExp,
   parse: (bytes: Buffer, request: FastifyRequest, sent: Buffer) => unknown,
+  { takesCharsets = false } = {},
 ): void {
   app.addContentTypeParser(types, { parseAs: 'buffer' }, (request, body: Buffer, done) => {
-    const coding = contentCodingOf(request);
+    const coding = contentCodingOf(request, takesCharsets);
     if (coding !== null) return unpackWhole(body, coding, request).then((bytes) => parse(bytes, request, body));
     done(null, parse(body, request, body));
     return undefined;

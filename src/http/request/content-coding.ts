@@ -2,6 +2,7 @@
 import { finished, type Readable } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
+import { isCharsetLabel } from '../../items/body/media-type.ts';
 import { ProblemError } from '../response/problems.ts';
 import { ZstdFrames } from './zstd-frames.ts';
 
@@ -25,14 +26,14 @@ const NO_CODINGS = ['', 'identity', 'utf-8', 'utf8'];
 const ACCEPTED = ['gzip', 'deflate', 'br', 'zstd'].filter((coding) => coding in DECODERS).join(', ');
 
 /** The compression of the body, or null. Throws an `unsupported-media-type` problem that lists the supported ones. */
-export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>): string | null {
+export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>, takesCharsets = false): string | null {
   const given = headers['content-encoding'];
   if (given === undefined) return null;
   const codings = given
     .toLowerCase()
     .split(',')
     .map((coding) => coding.trim())
-    .filter((coding) => !NO_CODINGS.includes(coding));
+    .filter((coding) => !NO_CODINGS.includes(coding) && !(takesCharsets && isCharsetLabel(coding)));
   const [coding] = codings;
   if (coding === undefined) return null;
   if (codings.length === 1 && Object.hasOwn(DECODERS, coding)) return coding;

@@ -5,7 +5,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import { isPresent } from '../../sources/signing/signed-text.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
-import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
+import { bodyOf, filteredQuery, type Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { proxyAttemptOf } from '../save/save-request.ts';
@@ -24,7 +24,7 @@ export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
     urls: () => addressesOf(request),
     bytes: sent,
     unpacked,
-    body: Body.ofRequest(unpacked, request.headers['content-type'] ?? ''),
+    body: bodyOf(unpacked, request.headers),
   };
 }
 

@@ -35,7 +35,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
   app.removeAllContentTypeParsers();
   // Also for a missing or invalid type. Fastify finds a parser sooner by an expression.
   for (const types of [/^/, '*'])
-    addBodyParser(app, types, (unpacked, _request, sent): Received => ({ sent, unpacked }));
+    addBodyParser(app, types, (unpacked, _request, sent): Received => ({ sent, unpacked }), { takesCharsets: true });
 
   const isSigned = (request: FastifyRequest): boolean => findSource(request, deps)?.asksFor === 'signature';
   const options: RouteShorthandOptions = {

@@ -38,3 +38,17 @@ export function charsetNamed(label: string | null | undefined): string | null {
 
 /** See `charsetNamed`. */
 export const charsetOf = (type: string): string | null => charsetNamed(parameterOf(type, 'charset'));
+
+/** Also charsets that cannot be decoded here, and words for "not encoded". */
+const OTHER_LABELS = /^(?:charset=|utf|ucs|iso|(?:us-?)?ascii|ansi|cp-?\d|ibm|win|(?:none|binary|[78]bit)$)/i;
+
+/** Whether this part of a Content-Encoding names a charset, which some senders put there. */
+export const isCharsetLabel = (label: string): boolean => OTHER_LABELS.test(label) || charsetNamed(label) !== null;
+
+/** The Content-Type with the charset that a Content-Encoding names, unless it has its own. */
+export function withCharsetOfCoding(type: string, coding: string): string {
+  const labels = coding.split(',').map((label) => label.trim().replace(/^charset=/i, ''));
+  const charset = labels.map(charsetNamed).find((name) => name !== null);
+  if (charset === undefined || parameterOf(type, 'charset') !== null) return type;
+  return `${type || 'application/json'}; charset=${charset}`;
+}
