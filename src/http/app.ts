@@ -32,13 +32,14 @@ import { checkHost } from './access/known-hosts.ts';
 import * as limits from './limits/limits.ts';
 import { installResponseShare, limitBodies } from './limits/memory-share.ts';
 import { leaveToNextInstance } from './server/next-instance.ts';
-import { checkProtocol } from './response/protocol-errors.ts';
+import { checkProtocol, type UnreadableHandler } from './response/protocol-errors.ts';
 import { limitRate } from './limits/rate-limit.ts';
 import { requestIdOf } from './request/request-headers.ts';
 import { installRequestLog, recordRequest } from './server/request-log.ts';
 import { traceRequests } from './server/request-trace.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
 import { withoutPorts } from './access/trusted-proxy.ts';
+import { recordWrongMethods, unreadableWebhooks } from './webhooks/early-rejections.ts';
 import { originalRoutes } from './webhooks/original-routes.ts';
 import { routedUrl } from './webhooks/sub-path.ts';
 import { webhookRoutes } from './webhooks/webhook-routes.ts';
@@ -46,7 +47,7 @@ import { webhookRoutes } from './webhooks/webhook-routes.ts';
 /** Every application for clients. */
 async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<() => void> {
   installResponseShare(app);
-  return prepare(app, deps, deps, () => [
+  return prepare(app, deps, { ...deps, onUnreadable: unreadableWebhooks(app, deps) }, () => [
     leaveToNextInstance(deps),
     checkHost(deps.allowedHosts, () => deps.keys?.areRequired() !== true),
     authenticate(app, deps),
@@ -63,6 +64,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   saveRoute(app, deps);
   await app.register(batchRoute, deps);
   await app.register(webhookRoutes, deps);
+  recordWrongMethods(app, deps);
   itemRoutes(app, deps);
   originalRoutes(app, deps);
   feedRoute(app, deps);
@@ -123,7 +125,7 @@ export function urlOf({ server }: FastifyInstance): string {
 async function prepare(
   app: FastifyInstance,
   { logger, metrics, readiness }: OpsDeps,
-  { corsOrigins, tracer }: Pick<AppDeps, 'corsOrigins' | 'tracer'>,
+  { corsOrigins, tracer, onUnreadable }: Pick<AppDeps, 'corsOrigins' | 'tracer'> & { onUnreadable?: UnreadableHandler },
   furtherChecks: () => readonly (Check | null)[] = () => [],
 ): Promise<() => void> {
   installRequestLog(app, logger, metrics);
@@ -135,7 +137,7 @@ async function prepare(
     identify,
     traceRequests(app, tracer),
     limitBodyTime(app),
-    checkProtocol(app, logger),
+    checkProtocol(app, logger, onUnreadable),
     checkUrl,
     ...furtherChecks(),
   ]);

@@ -94,6 +94,20 @@ describe('one instance', () => {
     },
   );
 
+  test('an instance learns of a webhook that is too large, but never gets it as an empty one', async () => {
+    const lengths: unknown[] = [];
+    await listen((request, response) => {
+      if (lengths.push(request.headers['content-length']) === 3) request.socket.destroy();
+      else response.writeHead(413).end();
+    });
+    const body = new Blob([new Uint8Array(9_000_000)]);
+    for (const sent of [body, body.stream(), body]) {
+      const answer = await fetch(`${nginx.url}/v1/sources/shop/paid`, { method: 'POST', body: sent, duplex: 'half' });
+      expect(answer.status).toBe(413);
+    }
+    expect(lengths).toEqual(['9000000', '8388609', '9000000']);
+  });
+
   test('after the fourth attempt nginx gives up', async () => {
     const attempts = await instanceThatDies(Number.POSITIVE_INFINITY);
     const answer = await post(nginx.url, 'a');

@@ -27,8 +27,8 @@ export const chunked = (path: string, type: string) =>
   `POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Type: ${type}\r\nTransfer-Encoding: chunked\r\n\r\n`;
 
 /** An application that listens, for the tests of one file. */
-export async function sharedSocketApp() {
-  const service = await sharedTestApp();
+export async function sharedSocketApp(...options: Parameters<typeof sharedTestApp>) {
+  const service = await sharedTestApp(...options);
   await service.app.listen({ host: '127.0.0.1', port: 0 });
   const { port } = service.app.server.address() as AddressInfo;
   afterEach(() => void vi.useRealTimers());

@@ -8,10 +8,23 @@ import { LINGER_MS } from '../limits/limits.ts';
 import { type ProblemCode, PROBLEMS, problemBody, ProblemError } from './problems.ts';
 import { requestIdOf } from '../request/request-headers.ts';
 
-type ParseError = Error & { readonly code?: string };
+type ParseError = Error & {
+  readonly code?: string;
+  readonly reason?: string;
+  /** The last packet, and where in it the error is. */
+  readonly rawPacket?: Buffer;
+  readonly bytesParsed?: number;
+};
+
+/** Gets a request whose head cannot be parsed, with the problem that awaits it. Returns whether it responds itself. */
+export type UnreadableHandler = (
+  error: ParseError,
+  socket: Socket,
+  problem: { readonly code: ProblemCode; readonly requestId: string },
+) => boolean;
 
 /** Handles requests that cannot be parsed, have no Host, or have an unknown Expect header. */
-export function checkProtocol(app: FastifyInstance, logger: Logger): Check {
+export function checkProtocol(app: FastifyInstance, logger: Logger, onUnreadable?: UnreadableHandler): Check {
   // An entry for each connection: new entries for all requests keep the garbage collector busy.
   const latest = new WeakMap<Socket, { reply: FastifyReply }>();
   // A server may ignore an unknown expectation (RFC 9110, section 10.1.1).
@@ -20,8 +33,16 @@ export function checkProtocol(app: FastifyInstance, logger: Logger): Check {
     const reply = latest.get(socket)?.reply;
     return reply?.request.raw.complete === false && reply.raw.headersSent;
   };
+  const isTakenOver: UnreadableHandler = (error, socket, problem) => {
+    // Otherwise the packet can be a part of a body, or the response could overtake another one.
+    const reply = latest.get(socket)?.reply;
+    const isIdle = reply === undefined || (reply.request.raw.complete && reply.raw.writableEnded);
+    return isIdle && onUnreadable?.(error, socket, problem) === true;
+  };
   // Replaces the handler of Fastify.
-  app.server.removeAllListeners('clientError').on('clientError', unreadableRequestHandler(logger, isAnswered));
+  app.server
+    .removeAllListeners('clientError')
+    .on('clientError', unreadableRequestHandler(logger, isAnswered, isTakenOver));
   return ({ raw }, reply) => {
     const known = latest.get(raw.socket);
     if (known === undefined) latest.set(raw.socket, { reply });
@@ -53,6 +74,7 @@ function framingFault({ headers, httpVersion }: IncomingMessage): string | null 
 function unreadableRequestHandler(
   logger: Logger,
   isAnswered: (socket: Socket) => boolean,
+  isTakenOver: UnreadableHandler,
 ): (error: ParseError, socket: Socket) => void {
   const answered = new WeakSet<Socket>();
   return (error, socket) => {
@@ -64,14 +86,15 @@ function unreadableRequestHandler(
       socket.destroy();
       return;
     }
+    const code = problemOf(error);
+    const requestId = requestIdOf({});
+    if (isTakenOver(error, socket, { code, requestId })) return;
     setTimeout(() => socket.destroy(), LINGER_MS).unref();
     if (isAnswered(socket)) {
       socket.end();
       return;
     }
-    const code = problemOf(error);
     const { status, title } = PROBLEMS[code];
-    const requestId = requestIdOf({});
     logger.info({ requestId, status, reason: error.code }, 'unreadable request');
     const body = JSON.stringify(problemBody(code, 'the request cannot be read', '/', requestId));
     socket.end(

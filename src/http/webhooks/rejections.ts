@@ -19,10 +19,11 @@ const MAX_DETAIL_LENGTH = 300;
 /** Each costs another check of the signature. */
 const MAX_CORRECTIONS = 4;
 
+type Described = Pick<FastifyRequest, 'id' | 'method' | 'ip' | 'headers'>;
 type Reason = { readonly reason: string; readonly detail: (source: Source) => string };
 
 /** The response can be a 429, and says the same for a missing and a wrong signature. */
-const refusals = new WeakMap<FastifyRequest, Reason>();
+const refusals = new WeakMap<Described, Reason>();
 
 /** Call it before the problem is thrown. */
 export function noteRefusal(
@@ -34,7 +35,7 @@ export function noteRefusal(
   refusals.set(request, reasonFor(refusal, ways, webhook));
 }
 
-export function recordRejection(error: Error, source: Source, request: FastifyRequest, { evidence }: AppDeps): void {
+export function recordRejection(error: Error, source: Source, request: Described, { evidence }: AppDeps): void {
   const { code, message } = toProblem(error);
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
@@ -45,7 +46,7 @@ export function recordRejection(error: Error, source: Source, request: FastifyRe
 }
 
 /** Without the body, the query and credentials. */
-export function describeRequest(request: FastifyRequest, source: Source) {
+export function describeRequest(request: Described, source: Source) {
   const { headers } = request;
   const secrets = source.signer?.secrets.map((secret) => secret.toLowerCase()) ?? [];
   const shown = (text: string, length: number): string =>
