@@ -21,12 +21,14 @@ export const listen: Command = {
   --secret TEXT       sign each request with this secret, in the scheme of its sender
   --secret-file FILE  the same, from a file
   --as FORM           "original": the request as it came (default); "item": the item as JSON
+  --append-path       add the path that followed the name of the source to the URL
   --timeout SECONDS   how long the handler has for a request (${TIMEOUT_SECONDS})`,
   options: {
     'forward-to': { type: 'string' },
     secret: { type: 'string' },
     'secret-file': { type: 'string' },
     as: { type: 'string', default: 'original' },
+    'append-path': { type: 'boolean' },
     timeout: { type: 'string', default: `${TIMEOUT_SECONDS}` },
   },
   deadlineSeconds: 60,
@@ -69,6 +71,7 @@ function destinationOf(values: Values): Destination {
   const secret = secretOf(values);
   return {
     url: new URL(address),
+    appendPath: values['append-path'] === true,
     keys: secret === undefined ? [] : [keyIn(secret)],
     headers: {},
     signerOf: ({ original }) => (secret === undefined ? null : { ways: original?.ways ?? [], secrets: [secret] }),

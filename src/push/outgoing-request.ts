@@ -12,6 +12,8 @@ import type { PulledItem } from './pulled-items.ts';
 /** What all requests to a receiver have in common. */
 export type Destination = {
   readonly url: URL;
+  /** Whether the sub-path of an original request is added to `url`. */
+  readonly appendPath?: boolean;
   /** Each signs the request by Standard Webhooks. */
   readonly keys: readonly Buffer[];
   /** By names in lower case. They replace those of the request. */
@@ -48,7 +50,7 @@ export function requestFor(item: PulledItem, destination: Destination, nowMs: nu
 
   const { bodyBase64, ways, ...head } = item.original;
   const request = { ...head, body: Buffer.from(bodyBase64, 'base64') };
-  const signed = signAnew(request, destination.signerOf(item), { url: url.href, nowMs });
+  const signed = signAnew(request, destination.signerOf(item), { url: addressFor(destination, head.path), nowMs });
   const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
   const ofSender = passedHeaders(signed.headers, isNeeded);
   const ours = standardHeaders(ofSender, item.id, signed.body, keys, nowMs);
@@ -61,6 +63,14 @@ export function requestFor(item: PulledItem, destination: Destination, nowMs: nu
     spell: (name) => (came(name) ? spelled(name, head.spelling) : name),
     unsigned: ways.length === 0 && head.proof === undefined ? null : signed.unsigned,
   };
+}
+
+/** The service takes no sub-path that could lead out of the address. */
+function addressFor({ url, appendPath }: Destination, path: string | undefined): string {
+  if (appendPath !== true || path === undefined) return url.href;
+  const below = new URL(url);
+  below.pathname = url.pathname.replace(/\/$/, '') + path;
+  return below.href;
 }
 
 /** Whether a handler needs this header to check one of these ways. */

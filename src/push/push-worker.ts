@@ -67,14 +67,14 @@ export class PushWorker {
 
   /** Takes items as soon as `ready` resolves. */
   constructor(name: string, receiver: Receiver, deps: Deps, ready: Promise<void> = Promise.resolve()) {
-    const { url, secrets, headers, timeoutSeconds, concurrency } = receiver;
+    const { url, appendPath, secrets, headers, timeoutSeconds, concurrency } = receiver;
     this.#name = name;
     this.#receiver = receiver;
     this.#deps = deps;
     const mark = deps.mark === null ? {} : { [PUSH_HEADER]: deps.mark };
     const signers = new Map(receiver.signers);
     const signerOf = ({ source }: PulledItem) => signers.get(source) ?? null;
-    this.#destination = { url, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
+    this.#destination = { url, appendPath, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
     this.#credentials = credentialsIn(this.#destination, [
       ...secrets,

@@ -47,6 +47,8 @@ export const pushTarget = z
     urlFile: file.optional(),
     /** The item as JSON, or the request that it came with. */
     as: z.enum(['item', 'original']).default('item'),
+    /** Adds the sub-path of a webhook to the address. Not by default, because whoever posts it chooses that path. */
+    appendPath: z.boolean().optional(),
     /** Signs the requests (Standard Webhooks). Original requests have the signature of their sender, and need none. */
     secretFile: file.optional(),
     /** The text of the header Authorization. */
@@ -74,6 +76,10 @@ export const pushTarget = z
   .refine(({ as, secretFile }) => as === 'original' || secretFile !== undefined, {
     path: ['secretFile'],
     message: 'is missing; only "as": "original" needs none',
+  })
+  .refine(({ as, appendPath }) => as === 'original' || appendPath !== true, {
+    path: ['appendPath'],
+    message: 'needs "as": "original"',
   })
   .refine(({ url, urlFile }) => (url === undefined) !== (urlFile === undefined), 'needs either url or urlFile')
   .refine(

@@ -39,6 +39,27 @@ test.each([
   },
 );
 
+test.each([
+  ['/in', true, '/orders/K%C3%BCche', '/in/orders/K%C3%BCche?a=1'],
+  ['/in/?code=1', true, '/paid', '/in/paid?code=1&a=1'],
+  ['/', true, '/\\other.example#', '//other.example%23?a=1'],
+  ['/in', true, undefined, '/in?a=1'],
+  ['/in', false, '/paid', '/in?a=1'],
+])('a receiver at %s with appendPath %s gets the path %s at %s', (own, appendPath, path, expected) => {
+  const url = new URL(`https://hooks.example${own}`);
+  const original = {
+    method: 'POST',
+    ...(path !== undefined && { path }),
+    query: 'a=1',
+    headers: {},
+    ways: [],
+    bodyBase64: '',
+  };
+  const item = { id: '7-0-0', source: 'shop', json: Buffer.from('{}'), original };
+  const request = requestFor(item, { url, appendPath, keys: [], headers: {}, signerOf: () => null }, 0);
+  expect(request.url.href).toBe(`https://hooks.example${expected}`);
+});
+
 test('the headers of a receiver replace those of the sender', () => {
   const headers = { 'x-tenant': 'of the sender', 'x-topic': 'paid' };
   const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };
