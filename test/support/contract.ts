@@ -60,7 +60,7 @@ export function contractFaults(exchange: Exchange): string[] {
   if (method === 'OPTIONS' && status === 204) {
     return headers['allow'] === undefined || body !== '' ? ['OPTIONS needs Allow and no body'] : [];
   }
-  const template = templateOf(path);
+  const template = templateOf(path.replace(/(?<=.)\/$/, ''));
   const verb = method === 'HEAD' ? 'get' : method.toLowerCase();
   const operation = template === null ? undefined : DOCUMENT.paths[template]?.[verb];
   const at = ['paths', template ?? '', verb];
