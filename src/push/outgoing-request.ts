@@ -13,7 +13,7 @@ import type { PulledItem } from './pulled-items.ts';
 export type Destination = {
   readonly url: URL;
   /** Whether the sub-path of an original request is added to `url`. */
-  readonly appendPath?: boolean;
+  readonly appendPath?: boolean | undefined;
   /** Each signs the request by Standard Webhooks. */
   readonly keys: readonly Buffer[];
   /** By names in lower case. They replace those of the request. */

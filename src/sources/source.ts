@@ -95,6 +95,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
   const comparison = comparisonOf(entry);
   const passwordPlaces = [...SECRET_HEADERS, ...ways.filter((way) => !isSignature(way)).flatMap(placesOf)];
   const headers = (entry.headers ?? []).filter((header) => !passwordPlaces.includes(`header:${header}`));
+  const keyHeaders = (comparison.key ?? []).flatMap((at) => (at.place === 'header' ? at.name : []));
   const hasPresetKey = entry.preset?.compares === true && comparison.key !== null;
   return {
     name,
@@ -111,7 +112,8 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     usedPlaces: usedPlacesOf({ ...entry, headers }, ways),
     takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),
     secretParameter: first?.kind === 'token' && first.in.place === 'query' ? first.in.name : null,
-    eventHeaders: [...headers, ...(comparison.key ?? []).flatMap((at) => (at.place === 'header' ? at.name : []))],
+    // Microsoft Graph has no event without a body, because its secret is there.
+    eventHeaders: first?.kind === 'client-state' ? [] : [...headers, ...keyHeaders],
     response: entry.response ?? null,
     checks: entry.checks ?? [],
     timeoutMs: entry.timeout ?? USUAL_TIMEOUT_MS,

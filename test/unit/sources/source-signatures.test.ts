@@ -1,6 +1,7 @@
 // Signatures of deliveries: valid ones from the documentation or libraries of senders, and invalid ones.
 import { createHash, createHmac, generateKeyPairSync, sign } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { answerToCheck } from '../../../src/sources/echo.ts';
 import { verify as proofOf, type Verifier } from '../../../src/sources/signing/verify.ts';
 import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 
@@ -238,8 +239,9 @@ describe('without a signature', () => {
 });
 
 test('the request with which Microsoft Graph checks a new address gets its response', () => {
-  const { handshake } = sourceWith({ verify: { scheme: 'microsoft-graph', secretFile: 'secret' } }).sender;
-  const answer = (query: string) => handshake?.responseTo(webhook({ query }), '');
+  const source = sourceWith({ headers: ['request-id'], verify: { scheme: 'microsoft-graph', secretFile: 'secret' } });
+  const answer = (query: string) =>
+    answerToCheck(source, webhook({ query, headers: { 'request-id': 'r1' } }), null)?.body;
   expect(answer('validationToken=Validation%3A+Testing+client')).toBe('Validation: Testing client');
   expect(answer('validationtoken=SharePoint')).toBe('SharePoint');
   expect(answer('')).toBeUndefined();
