@@ -67,3 +67,15 @@ test('its search filter leads to each order, and rules out blocks', async () => 
   }
   expect(await blocksFor('987654321')).toEqual([]);
 });
+
+test('its search filter does not know grouped numbers, so a search for one reads its blocks', async () => {
+  const files = new FolderStore(join(WITH_FILTER, 'archive'));
+  const [segment] = await Array.fromAsync(listSegments(files, 0));
+  const reader = await openSegment(files, segment!, 'parts');
+  const { blocks } = reader.table;
+  const blocksFor = (text: string) => {
+    const { terms, ungroupedTerms } = queryOf(text, 'whole');
+    return reader.blocksWith(terms, blocks, ungroupedTerms);
+  };
+  expect([await blocksFor('987654321'), await blocksFor('987654')]).toEqual([blocks, []]);
+});
