@@ -57,7 +57,7 @@ test('lists and searches merge the items of all shards, newest first', async () 
   const all = (await listAll(stack.url)).toReversed();
   const { events } = await client.events({ limit: 200 });
   expect(events.map(({ id }) => id)).toEqual(all.slice(0, Math.max(1, events.length)).map(({ id }) => id));
-  const pages = await Array.fromAsync(client.searchEvents('BATCH 1', { match: 'anywhere', limit: 4 }));
+  const pages = await Array.fromAsync(client.searchEvents('"BATCH 1"', { match: 'anywhere', limit: 4 }));
   const found = pages.flatMap((page) => page.events.map(({ id }) => id));
   expect(found).toHaveLength(11);
   expect(found).toEqual(all.filter(({ content }) => content.includes('batch 1')).map(({ id }) => id));

@@ -214,3 +214,10 @@ test('a check shows its progress at the beginning, every two seconds, and at the
   const { code, lines } = await runFully(place, 'verify');
   expect([code, lines.slice(0, -1)]).toEqual([0, [1, 3, 5, 6].map((count) => `${count} of 6 files, 0.0 MB`)]);
 });
+
+test('gather says how many files it has gathered, and has nothing to do the second time', async () => {
+  const { place } = await filled();
+  const segments = pathsIn(place.files, 'items').length;
+  expect(await run(place, 'gather')).toEqual([0, `Gathered the filters of ${segments} files.`]);
+  expect(await run(place, 'gather')).toEqual([0, 'Gathered the filters of 0 files.']);
+});
