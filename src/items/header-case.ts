@@ -5,7 +5,8 @@ const capitalized = (name: string): string => name.replaceAll(/(?<=^|-)[a-z]/g, 
 
 /** For `Original.spelling`. Undefined if all names are in lower case, as in HTTP/2. */
 export function spellingOf(names: readonly string[]): string[] | undefined {
-  if (names.every((name) => name === name.toLowerCase())) return undefined;
+  // nginx writes `Host` itself, whatever the sender did.
+  if (names.every((name) => name === name.toLowerCase() || name === 'Host')) return undefined;
   return [...new Set(names.filter((name) => name !== capitalized(name.toLowerCase())))];
 }
 

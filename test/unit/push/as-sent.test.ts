@@ -182,7 +182,10 @@ describe('headers', () => {
         expect(all.map((name) => spelled(name.toLowerCase(), spellingOf(all)))).toEqual(all);
       }),
     );
-    expect([spellingOf(['Content-Type', 'X-Hub-Signature-256']), spellingOf(['host'])]).toEqual([[], undefined]);
+    expect([spellingOf(['Content-Type', 'X-Hub-Signature-256']), spellingOf(['Host', 'accept'])]).toEqual([
+      [],
+      undefined,
+    ]);
   });
 });
 
