@@ -18,21 +18,29 @@ const msOf = (name: string) => directives(NGINX, name).map((value) => Number.par
 const bytesOf = (size: string | undefined) =>
   Number.parseInt(size ?? '', 10) * ({ k: 1_024, m: 1_048_576 }[size?.at(-1) ?? ''] ?? 1);
 
+const [LARGE_WEBHOOK = ''] = /location @large_webhook \{[^}]*\}/.exec(NGINX) ?? [];
+const ELSEWHERE = NGINX.replace(LARGE_WEBHOOK, '');
+const headerNamesIn = (text: string) => directives(text, 'proxy_set_header').map((header) => header?.split(' ')[0]);
+
 describe('nginx', () => {
+  test('overwrites the same headers for a webhook that is too large, whose location inherits none', () => {
+    expect(headerNamesIn(LARGE_WEBHOOK)).toEqual(expect.arrayContaining(headerNamesIn(ELSEWHERE)));
+  });
+
   test('sends the same headers with a stream, and a Host that HTTP/2 accepts', () => {
     const ofStreams = directives(NGINX, 'grpc_set_header').filter((header) => header !== 'Proxy-Connection ""');
     expect(ofStreams.map((header) => header?.replace('$stream_host', '$upstream_host'))).toEqual(
-      directives(NGINX, 'proxy_set_header').filter((header) => !/^(Connection|X-Last-Attempt) /.test(header ?? '')),
+      directives(ELSEWHERE, 'proxy_set_header').filter((header) => !/^(Connection|X-Last-Attempt) /.test(header ?? '')),
     );
     // One in a location would replace all inherited ones.
-    expect(NGINX).not.toMatch(/^ {8,}(grpc|proxy)_set_header/m);
+    expect(ELSEWHERE).not.toMatch(/^ {8,}(grpc|proxy)_set_header/m);
   });
 
   test('has no rewrite and no expression with captures, because of their memory bugs', () => {
     const lines = NGINX.split('\n').filter((line) => !/^ *#/.test(line));
     expect(lines.filter((line) => /\brewrite\b/.test(line))).toEqual([]);
     const expressions = lines.filter((line) => /(^|["\s])~/.test(line));
-    expect(expressions).toHaveLength(14);
+    expect(expressions).toHaveLength(16);
     expect(expressions.filter((line) => line.includes('('))).toEqual([]);
     // Otherwise nginx and the service would use different ids.
     const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/request/request-headers.ts')) ?? [];
