@@ -5,7 +5,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import type { UnreadableHandler } from '../response/protocol-errors.ts';
 import { recordRejection } from './rejections.ts';
-import { retryEscaped } from './unescaped-address.ts';
+import { END_OF_HEAD, retryMended } from './mended-head.ts';
 import { findSource } from './webhook-access.ts';
 
 const TO_SOURCE = /^([A-Z]{1,20}) (?:https?:\/\/[^/\s]*)?\/+v1\/+sources\/+([^/?#\s]+)/;
@@ -25,9 +25,9 @@ export const unreadableWebhooks =
     const [, method = '', name = ''] = TO_SOURCE.exec(rawPacket?.toString('latin1', 0, MAX_START_BYTES) ?? '') ?? [];
     const source = deps.sources.get(name);
     if (rawPacket === undefined || source === undefined) return false;
-    const isInFirstLine = !rawPacket.subarray(0, bytesParsed).includes('\n');
-    if (isInFirstLine && code === 'bad-request' && socket instanceof Socket) {
-      retryEscaped(app.server, socket, rawPacket);
+    const isInHead = !END_OF_HEAD.test(rawPacket.toString('latin1', 0, bytesParsed));
+    if (isInHead && code === 'bad-request' && socket instanceof Socket) {
+      retryMended(app.server, socket, rawPacket);
       return true;
     }
     const problem = new ProblemError(code, `the request cannot be read: ${reason ?? 'it is not valid HTTP'}`);

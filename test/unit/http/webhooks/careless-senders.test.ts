@@ -42,6 +42,14 @@ test('also on a connection that was used before, and with a body that comes late
   await expectAllClosed();
 });
 
+test.each(['a[b]', 'x/y', '(ü)'])('a header named %s is left out, and its webhook is saved', async (name) => {
+  const headers = `X-Before: 1\r\n${name}: 2\r\nX-After: 3\r\nContent-Length: 12\r\n`;
+  const { statusCode } = await exchange(`${head('POST /v1/sources/meter', headers)}\r\nb[c]: 4\r\n.`);
+  expect([statusCode, rejections()]).toEqual([201, []]);
+  expect(saved()[0]?.original?.headers).toEqual({ host: 'x', 'x-before': '1', 'x-after': '3' });
+  expect(saved()[0]?.content.text).toBe('\r\nb[c]: 4\r\n.');
+});
+
 test('other routes still reject such an address', async () => {
   expect((await exchange(head('GET /v1/items?q=ü'))).statusCode).toBe(400);
   expect((await exchange(head('GET /v1/sources/unknown?q=ü'))).statusCode).toBe(400);

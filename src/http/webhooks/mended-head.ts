@@ -1,18 +1,22 @@
-// Takes a webhook with spaces or letters like ü in its address, as devices send them. The parser of Node rejects these.
+// Takes a webhook whose head the parser of Node rejects: with spaces or letters like ü in its address, as devices send them,
+// or with a header name like `a[b]`.
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { MAX_HEADER_BYTES, REQUEST_TIMEOUT_MS } from '../limits/limits.ts';
 
 const REQUEST_LINE = /^([A-Z]+ )(.*)( HTTP\/1\.[01]\r?\n)$/s;
+export const END_OF_HEAD = /\n\r?\n/;
+/** A name without white space, and with a sign that HTTP forbids. Nobody can take it for a header that frames the body. */
+const ODD_HEADER = /(?<=\n)(?=[^:\n]*[^\w!#$%&'*+.^`|~:\n-])[!-9;-~\x80-\xff]+:.*\r\n(?![ \t])/g;
 /** For the body and the save. The usual limit for bodies applies only to real sockets. */
 const CONNECTION_MS = 2 * REQUEST_TIMEOUT_MS;
 
 /**
- * Gives the request to the server again, with an escaped address. `start` is what the parser has read of it. A parser
+ * Gives the request to the server again, with a mended head. `start` is what the parser has read of it. A parser
  * cannot go on after an error, so a stream stands in for the socket, and the connection ends after this request.
  */
-export function retryEscaped(server: Server, socket: Socket, start: Buffer): void {
+export function retryMended(server: Server, socket: Socket, start: Buffer): void {
   const stream = new Duplex({
     read: () => void socket.resume(),
     write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),
@@ -24,14 +28,14 @@ export function retryEscaped(server: Server, socket: Socket, start: Buffer): voi
   });
   Object.assign(stream, { remoteAddress: socket.remoteAddress });
 
-  /** Null once the request line is passed on. */
+  /** Null once the head is passed on. */
   let head: Buffer | null = Buffer.alloc(0);
   const receive = (chunk: Buffer): void => {
     let bytes = chunk;
     if (head !== null) {
       head = Buffer.concat([head, chunk]);
-      if (!head.includes('\n') && head.length <= MAX_HEADER_BYTES) return;
-      [bytes, head] = [withEscapedLine(head), null];
+      if (!END_OF_HEAD.test(head.toString('latin1')) && head.length <= MAX_HEADER_BYTES) return;
+      [bytes, head] = [mended(head), null];
     }
     if (!stream.push(bytes)) socket.pause();
   };
@@ -46,8 +50,8 @@ export function retryEscaped(server: Server, socket: Socket, start: Buffer): voi
   receive(start);
 }
 
-/** Each byte by itself, because their charset is unknown. */
-function withEscapedLine(head: Buffer): Buffer {
+/** Escapes each byte of the address by itself, because their charset is unknown, and leaves out odd headers. */
+function mended(head: Buffer): Buffer {
   const end = head.indexOf('\n') + 1;
   const [, method, target, version] = REQUEST_LINE.exec(head.toString('latin1', 0, end)) ?? [];
   if (target === undefined) return head;
@@ -55,5 +59,7 @@ function withEscapedLine(head: Buffer): Buffer {
     /[^!-~]/g,
     (char) => `%${Buffer.from(char, 'latin1').toString('hex').toUpperCase()}`,
   );
-  return Buffer.concat([Buffer.from(`${method}${escaped}${version}Connection: close\r\n`), head.subarray(end)]);
+  const bodyAt = Math.max(end, head.toString('latin1').search(END_OF_HEAD) + 1);
+  const text = `${method}${escaped}${version}Connection: close\r\n${head.toString('latin1', end, bodyAt)}`;
+  return Buffer.concat([Buffer.from(text.replaceAll(ODD_HEADER, ''), 'latin1'), head.subarray(bodyAt)]);
 }
