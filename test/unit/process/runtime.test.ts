@@ -56,6 +56,7 @@ function memoryStore() {
     reports: aggregatorDeps('unused'),
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
     lastBackup: () => 1_234,
+    archiveProblems: () => ['No archiver is working.'],
     subscriptionProblem: async () => null,
     ping: vi.fn<() => Promise<boolean>>(async () => true),
     checkDataVersion: async () => null,
@@ -344,7 +345,7 @@ test('the status has the saves, sources, subscriptions and problems of the insta
       { name: 'shop', invalid: 5 },
     ],
     subscriptions: [{ name: 'billing' }],
-    problems: [{ text: 'a replica is missing' }, { kind: 'source', name: 'shop' }],
+    problems: [{ text: 'No archiver is working.' }, { text: 'a replica is missing' }, { kind: 'source', name: 'shop' }],
   });
 });
 
