@@ -26,7 +26,7 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   rebuild     fills an empty or older Redis from the archive
   sweep       removes erased items and expired contents from the files now
   gather      gathers the search filters of all files now. The archiver does that every hour
-  repair      writes damaged and missing files again, where Redis has their items
+  repair      writes damaged and missing files again, where Redis or the journal has their items
 
   --data DIR     take the settings of "up --keep DIR"
   --accept-loss  for rebuild and repair: give up the items whose only copy is lost
@@ -195,6 +195,7 @@ async function repair(
   for (const state of await reconciler.allStates()) {
     for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
       const isRight = await damage.check(state, segment);
+      if (damage.lost.has(segment.name)) await damage.restore(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
       // After an interruption, or from release 0.4.0, the index can still have what was given up.
       else if (acceptsLoss && isRight) givenUp += await dropLostItems(context, state, segment);

@@ -1,7 +1,8 @@
 // Finds damaged and missing segments, and writes them again where Redis still has their items.
 import { ColdFile, unlessLost } from '../archive/errors.ts';
-import { openSegment, readWhole } from '../archive/file-reader.ts';
-import { idBefore, isEmpty, NO_ID } from '../items/log-id.ts';
+import { openFile, openSegment, readWhole } from '../archive/file-reader.ts';
+import { readJournal } from '../archive/inventory.ts';
+import { gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, NO_ID } from '../items/log-id.ts';
 import type { Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
@@ -99,9 +100,16 @@ export class Damage {
     }
   }
 
-  /** Replaces a lost segment by what is still readable of it, and drops the other items. Returns how many those are. */
+  /** Writes a lost segment again if the journal still has all its items, as it can until the next sweep. */
+  async restore(state: PartitionState, segment: Segment): Promise<void> {
+    const { lines, isWhole } = await this.#journaledLines(segment);
+    if (isWhole) await this.#replace(state, segment, lines);
+  }
+
+  /** Replaces a lost segment by what it and the journal still have, and drops the other items. Returns how many those are. */
   async giveUp(state: PartitionState, segment: Segment): Promise<number> {
-    const replacement = await this.#replace(state, segment, await this.#readableLines(segment));
+    const lines = new Map([...(await this.#journaledLines(segment)).lines, ...(await this.#readableLines(segment))]);
+    const replacement = await this.#replace(state, segment, lines);
     return dropLostItems(this.#context, state, replacement);
   }
 
@@ -117,6 +125,24 @@ export class Damage {
     observer.rewritten(copy.segment, 'damage');
     this.lost.delete(segment.name);
     return copy.segment;
+  }
+
+  async #journaledLines(segment: Segment): Promise<{ readonly lines: Map<string, Line>; readonly isWhole: boolean }> {
+    const { files } = this.#context;
+    const lines = new Map<string, Line>();
+    const read: IdRange[] = [];
+    for (const range of (await readJournal(files)).partitions.get(segment.partition)?.ranges ?? []) {
+      if (!isAfter(range.last, segment.after) || !isAfter(segment.last, range.after)) continue;
+      const reader = await unlessLost(openFile(files, range.file, 'whole'));
+      if (reader === null) continue;
+      for await (const line of reader.allLines()) {
+        // A copy, or the line would keep a block with the items of all partitions in memory.
+        if (line.partition === segment.partition && isIn(line.id, segment))
+          lines.set(line.id, { ...line, bytes: Buffer.from(line.bytes) });
+      }
+      read.push(range);
+    }
+    return { lines, isWhole: gapsIn(segment, read).length === 0 };
   }
 
   async #readableLines(segment: Segment): Promise<Map<string, Line>> {

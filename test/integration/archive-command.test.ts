@@ -103,6 +103,39 @@ test('the only copy of items is given up only by repair with --accept-loss', asy
   expect(await listAll(store)).toHaveLength(12 - lost);
 });
 
+test.each(['repair', 'repair --accept-loss'])('%s takes the items of a lost file from the journal', async (line) => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal, trimAll } = await openArchiver(place);
+  const [erased] = await saved(store, ...webhooks(0, 12));
+  await journal();
+  await trimAll();
+  await store.erasure.erase(erased!);
+  const items = await listAll(store);
+  for (const path of pathsIn(place.files, 'items')) rmSync(path);
+  expect(await run(place, ...line.split(' '))).toEqual([0, 'The archive is whole.']);
+  expect(await listAll(await openStoreAt(place))).toEqual(items);
+  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+});
+
+test('repair --accept-loss gives up only those items of a lost file that the journal lacks', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { journal, trimAll } = await openArchiver(place);
+  await saved(store, ...webhooks(0, 12));
+  await journal();
+  const journaled = await listAll(store);
+  await saved(store, ...webhooks(12, 20));
+  const lost = (await listAll(store)).length - journaled.length;
+  await trimAll();
+  for (const path of pathsIn(place.files, 'items')) rmSync(path);
+  expect(await run(place, 'repair', '--accept-loss')).toEqual([
+    0,
+    expect.stringContaining(`of ${lost} items are lost`),
+  ]);
+  expect(await listAll(await openStoreAt(place))).toEqual(journaled);
+});
+
 test('a copy after a sweep fills an empty Redis, but only with the command rebuild', async () => {
   const { place, store, positions } = await filled();
   await store.erasure.erase(positions[0]!);
