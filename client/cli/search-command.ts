@@ -1,6 +1,6 @@
 // items search: any text in any event.
 import type { EventState, FoundEvent, SearchCall, SearchPage } from '../events.ts';
-import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
+import { type Command, type Context, EXIT, textOf, UsageError } from './command.ts';
 import { textIn } from './item-commands.ts';
 import { withZone } from './local-time.ts';
 
@@ -34,7 +34,7 @@ export const search: Command = {
   deadlineSeconds: 120,
   async run(context) {
     const { client, output, signal } = context;
-    const argument = onlyArgument(context, 'TEXT');
+    const argument = wordsIn(context);
     const text = argument === '-' ? await textIn('-', signal) : argument;
     if (text.trim() === '') throw new UsageError('The text is empty.');
     const call = callOf(context);
@@ -80,6 +80,16 @@ export const search: Command = {
     return found === 0 ? EXIT.notFound : EXIT.ok;
   },
 };
+
+function wordsIn({ positionals: words, values }: Context): string {
+  if (words.length === 0) throw new UsageError('Give a TEXT.');
+  if (words.length > 1 && words.includes('-')) throw new UsageError('Give either TEXT or -, or put TEXT in quotes.');
+  // In `--since 2027-01-31 12:00`, the time would become a word that no event has.
+  const hasDate = values['since'] !== undefined || values['until'] !== undefined;
+  if (words.length > 1 && hasDate && words.some((word) => /^\d\d?:\d\d/.test(word)))
+    throw new UsageError('Write a time like 2027-01-31T12:00, or put TEXT in quotes.');
+  return words.join(' ');
+}
 
 function resultOfWhole(found: number, isComplete: boolean): string {
   if (found > 0) return 'These are the events with whole numbers or codes.';

@@ -39,6 +39,9 @@ test.each([
   'seek shop 2027-01-31 12:00 --yes',
   'subscriptions shop billing --delete',
   'search \t',
+  'search',
+  'search Hanna -',
+  'search 4711 --since 2027-01-31 12:00',
   'listen shop',
   'listen shop --forward-to http://',
   'listen shop --forward-to handler.test --timeout 86401',
@@ -181,6 +184,12 @@ describe('search', () => {
     );
     const unreadable = [{ since: null, until: AT, detail: 'a file is damaged' }];
     expect((await run('search 4711', { ...first, unreadable })).stderr).toContain('No event in the searched part has');
+  });
+
+  test('takes several words without quotes', async () => {
+    expect((await run('search Hanna --source shop Vogel', page())).asked).toEqual([
+      expect.stringContaining('"text":"Hanna Vogel"'),
+    ]);
   });
 
   test('passes on all its filters, and a day begins at local midnight', async () => {
