@@ -535,7 +535,8 @@ test('an invalid file is among the problems, until it is mended', async () => {
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE is invalid, so its previous version stays in use');
   await page.getByRole('link', { name: 'SOURCES_FILE is invalid' }).click();
   await expectText(page.getByRole('alert'), /SOURCES_FILE is invalid[^]*Reported by/);
-  await page.goBack();
+  await page.goto(url);
+  await page.getByRole('link', { name: /^The service has \d+ problems?$/ }).click();
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE');
   writeFileSync(files.sources, good);
   await expect.poll(() => cardOf(page, 'Problems').innerText()).not.toContain('SOURCES_FILE');

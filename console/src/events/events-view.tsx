@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { HeldNotice } from '../overview/holding.tsx';
+import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
@@ -50,7 +51,13 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
         </Heading>
       )}
       <HeldNotice snapshot={status.value} />
-      {!isSearch && query.size === 0 && <Attention subscriptions={subscriptions} sources={sources} />}
+      {!isSearch && query.size === 0 && (
+        <Attention
+          subscriptions={subscriptions}
+          sources={sources}
+          serviceProblems={status.value ? problemsOfService(status.value).length : 0}
+        />
+      )}
 
       <Filters
         filter={filter}
@@ -88,10 +95,11 @@ function troubleOf({ name, state, parked, waiting, lastFailure }: SubscriptionSt
 type AttentionProps = {
   readonly subscriptions: readonly SubscriptionState[];
   readonly sources: readonly SourceState[];
+  readonly serviceProblems: number;
 };
 
-/** The first thing that somebody sees should be what waits for them. Sources come first: what they reject can be lost. */
-function Attention({ subscriptions, sources }: AttentionProps) {
+/** The first thing that somebody sees should be what waits for them. The service and sources come first: they can lose events. */
+function Attention({ subscriptions, sources, serviceProblems }: AttentionProps) {
   const troubled = [
     ...sources.flatMap((source) =>
       troublesOf(source).map(({ brief }) => ({ text: brief, href: pathTo('sources', source.name) })),
@@ -101,11 +109,12 @@ function Attention({ subscriptions, sources }: AttentionProps) {
       .toSorted((a, b) => b.parked - a.parked)
       .map((state) => ({ text: troubleOf(state), href: pathTo('subscriptions', state.name) })),
   ].filter(({ text }) => text !== null);
-  if (troubled.length === 0) return null;
+  if (troubled.length + serviceProblems === 0) return null;
   return (
     <Notice tone="warn">
       <div class="row wide">
         <b>Needs attention</b>
+        {serviceProblems > 0 && <a href={pathTo('overview')}>The service has {counted(serviceProblems, 'problem')}</a>}
         {troubled.slice(0, MAX_TROUBLED).map(({ text, href }) => (
           <a key={text} href={href}>
             {text}

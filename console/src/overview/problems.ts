@@ -19,14 +19,14 @@ export function problemsOf(
   sources: readonly SourceState[] | null,
 ): Problem[] {
   const all = [
-    ...(snapshot === null ? [] : ofService(snapshot)),
+    ...(snapshot === null ? [] : problemsOfService(snapshot)),
     ...backlogs.filter(isInFile).flatMap(ofSubscription),
     ...(sources?.flatMap(ofSource) ?? (snapshot === null ? [] : ofQuietSources(snapshot))),
   ];
   return all.toSorted((a, b) => a.tone.localeCompare(b.tone));
 }
 
-function ofService({ instances, sets }: Snapshot): Problem[] {
+export function problemsOfService({ instances, sets }: Snapshot): Problem[] {
   // By text, because many instances report the same problem.
   const links = new Map<string, string>();
   for (const text of instances.flatMap(({ problems }) => problems)) links.set(text, pathTo('overview', 'instances'));
