@@ -195,7 +195,6 @@ async function repair(
   for (const state of await reconciler.allStates()) {
     for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
       const isRight = await damage.check(state, segment);
-      if (damage.lost.has(segment.name)) await damage.restore(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
       // After an interruption, or from release 0.4.0, the index can still have what was given up.
       else if (acceptsLoss && isRight) givenUp += await dropLostItems(context, state, segment);

@@ -1,4 +1,4 @@
-// Finds damaged and missing segments, and writes them again where Redis still has their items.
+// Finds damaged and missing segments, and writes them again where Redis or the journal still has their items.
 import { ColdFile, unlessLost } from '../archive/errors.ts';
 import { openFile, openSegment, readWhole } from '../archive/file-reader.ts';
 import { readJournal } from '../archive/inventory.ts';
@@ -19,6 +19,8 @@ const SAMPLED_SEGMENTS = 2;
 /** A bucket charges for downloads, so a small archive is not read again in each sweep. */
 const MIN_SWEEPS_PER_ROUND = 24;
 
+type Journal = Awaited<ReturnType<typeof readJournal>>;
+
 /** Whether the segment has the only copy of some contents. */
 const isOnlyCopy = (segment: Segment, state: PartitionState): boolean => !isEmpty(divide(segment, state).archived);
 
@@ -28,6 +30,7 @@ export class Damage {
   /** The segments in a cold storage class, by name. They are whole, but nobody can read or rewrite them. */
   readonly cold = new Map<string, Segment>();
   readonly #context: Context;
+  #journal: Journal | null = null;
   /** For each partition, where the samples go on, and when they began with the first segment. */
   readonly #sampled = new Map<number, { readonly after: string; readonly beganMs: number }>();
 
@@ -53,6 +56,7 @@ export class Damage {
       await this.#replace(state, segment);
       return true;
     } else if (!this.lost.has(segment.name)) {
+      if (await this.#restore(state, segment)) return true;
       this.lost.set(segment.name, segment);
       observer.noticed('warn', `${segment.name} is damaged or missing, and nothing is trimmed until it is back`);
     }
@@ -101,9 +105,10 @@ export class Damage {
   }
 
   /** Writes a lost segment again if the journal still has all its items, as it can until the next sweep. */
-  async restore(state: PartitionState, segment: Segment): Promise<void> {
+  async #restore(state: PartitionState, segment: Segment): Promise<boolean> {
     const { lines, isWhole } = await this.#journaledLines(segment);
     if (isWhole) await this.#replace(state, segment, lines);
+    return isWhole;
   }
 
   /** Replaces a lost segment by what it and the journal still have, and drops the other items. Returns how many those are. */
@@ -131,7 +136,7 @@ export class Damage {
     const { files } = this.#context;
     const lines = new Map<string, Line>();
     const read: IdRange[] = [];
-    for (const range of (await readJournal(files)).partitions.get(segment.partition)?.ranges ?? []) {
+    for (const range of (await this.#journalAfter(segment)).partitions.get(segment.partition)?.ranges ?? []) {
       if (!isAfter(range.last, segment.after) || !isAfter(segment.last, range.after)) continue;
       const reader = await unlessLost(openFile(files, range.file, 'whole'));
       if (reader === null) continue;
@@ -143,6 +148,13 @@ export class Damage {
       read.push(range);
     }
     return { lines, isWhole: gapsIn(segment, read).length === 0 };
+  }
+
+  /** The journal has thousands of files, and many segments can be lost at once. So it is read once for all that it covers. */
+  async #journalAfter({ partition, last }: Segment): Promise<Journal> {
+    const known = this.#journal?.partitions.get(partition)?.newest.sealed ?? NO_ID;
+    if (this.#journal === null || isAfter(last, known)) this.#journal = await readJournal(this.#context.files);
+    return this.#journal;
   }
 
   async #readableLines(segment: Segment): Promise<Map<string, Line>> {

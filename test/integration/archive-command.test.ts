@@ -103,7 +103,11 @@ test('the only copy of items is given up only by repair with --accept-loss', asy
   expect(await listAll(store)).toHaveLength(12 - lost);
 });
 
-test.each(['repair', 'repair --accept-loss'])('%s takes the items of a lost file from the journal', async (line) => {
+test.each([
+  ['repair', 'The archive is whole.'],
+  ['repair --accept-loss', 'The archive is whole.'],
+  ['sweep', 'No file has an erased item or an expired content.'],
+])('%s takes the items of a lost file from the journal', async (line, result) => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
   const { journal, trimAll } = await openArchiver(place);
@@ -113,7 +117,7 @@ test.each(['repair', 'repair --accept-loss'])('%s takes the items of a lost file
   await store.erasure.erase(erased!);
   const items = await listAll(store);
   for (const path of pathsIn(place.files, 'items')) rmSync(path);
-  expect(await run(place, ...line.split(' '))).toEqual([0, 'The archive is whole.']);
+  expect(await run(place, ...line.split(' '))).toEqual([0, result]);
   expect(await listAll(await openStoreAt(place))).toEqual(items);
   expect(await textOfFiles(place.files)).not.toContain(event(0).key);
 });
