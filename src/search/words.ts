@@ -8,8 +8,13 @@ const MAX_WORDS = 32;
 
 const WORD = new RegExp(String.raw`["${QUOTES}](.*?)["${QUOTES}](?=[,;]?(?:\s|$))[,;]?|\S+`, 'gs');
 const DIGITS = new RegExp(String.raw`^\p{Sc}?[\d+()/.,'’${DASHES}-]+\p{Sc}?$`, 'u');
+const CURRENCY = /^\p{Sc}$/u;
 const IBAN_START = /^[a-z]{2}\d\d$/i;
 const IBAN_GROUP = /^[a-z\d]{1,4}$/i;
+
+/** What is copied along with a word from a sentence or a mail. */
+const BEFORE_WORD = /^(?:<|mailto:|tel:)+/i;
+const AFTER_WORD = /(?<=[\p{L}\p{N}])[>.,;:!?]{1,3}$/u;
 
 type Word = { readonly text: string; readonly isQuoted: boolean };
 
@@ -18,10 +23,9 @@ export function readingsOf(text: string): string[][] {
   const words = Array.from(text.matchAll(WORD), ([written, quoted]) => ({
     text: quoted?.trim() ?? written,
     isQuoted: quoted !== undefined,
-  })).filter((word) => word.text !== '');
+  })).filter((word) => word.text !== '' && (word.isQuoted || !CURRENCY.test(word.text)));
   if (words.length === 0 || words.length > MAX_WORDS) return [[text]];
-  const bare = (word: Word): string =>
-    word.isQuoted || words.length === 1 ? word.text : word.text.replace(/(?<=[^,;:])[,;:]$/, '');
+  const bare = (word: Word): string => (word.isQuoted ? word.text : withoutPunctuation(word.text));
   const [apart, joined]: [string[], string[]] = [[], []];
   for (let at = 0; at < words.length;) {
     const groups = words.slice(at, at + groupsAt(words, at)).map(bare);
@@ -30,6 +34,17 @@ export function readingsOf(text: string): string[][] {
     at += groups.length;
   }
   return [apart, joined].map((reading) => [...new Set(reading)]);
+}
+
+function withoutPunctuation(word: string): string {
+  // A tag of XML is meant with its brackets.
+  if (word.startsWith('<') && !word.includes('@')) return word;
+  return (
+    word
+      .replace(BEFORE_WORD, '')
+      .replace(AFTER_WORD, '')
+      .replace(/(?<=[^,;:])[,;:]$/, '') || word
+  );
 }
 
 /** How many words from this one on can be the groups of one number; at least 1. */
