@@ -11,10 +11,15 @@ import { findSource } from './webhook-access.ts';
 const TO_SOURCE = /^([A-Z]{1,20}) (?:https?:\/\/[^/\s]*)?\/+v1\/+sources\/+([^/?#\s]+)/;
 const MAX_START_BYTES = 500;
 
+const rejectEarly: typeof recordRejection = (error, source, request, deps) => {
+  recordRejection(error, source, request, deps);
+  deps.metrics.sourceWebhooks.inc({ source: source.name, outcome: 'invalid' });
+};
+
 export function recordWrongMethods(app: FastifyInstance, deps: AppDeps): void {
   app.addHook('onError', async (request, _reply, error) => {
     const source = error instanceof ProblemError && error.code === 'method-not-allowed' && findSource(request, deps);
-    if (source) recordRejection(error, source, request, deps);
+    if (source) rejectEarly(error, source, request, deps);
   });
 }
 
@@ -31,6 +36,6 @@ export const unreadableWebhooks =
       return true;
     }
     const problem = new ProblemError(code, `the request cannot be read: ${reason ?? 'it is not valid HTTP'}`);
-    recordRejection(problem, source, { id: requestId, method, ip: socket.remoteAddress ?? '', headers: {} }, deps);
+    rejectEarly(problem, source, { id: requestId, method, ip: socket.remoteAddress ?? '', headers: {} }, deps);
     return false;
   };

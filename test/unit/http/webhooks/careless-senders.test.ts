@@ -13,6 +13,8 @@ const { service, open, exchange, expectAllClosed } = await sharedSocketApp({
 });
 beforeEach(() => void recorded.mockClear());
 const rejections = () => recorded.mock.calls.map(([source, reason]) => `${source} ${reason}`);
+const counted = async () =>
+  Number(/source="meter",outcome="invalid"} (\d+)/.exec(await service.metrics.registry.metrics())?.[1] ?? 0);
 const saved = () => service.items.saves.map(({ item }) => item);
 const head = (start: string, more = '') => `${start} HTTP/1.1\r\nHost: x\r\n${more}\r\n`;
 
@@ -70,12 +72,14 @@ test.each([
     'unsupported-media-type',
     `${head('POST /v1/sources/meter', `Content-Encoding: lzma\r\nContent-Length: 1\r\n${CLOSE}`)}a`,
   ],
-])('a request that gets %i is listed as %s (%#)', async (status, reason, request) => {
+])('a request that gets %i is counted, and listed as %s (%#)', async (status, reason, request) => {
+  const before = await counted();
   const { socket, received, ended } = await open(request);
   await ended;
   socket.end();
   expect([parse(received()).statusCode, saved()]).toEqual([status, []]);
   await soon(() => expect(rejections()).toEqual([`meter ${reason}`]));
+  expect(await counted()).toBe(before + 1);
 });
 
 test.each([
