@@ -187,14 +187,15 @@ export function transitionExamples(open: OpenExampleStore): void {
       const failure = { atMs, reason: 'no response' };
       const expectFailure = async (): Promise<void> => {
         expect((await history(id))?.attempts).toEqual([{ atMs, attemptNumber: 1, outcome: 'no response' }]);
-        expect((await state())?.lastFailure).toEqual({ ...failure, itemId: id });
         expect(await store.deliveries.newestIn(name, 'failing', positionAt(id).partition, null, 9)).toMatchObject([
           { failure },
         ]);
       };
       await expectFailure();
+      expect((await state())?.lastFailure).toBeNull();
       expect(await take()).toHaveLength(1);
       await expectFailure();
+      expect((await state())?.lastFailure).toEqual({ ...failure, itemId: id });
     });
 
     test('is finished by a late worker, unless it has an order key', async () => {

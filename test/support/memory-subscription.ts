@@ -261,7 +261,7 @@ export class MemorySubscription {
     const unread = later.filter(({ id }) => !gone.has(id));
     const open = this.#in('queued', 'ready', 'leased', 'waiting');
     const oldest = open[0]?.item ?? unread[0];
-    const failed = this.#allAttempts().findLast(({ outcome }) => outcome !== 'done');
+    const failed = this.#attempts.findLast(({ outcome }) => outcome !== 'done');
     const { done, filtered, keyless, expired } = this.#counts;
     return {
       name,

@@ -36,21 +36,14 @@ local function endedLeasesIn(part, most)
   return itemsIn(part, 'ZREVRANGEBYSCORE', part.open, now, '(0', 'WITHSCORES', 'LIMIT', 0, most)
 end
 
-local function failureOf(part, id, atMs, reason)
-  return { atMs = atMs, itemId = id .. '-' .. part.log.number, reason = reason }
-end
-
-local function lastNotedFailureIn(part)
+-- Without ended leases, so that it changes only when somebody has done something.
+local function lastFailureIn(part)
   for _, attempt in ipairs(list('XREVRANGE', part.failures, '+', '-', 'COUNT', SAMPLED)) do
     local id, outcome = attempt[2][2], attempt[2][6]
-    if outcome ~= 'done' then return failureOf(part, id, endMsOf(attempt), outcome) end
+    if outcome ~= 'done' then
+      return { atMs = endMsOf(attempt), itemId = id .. '-' .. part.log.number, reason = outcome }
+    end
   end
-end
-
-local function lastFailureIn(part)
-  local noted, ended = lastNotedFailureIn(part), endedLeasesIn(part, 1)[1]
-  if not ended or noted and noted.atMs > dueMsOf(ended) then return noted end
-  return failureOf(part, ended.id, dueMsOf(ended), NO_RESPONSE)
 end
 
 -- If the queues are full: the first item of the key in their middle, which is the longest queue if one has most items.
