@@ -25,10 +25,9 @@ export function readingsOf(text: string): string[][] {
     isQuoted: quoted !== undefined,
   })).filter((word) => word.text !== '' && (word.isQuoted || !CURRENCY.test(word.text)));
   if (words.length === 0 || words.length > MAX_WORDS) return [[text]];
-  const bare = (word: Word): string => (word.isQuoted ? word.text : withoutPunctuation(word.text));
   const [apart, joined]: [string[], string[]] = [[], []];
   for (let at = 0; at < words.length;) {
-    const groups = words.slice(at, at + groupsAt(words, at)).map(bare);
+    const groups = words.slice(at, at + groupsAt(words, at)).map(withoutPunctuation);
     joined.push(groups.join(' '));
     apart.push(...(isOneNumber(groups) ? [groups.join(' ')] : groups));
     at += groups.length;
@@ -36,9 +35,9 @@ export function readingsOf(text: string): string[][] {
   return [apart, joined].map((reading) => [...new Set(reading)]);
 }
 
-function withoutPunctuation(word: string): string {
+function withoutPunctuation({ text: word, isQuoted }: Word): string {
   // A tag of XML is meant with its brackets.
-  if (word.startsWith('<') && !word.includes('@')) return word;
+  if (isQuoted || (word.startsWith('<') && !word.includes('@'))) return word;
   return (
     word
       .replace(BEFORE_WORD, '')
