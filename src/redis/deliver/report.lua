@@ -36,7 +36,7 @@ local function endedLeasesIn(part, most)
   return itemsIn(part, 'ZREVRANGEBYSCORE', part.open, now, '(0', 'WITHSCORES', 'LIMIT', 0, most)
 end
 
--- Without ended leases, so that it changes only when somebody has done something.
+-- An ended lease counts only once its item is taken again. Until then, the last reason that a worker gave stays visible.
 local function lastFailureIn(part)
   for _, attempt in ipairs(list('XREVRANGE', part.failures, '+', '-', 'COUNT', SAMPLED)) do
     local id, outcome = attempt[2][2], attempt[2][6]
