@@ -14,7 +14,7 @@ export type Connection = {
 };
 
 export type Exchange = {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** With its query. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -82,4 +82,9 @@ function parsed({ parse }: Connection, text: string): unknown {
     // An incomplete response, or one from a proxy.
     throw new UnreachableError('invalid response: it is not JSON');
   }
+}
+
+/** A new idempotency key. `crypto.randomUUID` does not exist on pages that were loaded over plain http. */
+export function randomKey(): string {
+  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, '0')).join('');
 }

@@ -28,5 +28,6 @@ export {
 } from './items-client.ts';
 export { RECORDS_TABLE, recordOnce } from './record-once.ts';
 export type { RetryOptions } from './retry.ts';
+export type * from './setup.ts';
 export type { Source } from './source.ts';
 export type { HandlerOptions, Subscription, WorkOptions } from './subscription.ts';

@@ -26,11 +26,12 @@ import {
   type SearchPage,
 } from './events.ts';
 import type { Access, ServiceStatus, SourceState, Timeline } from './evidence-types.ts';
-import { type Connection, type Exchange, exchange, read } from './exchange.ts';
+import { type Connection, type Exchange, exchange, randomKey, read } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import { type LineResult, sendLines } from './line-stream.ts';
 import type { OutLine } from './read-ahead.ts';
 import { DEFAULT_RETRY, passesByItself, pause, pauseMs, type RetryOptions } from './retry.ts';
+import { Setup } from './setup.ts';
 import { Source } from './source.ts';
 import { listSubscriptions, searchItems, Subscription } from './subscription.ts';
 
@@ -315,6 +316,11 @@ export class ItemsClient {
     return new Source(name, this.#connection);
   }
 
+  /** Creates, changes and deletes sources and subscriptions. */
+  get setup(): Setup {
+    return new Setup(this.#connection);
+  }
+
   /** What your API key is and may do. Rejects with `unauthorized` if the service needs a key, and yours is missing or wrong. */
   async access({ signal }: Call = {}): Promise<Access> {
     return await read(this.#connection, '/v1/access', signal);
@@ -344,11 +350,6 @@ const GONE: ReadonlySet<string> = new Set(['item-not-found', 'content-expired'])
 
 const failedForNow = (result: BatchResult): boolean =>
   result.kind === 'failed' && passesByItself(result.status, result.code);
-
-/** A new idempotency key. `crypto.randomUUID` does not exist on pages that were loaded over plain http. */
-function randomKey(): string {
-  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, '0')).join('');
-}
 
 function saveHeaders(idempotencyKey: string, prefer?: string): Record<string, string> {
   const headers = { 'content-type': 'application/json', 'idempotency-key': idempotencyKey };
