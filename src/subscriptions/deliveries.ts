@@ -115,6 +115,8 @@ export type SubscriptionState = {
   readonly blockedBy: Blockage | null;
   /** Until then, no item is handed out: see `pause`. */
   readonly pausedUntilMs: number | null;
+  /** See `halt`. */
+  readonly halt: { readonly atMs: number; readonly by: string } | null;
   /** The limit `perSecond` allows no item now. */
   readonly isAtRate: boolean;
   readonly lastFailure: FailedAttempt | null;
@@ -240,6 +242,12 @@ export interface Deliveries {
   itemOf(attempt: string): ItemPosition;
   /** Hands out no item for so long. It never shortens a pause. */
   pause(name: string, ms: number): Promise<void>;
+  /**
+   * The pause of a person: hands out no item until `resume`. `by` is the client of the API key, or empty. A second call changes
+   * nothing. Creates the subscription if necessary.
+   */
+  halt(subscription: Subscription, by: string): Promise<void>;
+  resume(name: string): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */
   receiptSecret(): Promise<Buffer>;
   /** The space of each one that the store knows, also if it is no longer in the file; empty without one. */
@@ -265,7 +273,7 @@ export interface Deliveries {
   park(subscription: Pick<Subscription, 'name' | 'whenParked'>, position: ItemPosition): Promise<SetAsideOutcome>;
   /** Finishes an item that waits or is parked, without delivering it. */
   drop(name: string, position: ItemPosition): Promise<SetAsideOutcome>;
-  /** Makes all items due now that wait for a retry, and ends a pause. Returns how many. */
+  /** Makes all items due now that wait for a retry, and ends a `pause`. Returns how many. */
   resendWaiting(name: string): Promise<number>;
   /**
    * Continues from there, forward or back. All later items are new again, whatever became of them. Unfinished earlier ones

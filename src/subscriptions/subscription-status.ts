@@ -3,9 +3,9 @@ import type { Blockage, SubscriptionState } from './deliveries.ts';
 import type { Consumer } from './subscription-file.ts';
 
 type SubscriptionStatus = {
-  /** `paused`: it is not in the file. `blocked`: too many items are unfinished. `stopped`: nothing is pushed. */
+  /** `paused`: by a person, or it was removed. `blocked`: too many items are unfinished. `stopped`: nothing is pushed. */
   readonly state: 'active' | 'paused' | 'blocked' | 'stopped';
-  /** One sentence, or null while it is active. */
+  /** One sentence, or null while it is active or a person has paused it. */
   readonly problem: string | null;
 };
 
@@ -18,6 +18,7 @@ export function statusOf(
   known: SubscriptionState | null,
 ): SubscriptionStatus {
   if (consumer === undefined) return { state: 'paused', problem: 'It is not in the subscriptions file.' };
+  if (known?.halt) return { state: 'paused', problem: null };
   if (known?.blockedBy) return { state: 'blocked', problem: problemOf(known.blockedBy) };
   if (consumer.push === undefined) return { state: 'active', problem: null };
   const { ageMs = Infinity, problem = '' } = known?.receiver ?? {};
@@ -43,6 +44,7 @@ export function limitOf(
   consumer: Pick<Consumer, 'push'> | undefined,
   known: SubscriptionState,
 ): (typeof LIMITS)[number] | null {
+  if (known.halt) return null;
   if (known.blockedBy !== null) return known.blockedBy.limit;
   if (known.pausedUntilMs !== null) return 'pause';
   if (consumer?.push === undefined || known.unread + known.waiting === 0) return null;

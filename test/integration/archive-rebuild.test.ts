@@ -279,6 +279,22 @@ test('a restored backup gets the subscriptions of the archive, and nothing of it
   expect(idsOf(await restored.take())).toEqual(idsOf(await take()));
 });
 
+test('a paused subscription is still paused after a rebuild', async () => {
+  const place = newArchivePlace();
+  const store = await openStoreAt(place);
+  const { name, state } = await subscribe(store);
+  await saved(store, ...webhooks(0, 3));
+  await store.deliveries.halt({ name, from: 'now' }, 'ada');
+  await (await openArchiver(place)).journal();
+
+  const other = await rebuilt(newArchivePlace(place.files));
+  const restored = await subscribe(other);
+  expect((await restored.state())?.halt).toEqual({ atMs: (await state())?.halt?.atMs, by: 'ada' });
+  expect(await restored.take()).toEqual([]);
+  await other.deliveries.resume(name);
+  expect(await restored.take()).toHaveLength(3);
+});
+
 test('after a rebuild, new items follow those of the archive, even if the clock is behind', async () => {
   const place = newArchivePlace();
   await openStoreAt(place);

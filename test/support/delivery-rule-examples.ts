@@ -336,6 +336,22 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect(await state()).toMatchObject({ pausedUntilMs: expect.any(Number), unread: 1 });
     });
 
+    test('of a person holds new and due items until it is resumed, whatever else is done', async () => {
+      const { ids, name, deliveries, take, settle, state } = await start(numbered(3));
+      const [failed, running] = await take({ max: 2 });
+      await settle([failed], LATER);
+      await deliveries.halt({ name, from: 'now' }, 'ada');
+      await deliveries.halt({ name, from: 'now' }, 'bob');
+      expect(await settle([running], DONE)).toEqual(['settled']);
+      await deliveries.resendWaiting(name);
+      expect(await take()).toEqual([]);
+      const halt = { atMs: expect.any(Number), by: 'ada' };
+      expect(await state()).toMatchObject({ halt, pausedUntilMs: null, unread: 1, waiting: 1, done: 1 });
+      await deliveries.resume(name);
+      expect(new Set(idsOf(await take()))).toEqual(new Set([ids[0], ids[2]]));
+      expect(await state()).toMatchObject({ halt: null, pausedUntilMs: null });
+    });
+
     test('of waiting items holds new ones back until fewer wait', async () => {
       const { ids, take, settle, state } = await start(numbered(3), {}, 2);
       const failed = await take({ max: 2 });

@@ -115,6 +115,14 @@ export class MemoryDeliveries implements Deliveries {
     if (known !== undefined) known.pausedUntilMs = Math.max(known.pausedUntilMs, this.nowMs + ms);
   }
 
+  async halt(subscription: Subscription, by: string): Promise<void> {
+    this.#known(subscription).halt ??= { atMs: this.nowMs, by };
+  }
+
+  async resume(name: string): Promise<void> {
+    this.#change(name, (known) => known?.halt && Object.assign(known, { halt: null, pausedUntilMs: 0 }));
+  }
+
   async receiptSecret(): Promise<Buffer> {
     this.#rejectIfDown();
     return Buffer.alloc(32, 7);

@@ -68,6 +68,7 @@ export class MemorySubscription {
   readonly space: string;
   readonly entries = new Map<string, Entry>();
   pausedUntilMs = 0;
+  halt: SubscriptionState['halt'] = null;
   receiver: { readonly atMs: number; readonly problem: string } | null = null;
   readonly #store: Store;
   /** Finished items without one were skipped. */
@@ -89,7 +90,7 @@ export class MemorySubscription {
 
   take(subscription: Subscription, { max, maxRetries = max, leaseMs, limits }: TakeOptions): Delivery[] {
     const { nowMs } = this.#store;
-    if ((subscription.space ?? '') !== this.space || this.pausedUntilMs > nowMs) return [];
+    if ((subscription.space ?? '') !== this.space || this.pausedUntilMs > nowMs || this.halt !== null) return [];
     if (subscription.orderKey === undefined) for (const entry of this.#in('queued')) entry.state = 'ready';
     const room = Math.min(max, (limits?.leased ?? Infinity) - this.#leased().length);
     const due = this.#in('leased', 'waiting').filter(({ dueMs }) => dueMs <= nowMs);
@@ -277,6 +278,7 @@ export class MemorySubscription {
       filtered,
       keyless,
       blockedBy: this.#blockage(),
+      halt: this.halt,
       pausedUntilMs: this.pausedUntilMs > nowMs ? this.pausedUntilMs : null,
       isAtRate: false,
       receiver: this.receiver && { ageMs: nowMs - this.receiver.atMs, problem: this.receiver.problem },

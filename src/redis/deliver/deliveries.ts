@@ -138,6 +138,15 @@ export class RedisDeliveries implements Deliveries {
     await this.#masters.ofAll('pause', { name, ms });
   }
 
+  async halt(subscription: Subscription, by: string): Promise<void> {
+    await this.create(subscription);
+    await this.#masters.everywhere('halt', { name: subscription.name, by });
+  }
+
+  async resume(name: string): Promise<void> {
+    await this.#masters.everywhere('resume', { name });
+  }
+
   receiptSecret(): Promise<Buffer> {
     const meta = metaKey(this.#deps.shards.keyspace, 0);
     this.#secret ??= this.#masters

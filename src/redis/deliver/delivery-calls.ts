@@ -66,10 +66,12 @@ export type History = [
 ];
 
 export type DeliveryCalls = {
-  /** These three return the partitions where it is done. */
+  /** These five return the partitions where it is done. */
   create: { args: Start & { space: string }; reply: number[] };
   seek: { args: Start & { token: string }; reply: number[] };
   remove: { args: { name: string }; reply: number[] };
+  halt: { args: { name: string; by: string }; reply: number[] };
+  resume: { args: { name: string }; reply: number[] };
   take: { args: TakeArgs; reply: TakeReply };
   /** For each one 1: settled, 0: taken over, 2: too many are parked, -1: its partition is on another master. */
   settle: { args: { name: string; holdsKey: boolean; settlements: readonly ScriptSettlement[] }; reply: number[] };

@@ -80,7 +80,10 @@ export class DeliveryMasters {
   }
 
   /** Runs a call at all masters until each partition has it. */
-  async everywhere<K extends 'create' | 'seek' | 'remove'>(kind: K, args: DeliveryCalls[K]['args']): Promise<void> {
+  async everywhere<K extends 'create' | 'seek' | 'remove' | 'halt' | 'resume'>(
+    kind: K,
+    args: DeliveryCalls[K]['args'],
+  ): Promise<void> {
     const deadlineMs = this.deadlineMs();
     const left = new Set(this.partitions);
     for (const partition of left) {

@@ -91,6 +91,22 @@ function run.pause(call)
   return 1
 end
 
+local function isHalted(part) return command('HGET', part.state, 'halted') ~= false end
+
+-- The pause of a person. Version 0.4.0 knows only `paused`, so that is set too.
+function run.halt(call)
+  return eachPart(call.name, function(part) return not part.pos or isHalted(part) end, function(part)
+    command('HSET', part.state, 'halted', digits(now) .. ' ' .. call.by, 'paused', digits(NEVER_MS))
+  end)
+end
+
+function run.resume(call)
+  tell(call.name, DUE)
+  return eachPart(call.name, function(part) return not isHalted(part) end, function(part)
+    command('HDEL', part.state, 'halted', 'paused')
+  end)
+end
+
 -- Keeps what the push workers say about the receiver.
 function run.receiver(call)
   local part = partOf(logAt(0), call.name)
@@ -168,10 +184,10 @@ function run.drop(call)
   return isDropped and 'dropped' or state
 end
 
--- Makes some of the items due that wait for a retry, and ends a pause. Returns how many, and how many are left.
+-- Makes some of the items due that wait for a retry, and ends the pause of a worker. Returns how many, and how many are left.
 function run.resendWaiting(call)
   local part = adopt(partOf(logAt(call.partition), call.name))
-  if part.pos then setField(part, 'paused', false) end
+  if part.pos and not isHalted(part) then setField(part, 'paused', false) end
   tell(call.name, DUE)
   local items = notDueIn(part, math.min(call.most, CHANGED_AT_ONCE))
   for _, item in ipairs(items) do postpone(item, triesOf(part, item.id), now) end

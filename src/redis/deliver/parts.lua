@@ -17,6 +17,7 @@
 --   replay, token, sought   how often `seek` was used, the name of the last call, and where it went
 --   seeking, sweep          what is left to do after `seek`, see sweep.lua
 --   rate, paused            the times from which `perSecond`, and a pause, allow the next item
+--   halted                  while a person has paused it: since when, and who. See `halt` in manage.lua
 --   trial                   the item that is on trial, see take.lua
 --   receiver                only in partition 0: when the push workers reported its problem, and the text
 --   filter, forgotten       see outcomes.lua

@@ -16,6 +16,7 @@ type PartState = Readonly<Record<Count, number>> & {
   /** The times from which the rate, and a pause, allow the next item. */
   readonly rate: number;
   readonly paused: number;
+  readonly halt?: NonNullable<SubscriptionState['halt']>;
   readonly limit?: 'waiting-items' | 'parked-items';
   readonly oldestOpenMs?: number;
   readonly lastFailure?: NonNullable<SubscriptionState['lastFailure']>;
@@ -55,6 +56,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     keyless: sum('keyless'),
     blockedBy: blockageOf(parts, queues?.heldBy),
     pausedUntilMs: parts.find(({ paused, nowMs }) => paused > nowMs)?.paused ?? null,
+    halt: parts.find(({ halt }) => halt !== undefined)?.halt ?? null,
     isAtRate: parts.some(({ rate, nowMs }) => rate > nowMs),
     lastFailure: failures.toSorted((a, b) => b.atMs - a.atMs)[0] ?? null,
     receiver,

@@ -11,6 +11,9 @@
 local SILENT_BEFORE_TRIAL = 2
 local MAX_TRIAL_MS, TRIAL_RETRY_MS = 30000, 1000
 
+-- The last second that has a date with four digits.
+local NEVER_MS = 253402300799000
+
 -- Of all calls together, see run.lua.
 local handedOut = {}
 
@@ -217,9 +220,9 @@ end
 
 local function takeFrom(take)
   local call, parts = take.call, take.parts
-  local rateMs, pausedMs = unpack(command('HMGET', parts[1].state, 'rate', 'paused'))
+  local rateMs, pausedMs, halted = unpack(command('HMGET', parts[1].state, 'rate', 'paused', 'halted'))
   rateMs = tonumber(rateMs or 0)
-  local allowed, limit, waitMs = roomFor(call, parts, rateMs, tonumber(pausedMs or 0))
+  local allowed, limit, waitMs = roomFor(call, parts, rateMs, halted and NEVER_MS or tonumber(pausedMs or 0))
   local asked = 0
   for _, pull in ipairs(call.pulls) do asked = asked + pull.max end
   local room = math.min(asked, allowed)
