@@ -144,9 +144,9 @@ export type FeedEntry = { readonly cursor: string; readonly item: Item };
 /** How far a subscription is. Times are ISO 8601 in UTC. */
 export type SubscriptionState = {
   readonly name: string;
-  /** `active`, `blocked`, `paused` or `stopped`. More may follow. */
+  /** `active`, `blocked`, `paused` (by a person, or because it was removed) or `stopped`. More may follow. */
   readonly state: string;
-  /** Why it is not active. */
+  /** Why it is not active. Null while a person has paused it. */
   readonly problem: string | null;
   /** When the oldest item was saved that is neither done nor parked. */
   readonly oldestUnfinishedAt: string | null;
@@ -168,6 +168,10 @@ export type SubscriptionState = {
   readonly limit?: string | null;
   /** Until when a worker has paused it, for example after a 429 of its receiver. */
   readonly pausedUntil?: string | null;
+  /** Since when a person has paused it. Services before 0.5.0 omit this member and the next. */
+  readonly pausedAt?: string | null;
+  /** The client of that person's API key; null without keys. */
+  readonly pausedBy?: string | null;
   /** Filters, keys and sources that seem never to match. */
   readonly warnings?: readonly string[];
   /** `push` or `pull`. Null if it is not in the subscriptions file. */

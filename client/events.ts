@@ -124,6 +124,36 @@ export type SearchPage = Page & {
   readonly expiredUntil: string | null;
 };
 
+/** These members are as in a subscription. */
+export type FilterCall = {
+  readonly sources?: readonly string[] | undefined;
+  readonly where?: Readonly<Record<string, unknown>> | undefined;
+  /** Only for `warnings`. */
+  readonly orderKey?: string | undefined;
+  /** Events in each list, 1 to 200 (10). */
+  readonly limit?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+};
+
+export type FilterMatches = {
+  /** How many recent events of the sources were held against the filter, and how many of them it takes. */
+  readonly examined: number;
+  readonly matching: number;
+  /** Newest first. */
+  readonly taken: readonly EventSummary[];
+  readonly leftOut: readonly EventSummary[];
+  /** All events after this time have been looked at. Null if there are no older ones. */
+  readonly reachedAt: string | null;
+  /** Places, values and sources that seem never to match. */
+  readonly warnings: readonly string[];
+};
+
+export async function tryFilter(connection: Connection, { signal, ...call }: FilterCall): Promise<FilterMatches> {
+  const [headers, body] = [{ 'content-type': 'application/json' }, JSON.stringify(call)];
+  const asked = { method: 'POST', path: '/v1/events/matches', headers, body, expected: [200] } as const;
+  return (await exchange(connection, asked, signal)).body as FilterMatches;
+}
+
 export async function listEvents(connection: Connection, { signal, ...call }: EventsCall): Promise<EventPage> {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(call)) if (value !== undefined) query.set(name, String(value));

@@ -9,6 +9,8 @@ export type {
   EventsCall,
   EventState,
   EventSummary,
+  FilterCall,
+  FilterMatches,
   FoundEvent,
   SearchCall,
   SearchMatch,

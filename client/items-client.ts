@@ -20,10 +20,13 @@ import {
   type EventPage,
   type EventsCall,
   type EventSummary,
+  type FilterCall,
+  type FilterMatches,
   listEvents,
   type SearchCall,
   searchEvents,
   type SearchPage,
+  tryFilter,
 } from './events.ts';
 import type { Access, ServiceStatus, SourceState, Timeline } from './evidence-types.ts';
 import { type Connection, type Exchange, exchange, randomKey, read } from './exchange.ts';
@@ -294,6 +297,11 @@ export class ItemsClient {
   async event(id: string, { signal }: Call = {}): Promise<EventSummary | null> {
     const asked = { method: 'GET', path: `/v1/events/${encodeURIComponent(id)}`, expected: [200] } as const;
     return (await this.#unlessGone(asked, signal, () => null)) as EventSummary | null;
+  }
+
+  /** Which recent events a subscription with this filter would take. It changes nothing. */
+  async tryFilter(call: FilterCall): Promise<FilterMatches> {
+    return await tryFilter(this.#connection, call);
   }
 
   /** Finds any text in any event, newest first. Yields a page about every second. To stop, leave the loop. */

@@ -128,7 +128,7 @@ export class Subscription implements AsyncIterable<Delivery> {
     return (await this.#ask({ method: 'GET', path, expected: [200] }, signal)) as SubscriptionTraffic;
   }
 
-  /** Delivers all items now that wait for a retry, and ends a pause. Returns how many. Parked items stay parked. */
+  /** Delivers all items now that wait for a retry, and ends the pause of a worker. Returns how many. Parked items stay parked. */
   async resendWaiting({ signal }: Call = {}): Promise<number> {
     const answer = await this.#ask({ ...postOf('/resend', { all: true }), expected: [200] }, signal);
     return (answer as { readonly resent: number }).resent;
@@ -155,6 +155,16 @@ export class Subscription implements AsyncIterable<Delivery> {
   /** Continues from this time, or from `now` or `beginning`. Later items are delivered again. */
   async seek(to: string, { signal }: Call = {}): Promise<SubscriptionState> {
     return (await this.#ask({ ...postOf('/seek', { to }), expected: [200] }, signal)) as SubscriptionState;
+  }
+
+  /** Hands out no item until `resume`. Items wait meanwhile, and workers finish those that they have. */
+  async pause({ signal }: Call = {}): Promise<SubscriptionState> {
+    return (await this.#ask({ ...postOf('/pause', {}), expected: [200] }, signal)) as SubscriptionState;
+  }
+
+  /** Continues where `pause` has stopped it. */
+  async resume({ signal }: Call = {}): Promise<SubscriptionState> {
+    return (await this.#ask({ ...postOf('/resume', {}), expected: [200] }, signal)) as SubscriptionState;
   }
 
   /** Deletes its position and parked items, after it was removed from the subscriptions file. */

@@ -11,7 +11,7 @@ import { erase, find, get, post, stats } from './item-commands.ts';
 import { listen } from './listen-command.ts';
 import { Output } from './output.ts';
 import { search } from './search-command.ts';
-import { deliveries, parked, resend, seek, subscriptions } from './subscription-commands.ts';
+import { deliveries, parked, pause, resend, resume, seek, subscriptions } from './subscription-commands.ts';
 import { undoImport } from './undo-command.ts';
 
 const COMMANDS: Readonly<Record<string, Command>> = {
@@ -30,6 +30,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   resend,
   deliveries,
   seek,
+  pause,
+  resume,
   listen,
   accept,
 };

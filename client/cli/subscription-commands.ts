@@ -1,4 +1,4 @@
-// items subscriptions, parked, resend, deliveries and seek: what consumers have left to do, and what failed.
+// items subscriptions, parked, resend, deliveries, seek, pause and resume: what consumers have left to do, and what failed.
 import type { ItemDelivery, ItemHistory, SubscriptionState } from '../contract.ts';
 import { ProblemError } from '../errors.ts';
 import type { Subscription } from '../subscription.ts';
@@ -129,7 +129,9 @@ export const deliveries: Command = {
 /** Empty for a key that may look items up, but not list subscriptions. */
 async function removedSubscriptions({ client, signal }: Context): Promise<string[]> {
   try {
-    return (await client.subscriptions({ signal })).filter(({ state }) => state === 'paused').map(({ name }) => name);
+    return (await client.subscriptions({ signal }))
+      .filter(({ state, problem }) => state === 'paused' && problem !== null)
+      .map(({ name }) => name);
   } catch (error) {
     if (error instanceof ProblemError && error.status === 403) return [];
     throw error;
@@ -205,6 +207,23 @@ export const seek: Command = {
   },
 };
 
+const switching = (action: 'pause' | 'resume', summary: string): Command => ({
+  summary,
+  usage: 'NAME [options]',
+  help: '  NAME                the name of a subscription',
+  options: {},
+  deadlineSeconds: 60,
+  async run(context) {
+    const { client, output, signal } = context;
+    const state = await client.subscription(onlyArgument(context, 'NAME'))[action]({ signal });
+    if (output.isJson) await output.json(state);
+    else await output.line(tableOf([state]));
+    return EXIT.ok;
+  },
+});
+export const pause = switching('pause', 'Lets a subscription deliver nothing until it is resumed. Its items wait.');
+export const resume = switching('resume', 'Lets a paused subscription continue where it was.');
+
 async function idsIn(subscription: Subscription, signal: AbortSignal): Promise<string[]> {
   const ids: string[] = [];
   for await (const page of subscription.parked({ signal })) ids.push(...page.parked.map(({ id }) => id));
@@ -238,8 +257,9 @@ function tableOf(states: readonly SubscriptionState[]): string {
   return [...table, ...remarks].join('\n');
 }
 
-function remarksOn({ problem, limit, pausedUntil, warnings = [] }: SubscriptionState): string[] {
+function remarksOn({ problem, limit, pausedUntil, pausedAt, pausedBy, warnings = [] }: SubscriptionState): string[] {
   if (problem !== null) return [problem, ...warnings];
+  if (typeof pausedAt === 'string') return [`${pausedBy ?? 'Somebody'} paused it at ${pausedAt}.`, ...warnings];
   if (typeof pausedUntil === 'string') return [`Its consumer asked for a pause until ${pausedUntil}.`, ...warnings];
   return typeof limit === 'string' ? [`The limit "${limit}" holds items back.`, ...warnings] : [...warnings];
 }

@@ -1,7 +1,7 @@
 // The list of events and the search.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { eventSearchBody, eventsQuery } from '../../src/http/events/event-requests.ts';
+import { eventSearchBody, eventsQuery, matchesBody } from '../../src/http/events/event-requests.ts';
 import { CURSOR, ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';
@@ -85,6 +85,18 @@ const searchPage = z.strictObject({
   ...pageMembers,
 });
 
+const matches = z.strictObject({
+  examined: described(z.int(), 'How many recent events of the sources were held against the filter.'),
+  matching: described(z.int(), 'How many of them it takes.'),
+  taken: described(z.array(event), 'The newest of those that it takes.'),
+  leftOut: described(z.array(event), 'The newest of the others.'),
+  reachedAt: described(
+    time.nullable(),
+    'All events after this time have been looked at. Null if there are no older ones.',
+  ),
+  warnings: described(z.array(z.string()), 'Probable mistakes in `sources`, `where` and `orderKey`.'),
+});
+
 const EVENT = {
   id: ITEM.id,
   createdAt: ITEM.createdAt,
@@ -131,6 +143,32 @@ export const eventOperations: ZodOpenApiPathsObject = {
       responses: {
         200: { description: 'The event.', headers: NO_STORE, content: jsonOf(event, { parked: EVENT }) },
         ...problemResponses('item-not-found', 'content-expired', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/events/matches': {
+    post: {
+      operationId: 'tryFilter',
+      tags: ['events'],
+      summary: 'Try a filter on recent events',
+      description:
+        'Shows which recent events a subscription with this filter would take. It looks at the newest 1,000 events, or as many as it can read in two seconds, and changes nothing.',
+      requestParams: { header },
+      requestBody: {
+        required: true,
+        content: jsonOf(matchesBody, {
+          paid: { sources: ['shop'], where: { 'header:x-shopify-topic': 'orders/paid' } },
+        }),
+      },
+      responses: {
+        200: {
+          description: 'What the filter takes, and what it leaves out.',
+          headers: NO_STORE,
+          content: jsonOf(matches, {
+            one: { examined: 1, matching: 1, taken: [EVENT], leftOut: [], reachedAt: null, warnings: [] },
+          }),
+        },
+        ...problemResponses(...BODY_CODES, 'store-unavailable'),
       },
     },
   },

@@ -109,14 +109,19 @@ const state = z
     setup: setup.nullable(),
     state: z.enum(['active', 'blocked', 'paused', 'stopped']).meta({
       description:
-        '`blocked`: too many items wait or are parked, so new ones are not delivered. `paused`: it is not in the subscriptions file. `stopped`: nothing is pushed.',
+        '`blocked`: too many items wait or are parked, so new ones are not delivered. `paused`: a person has paused it, or it was removed and `kind` is null. `stopped`: nothing is pushed.',
     }),
-    problem: z.string().nullable().meta({ description: 'Why it is not active.' }),
+    problem: z.string().nullable().meta({ description: 'Why it is not active. Null while a person has paused it.' }),
     limit: z
       .enum(LIMITS)
       .nullable()
       .meta({ description: 'The limit that holds items back now. The first three make it `blocked`.' }),
     pausedUntil: time.nullable().meta({ description: 'A worker has asked for a pause until then.' }),
+    pausedAt: time.nullable().meta({ description: 'Since when a person has paused it.' }),
+    pausedBy: z
+      .string()
+      .nullable()
+      .meta({ description: 'The client of the API key that paused it. Null without keys.' }),
     warnings: z.array(z.string()).meta({ description: 'Probable mistakes in `sources`, `where` and `orderKey`.' }),
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
@@ -154,6 +159,8 @@ const STATE = {
   problem: null,
   limit: null,
   pausedUntil: null,
+  pausedAt: null,
+  pausedBy: null,
   warnings: [],
   oldestUnfinishedAt: ITEM.createdAt,
   unread: 3,
@@ -260,6 +267,17 @@ const setAside = (verb: 'park' | 'drop', outcome: string, description: string) =
       ),
       ...problemResponses(...BODY_CODES, ...READ_CODES),
     },
+  },
+});
+
+const switching = (verb: 'pause' | 'resume', summary: string, description: string, example: object) => ({
+  post: {
+    operationId: `${verb}Subscription`,
+    tags: ['subscriptions'],
+    summary,
+    description,
+    requestParams: inSubscription,
+    responses: { 200: ok('Its state.', state, example), ...problemResponses(...BODY_CODES, ...READ_CODES) },
   },
 });
 
@@ -434,7 +452,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       tags: ['subscriptions'],
       summary: 'Deliver items again now',
       description:
-        'With `ids`: these items, whether they wait, are parked or are finished. With `group`: the items of this group of errors. With `all`: all that wait for a retry; it also ends a pause.',
+        'With `ids`: these items, whether they wait, are parked or are finished. With `group`: the items of this group of errors. With `all`: all that wait for a retry; it also ends the pause of a worker.',
       requestParams: inSubscription,
       requestBody: { required: true, content: jsonOf(resendBody, { some: { ids: [ITEM.id] }, all: { all: true } }) },
       responses: {
@@ -467,6 +485,18 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       responses: { 200: ok('Its state.', state, STATE), ...problemResponses(...BODY_CODES, ...READ_CODES) },
     },
   },
+  '/v1/subscriptions/{name}/pause': switching(
+    'pause',
+    'Pause a subscription',
+    'No item is pulled or pushed until it is resumed. Items wait meanwhile, and workers finish those that they have. A second request changes nothing.',
+    { ...STATE, state: 'paused', pausedAt: ITEM.createdAt, pausedBy: 'support' },
+  ),
+  '/v1/subscriptions/{name}/resume': switching(
+    'resume',
+    'Resume a paused subscription',
+    'It continues where it was, within three seconds.',
+    STATE,
+  ),
   '/v1/items/search': {
     post: {
       operationId: 'searchItems',

@@ -66,7 +66,7 @@ export function openSubscriptions(
     metrics.subscriptionItems.reset();
     metrics.subscriptionBehind.reset();
     metrics.subscriptionStopped.reset();
-    for (const { name: subscription, behindSeconds, problem, ...items } of counts) {
+    for (const { name: subscription, behindSeconds, problem, isPaused: _, ...items } of counts) {
       metrics.subscriptionStopped.set({ subscription }, problem === null ? 0 : 1);
       metrics.subscriptionBehind.set({ subscription }, behindSeconds);
       for (const [state, count] of Object.entries(items)) metrics.subscriptionItems.set({ subscription, state }, count);
@@ -97,8 +97,11 @@ export function openSubscriptions(
 const countsOf = (state: SubscriptionState, consumer: Consumer | undefined): SubscriptionCounts => ({
   name: state.name,
   behindSeconds:
-    state.oldestUnfinishedMs === null ? 0 : Math.max(0, Math.round((Date.now() - state.oldestUnfinishedMs) / 1_000)),
+    state.oldestUnfinishedMs === null || state.halt !== null
+      ? 0
+      : Math.max(0, Math.round((Date.now() - state.oldestUnfinishedMs) / 1_000)),
   problem: statusOf(consumer, state).problem,
+  ...(state.halt !== null && { isPaused: true }),
   unread: state.unread,
   leased: state.leased,
   waiting: state.waiting,

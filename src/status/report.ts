@@ -109,8 +109,10 @@ export type StorageReport = {
 /** The backlog of a subscription. `missed` items expired or were lost before they were done. */
 export type SubscriptionCounts = {
   readonly name: string;
-  /** The age of the oldest item that is neither done nor parked. */
+  /** The age of the oldest item that is neither done nor parked. 0 while `isPaused`, which must raise no alert. */
   readonly behindSeconds: number;
+  /** By a person. */
+  readonly isPaused?: true;
   /** Why it delivers nothing, in one sentence; null if it does. */
   readonly problem: string | null;
   readonly unread: number;

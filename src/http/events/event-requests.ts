@@ -1,5 +1,6 @@
 // The parameters of lists and searches.
 import { z } from 'zod';
+import { clientName } from '../../access/key-file.ts';
 import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
 import { EVENT_STATES } from '../../search/event-states.ts';
 import { NO_CURSOR } from '../request/cursors.ts';
@@ -66,6 +67,21 @@ export const eventSearchBody = z.strictObject(
     }),
     ...filters,
     limit: limit.default(DEFAULT_EVENTS).meta(LIMIT),
+  },
+  'must be an object',
+);
+
+export const matchesBody = z.strictObject(
+  {
+    sources: z
+      .array(clientName)
+      .min(1)
+      .max(200)
+      .optional()
+      .meta({ description: 'As in a subscription. By default all.' }),
+    where: z.record(z.string(), z.unknown()).default({}).meta({ description: 'As in a subscription.' }),
+    orderKey: z.string().optional().meta({ description: 'As in a subscription. Only for `warnings`.' }),
+    limit: limit.default(10).meta({ description: 'The maximum number of events in each list.' }),
   },
   'must be an object',
 );

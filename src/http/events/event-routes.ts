@@ -8,6 +8,7 @@ import { parseQuery } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 import { eventsQuery } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, subscriptionsFor } from './event-view.ts';
+import { matchesRoute } from './matches-route.ts';
 import { searchRoute } from './search-route.ts';
 
 const LIST = { config: { scope: 'items:read' as const, statusCodes: [200, 401, 403, 404, 422, 429, 500, 503] } };
@@ -44,4 +45,5 @@ export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
   });
 
   searchRoute(app, deps);
+  matchesRoute(app, deps);
 }

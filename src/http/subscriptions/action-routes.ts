@@ -1,4 +1,4 @@
-// Operators: send items again, park and drop them, and move or delete a subscription. Each action is in the audit log.
+// Operators: send items again, park and drop them, and pause, move or delete a subscription. Each action is in the audit log.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Action } from '../../evidence/store.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
@@ -113,6 +113,21 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     const acting = await actingFor(request);
     acting.audit('seek');
     await deliveries.seek(acting.subscription, to);
+    return sendFresh(reply, await stateOf(request, deps, acting.subscription));
+  });
+
+  app.post('/v1/subscriptions/:name/pause', options, async (request, reply) => {
+    const consumer = consumerOf(request, deps);
+    const acting = await actingFor(request);
+    acting.audit('pause');
+    await deliveries.halt(consumer, nameIn(request.caller?.client ?? ''));
+    return sendFresh(reply, await stateOf(request, deps, acting.subscription));
+  });
+
+  app.post('/v1/subscriptions/:name/resume', options, async (request, reply) => {
+    const acting = await actingFor(request);
+    acting.audit('resume');
+    await deliveries.resume(acting.subscription);
     return sendFresh(reply, await stateOf(request, deps, acting.subscription));
   });
 

@@ -45,6 +45,8 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     setup: consumer === undefined ? null : shownSetup(consumer),
     limit: state && limitOf(consumer, state),
     pausedUntil: timeOf(pausedUntilMs),
+    pausedAt: timeOf(state?.halt?.atMs ?? null),
+    pausedBy: state?.halt?.by || null,
     warnings,
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
     unread: isWhole ? unread : null,

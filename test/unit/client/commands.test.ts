@@ -366,6 +366,16 @@ test.each([
   expect(await run('resend shop 1-0-0 2-0-0 --json', { results })).toMatchObject({ code, stdout: lines(...results) });
 });
 
+test('pause and resume show the state, and who has paused it', async () => {
+  expect(await run('pause shop', { ...stateOf('shop'), state: 'paused', pausedAt: AT, pausedBy: 'ada' })).toMatchObject(
+    {
+      asked: ['POST /subscriptions/shop/pause {}'],
+      stdout: expect.stringContaining(`shop: ada paused it at ${AT}.`),
+    },
+  );
+  expect(await run('resume shop', stateOf('shop'))).toMatchObject({ asked: ['POST /subscriptions/shop/resume {}'] });
+});
+
 test('seek counts from its time without --yes, and moves there with it', async () => {
   expect(await run(`seek shop ${AT}`, { matching: 17, countedUntil: null })).toMatchObject({
     asked: [`GET /subscriptions/shop/matches?since=${AT}`],

@@ -402,7 +402,7 @@ test('no call sends a request if its signal is aborted', async () => {
       client[name]('1', call),
     ),
     ...(['stats', 'subscriptions', 'events', 'sources', 'access', 'status'] as const).map((name) => client[name](call)),
-    ...(['state', 'errors', 'resendWaiting', 'delete'] as const).map((name) => shop[name](call)),
+    ...(['state', 'errors', 'resendWaiting', 'delete', 'pause', 'resume'] as const).map((name) => shop[name](call)),
     ...(['resend', 'park', 'drop', 'resendGroup', 'dropParked', 'countMatches', 'seek'] as const).map((name) =>
       shop[name]('1', call),
     ),

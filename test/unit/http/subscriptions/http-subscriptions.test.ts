@@ -86,6 +86,17 @@ describe('a worker', () => {
     expect(known).toEqual(['billing']);
   });
 
+  test('gets nothing while a person has paused the subscription, which is no problem', async () => {
+    deliveries.save('1');
+    const { headers } = keyWith(['subscriptions:manage', 'items:deliver']);
+    const paused = { state: 'paused', problem: null, pausedAt: '2027-01-01T00:00:00.000Z', pausedBy: 'acme' };
+    for (const name of ['shop', 'pushed'])
+      expect((await post(`${name}/pause`, {}, headers)).json()).toMatchObject(paused);
+    expect(await pull('shop', {}, headers)).toEqual([]);
+    expect((await post('shop/resume', {}, headers)).json()).toMatchObject({ state: 'active', pausedAt: null });
+    expect(await pull('shop', {}, headers)).toMatchObject([{ attempt: 1, item: { content: 1 } }]);
+  });
+
   test('can give an item back for later, pause the subscription, and ask for fresh items only', async () => {
     for (const text of ['1', '2']) deliveries.save(text);
     const { receipt } = await take('shop');

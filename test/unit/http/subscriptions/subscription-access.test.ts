@@ -67,6 +67,8 @@ test.each([
     post('shop/resend', { all: true }, headers),
     post('shop/parked/retry', { all: true }, headers),
     post('shop/seek', { to: 'now' }, headers),
+    post('shop/pause', {}, headers),
+    post('shop/resume', {}, headers),
     ...['shop', `shop/parked/${id}`].map((path) =>
       service.app.inject({ method: 'DELETE', url: `/v1/subscriptions/${path}`, headers }),
     ),

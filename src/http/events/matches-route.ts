@@ -1,0 +1,75 @@
+// POST /v1/events/matches: which recent events a filter would take, before it is saved.
+import type { FastifyInstance } from 'fastify';
+import { z } from 'zod';
+import { FileError, jsonIn } from '../../access/json-file.ts';
+import type { Item } from '../../items/item.ts';
+import type { ListCursor } from '../../items/ports.ts';
+import { inSpace, spaceOf } from '../../items/space.ts';
+import { warningsOf } from '../../subscriptions/filter-warnings.ts';
+import { meets, orderKey, where } from '../../subscriptions/item-filter.ts';
+import { spaceIn } from '../access/authentication.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { parseBody } from '../request/validation.ts';
+import { ProblemError } from '../response/problems.ts';
+import { readBody } from '../subscriptions/subscription-bodies.ts';
+import { matchesBody } from './event-requests.ts';
+import { NO_STORE, subscriptionsFor, timeFor } from './event-view.ts';
+
+const MAX_READ_ITEMS = 1_000;
+const MAX_READ_MS = 2_000;
+const PAGE_ITEMS = 100;
+/** Each condition reads each item. */
+const MAX_CONDITIONS = 100;
+
+const config = { scope: 'items:read' as const, statusCodes: [200, 400, 401, 403, 413, 415, 422, 429, 500, 503] };
+const conditions = where.refine(({ length }) => length <= MAX_CONDITIONS, `must have at most ${MAX_CONDITIONS} places`);
+const filterMembers = z.object({ where: conditions.default([]), orderKey: orderKey.optional() });
+
+/** Read like the subscriptions file, in which a long number keeps its digits. */
+function filterIn(body: unknown): z.output<typeof filterMembers> {
+  try {
+    return parseBody(filterMembers, jsonIn(String(body)));
+  } catch (error) {
+    throw error instanceof FileError ? new ProblemError('malformed-json', error.message) : error;
+  }
+}
+
+export function matchesRoute(app: FastifyInstance, deps: AppDeps): void {
+  app.post('/v1/events/matches', { config }, async (request, reply) => {
+    const { limit, sources: names } = readBody(matchesBody, request.body);
+    const space = spaceIn(request);
+    const filter = { ...filterIn(request.body), space, sources: names?.map((name) => inSpace(space, name)) };
+    app.responseShare.rejectWhenFull();
+
+    const isWanted = (): boolean => !reply.raw.destroyed;
+    const endMs = deps.nowMs() + MAX_READ_MS;
+    const [taken, leftOut]: [Item[], Item[]] = [[], []];
+    let [read, examined, matching, reachedMs] = [0, 0, 0, Date.now()];
+    let from: ListCursor | 'desc' | null = 'desc';
+    while (from !== null && read < MAX_READ_ITEMS && deps.nowMs() < endMs && isWanted()) {
+      const page = await deps.store.list(from, PAGE_ITEMS, { space, isWanted });
+      for (const item of page.items) {
+        reachedMs = Date.parse(item.createdAt);
+        if (filter.sources?.includes(item.source) === false) continue;
+        const isTaken = meets(filter.where, item);
+        const list = isTaken ? taken : leftOut;
+        if (list.length < limit) list.push(item);
+        examined++;
+        if (isTaken) matching++;
+      }
+      read += page.items.length;
+      from = page.next;
+    }
+
+    const visible = await subscriptionsFor(request, deps);
+    const senders = deps.senders().filter((sender) => spaceOf(sender) === space);
+    return reply.headers(NO_STORE).send({
+      examined,
+      matching,
+      taken: await deps.events.summariesOf(taken, visible),
+      leftOut: await deps.events.summariesOf(leftOut, visible),
+      reachedAt: from === null ? null : timeFor(space, reachedMs),
+      warnings: warningsOf(filter, senders, [...taken, ...leftOut]),
+    });
+  });
+}
