@@ -4,7 +4,7 @@ import type { AttemptEntry, ItemAction, SubscriptionState, Timeline, TimelineDel
 import { duration, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
-import { isInFile } from '../subscriptions/backlog.tsx';
+import { isSetUp } from '../subscriptions/backlog.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -30,7 +30,7 @@ const WHY_NOT: Readonly<Record<string, string>> = {
 type Props = { readonly timeline: Timeline; readonly states: readonly SubscriptionState[] };
 
 export function DeliveriesCard({ timeline, states }: Props) {
-  const removed = new Set(states.filter((state) => !isInFile(state)).map(({ name }) => name));
+  const removed = new Set(states.filter((state) => !isSetUp(state)).map(({ name }) => name));
   const deliveries = timeline.deliveries
     .map((delivery) => ({ ...delivery, isRemoved: removed.has(delivery.subscription) }))
     .filter(isConcerned)
@@ -61,7 +61,8 @@ export function DeliveriesCard({ timeline, states }: Props) {
 }
 
 /** Why the subscription delivers nothing now. */
-function holdUpOf({ name, state, problem, pausedUntil }: SubscriptionState) {
+function holdUpOf({ name, state, problem, pausedAt, pausedUntil }: SubscriptionState) {
+  if (pausedAt && problem === null) return `${name} is paused. The event waits until it is resumed.`;
   if (problem !== null) return `${name} is ${state}. ${sentence(problem)}`;
   return pausedUntil ? [`${name} has asked for a pause, which ends `, <Ago key="end" at={pausedUntil} />, '.'] : null;
 }

@@ -8,7 +8,7 @@ import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { troublesOf } from '../sources/source-texts.ts';
-import { isInFile } from '../subscriptions/backlog.tsx';
+import { isSetUp } from '../subscriptions/backlog.tsx';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
@@ -105,7 +105,7 @@ function Attention({ subscriptions, sources, serviceProblems }: AttentionProps) 
       troublesOf(source).map(({ brief }) => ({ text: brief, href: pathTo('sources', source.name) })),
     ),
     ...subscriptions
-      .filter(isInFile)
+      .filter(isSetUp)
       .toSorted((a, b) => b.parked - a.parked)
       .map((state) => ({ text: troubleOf(state), href: pathTo('subscriptions', state.name) })),
   ].filter(({ text }) => text !== null);

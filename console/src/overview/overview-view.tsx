@@ -7,7 +7,7 @@ import { duration, number, sum } from '../format.ts';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { SourceTable } from '../sources/source-table.tsx';
-import { type Backlog, backlogOf, BacklogTable, isInFile } from '../subscriptions/backlog.tsx';
+import { type Backlog, backlogOf, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Figure, HasLinks, Heading, Loading, Notice } from '../ui/parts.tsx';
@@ -121,7 +121,7 @@ type Props = {
 function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = false }: Props) {
   const problems = problemsOf(snapshot, backlogs, sources);
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
-    const count = sum(backlogs.filter(isInFile).map((backlog) => backlog[state]));
+    const count = sum(backlogs.filter(isSetUp).map((backlog) => backlog[state]));
     return (
       <Figure
         label={label}

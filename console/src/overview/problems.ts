@@ -4,7 +4,7 @@ import type { Snapshot } from '../../../src/status/report.ts';
 import { counted } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { quietTrouble, type SourceTrouble, troublesOf } from '../sources/source-texts.ts';
-import { type Backlog, isInFile } from '../subscriptions/backlog.tsx';
+import { type Backlog, isSetUp } from '../subscriptions/backlog.tsx';
 import { errorText } from '../ui/answer.tsx';
 import { meaningPath } from './meanings.tsx';
 
@@ -20,7 +20,7 @@ export function problemsOf(
 ): Problem[] {
   const all = [
     ...(snapshot === null ? [] : problemsOfService(snapshot)),
-    ...backlogs.filter(isInFile).flatMap(ofSubscription),
+    ...backlogs.filter(isSetUp).flatMap(ofSubscription),
     ...(sources?.flatMap(ofSource) ?? (snapshot === null ? [] : ofQuietSources(snapshot))),
   ];
   return all.toSorted((a, b) => a.tone.localeCompare(b.tone));

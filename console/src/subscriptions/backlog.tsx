@@ -14,14 +14,15 @@ export function backlogOf(state: SubscriptionState): Backlog {
   return { ...state, behindSeconds: oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000 };
 }
 
-/** One that was removed from the file keeps its position, and can deliver nothing. */
-export const isInFile = ({ state }: Pick<Backlog, 'state'>): boolean => state !== 'paused';
+/** One that was removed from the file keeps its position, and can deliver nothing. The pause of a person is no problem. */
+export const isSetUp = ({ state, problem }: Pick<Backlog, 'state' | 'problem'>): boolean =>
+  state !== 'paused' || problem === null;
 
 /** Below this, items are only on their way. */
 const UP_TO_DATE_SECONDS = 5;
 
 export function behindText(backlog: Backlog): string {
-  if (!isInFile(backlog)) return '–';
+  if (!isSetUp(backlog) || backlog.isPaused) return '–';
   return backlog.behindSeconds < UP_TO_DATE_SECONDS ? 'up to date' : duration(backlog.behindSeconds * 1_000);
 }
 
@@ -32,9 +33,10 @@ export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
   return `${count > 0 && backlog.estimates?.includes(name) === true ? '≤ ' : ''}${number(count)}`;
 }
 
-export function StateBadge({ state, problem }: Pick<Backlog, 'state' | 'problem'>) {
-  const word = state ?? (problem === null ? 'active' : 'stopped');
-  if (word === 'paused') return <Badge tone="plain">Removed</Badge>;
+export function StateBadge({ state, problem, isPaused }: Pick<Backlog, 'state' | 'problem' | 'isPaused'>) {
+  const word = state ?? (isPaused ? 'paused' : problem === null ? 'active' : 'stopped');
+  if (word === 'paused')
+    return problem === null ? <Badge tone="info">Paused</Badge> : <Badge tone="plain">Removed</Badge>;
   return <Badge tone={word === 'active' ? 'good' : 'bad'}>{capitalised(word)}</Badge>;
 }
 
@@ -49,7 +51,7 @@ export function BacklogTable({ backlogs }: { readonly backlogs: readonly Backlog
     const { name, leased, waiting, parked } = backlog;
     const count = (state: string, text: string, tone?: Tone) => (
       <Link href={eventsPath({ subscription: name, state })} class={text === '0' ? 'zero' : 'count'}>
-        {tone === undefined || text === '0' || !isInFile(backlog) ? text : <Badge tone={tone}>{text}</Badge>}
+        {tone === undefined || text === '0' || !isSetUp(backlog) ? text : <Badge tone={tone}>{text}</Badge>}
       </Link>
     );
     return [

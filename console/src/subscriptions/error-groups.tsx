@@ -11,7 +11,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Empty, Loading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { isInFile } from './backlog.tsx';
+import { isSetUp } from './backlog.tsx';
 
 const EVENTS_AT_ONCE = 10;
 
@@ -20,7 +20,7 @@ export function ErrorGroupsCard({ state, title }: { readonly state: Subscription
   const { name, parked, waiting } = state;
   // The figures load more often, and the groups must not contradict them.
   const hint = `${parked > 0} ${waiting > 0}`;
-  const mayRetry = access.may.manage && isInFile(state);
+  const mayRetry = access.may.manage && isSetUp(state);
   const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 3 * LIVE_MS, hint);
   return (
     <Card title={title} note="failing and parked events, by their last error">

@@ -4,13 +4,14 @@ import type { SubscriptionState } from '../../../client/index.ts';
 import { counted, number } from '../format.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
+import { Action, good, type Message } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Figure, Heading, Notice } from '../ui/parts.tsx';
 import { Ago, Clock } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { aboutText, backlogOf, behindText, countText, isInFile, StateBadge } from './backlog.tsx';
+import { aboutText, backlogOf, behindText, countText, isSetUp, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 import { RemovedNotice } from './removed-notice.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
@@ -40,7 +41,8 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
             View events
           </a>
         )}
-        {state && access.may.manage && isInFile(state) && (
+        {state && access.may.manage && isSetUp(state) && <PauseButton {...state} />}
+        {state && access.may.manage && isSetUp(state) && (
           <button class="button" onClick={() => setReplaying(true)}>
             <Icon name="replay" />
             Replay…
@@ -50,7 +52,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
       <Loaded data={data}>
         {(loaded) => (
           <>
-            {isInFile(loaded) ? <Notices {...loaded} /> : <RemovedNotice {...loaded} />}
+            {isSetUp(loaded) ? <Notices {...loaded} /> : <RemovedNotice {...loaded} />}
             <Figures {...loaded} />
             <ErrorGroupsCard state={loaded} title="Errors" />
             {loaded.setup && <SetupCard setup={loaded.setup} />}
@@ -68,9 +70,29 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
   );
 }
 
-function Notices({ problem, warnings = [], pausedUntil, missed }: SubscriptionState) {
+/** One button for both, so that the keyboard stays on it. */
+function PauseButton({ name, pausedAt }: SubscriptionState) {
+  const subscription = useSession().client.subscription(name);
+  async function run(): Promise<Message> {
+    await (pausedAt ? subscription.resume() : subscription.pause());
+    return good(pausedAt ? `Resumed ${name}.` : `Paused ${name}. Its events wait.`);
+  }
+  return (
+    <Action icon={pausedAt ? 'play' : 'pause'} kind={pausedAt ? 'primary' : 'plain'} run={run}>
+      {pausedAt ? 'Resume' : 'Pause'}
+    </Action>
+  );
+}
+
+function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed }: SubscriptionState) {
   return (
     <>
+      {pausedAt && (
+        <Notice tone="info">
+          Paused {pausedBy && `by ${pausedBy} `}since <Clock at={pausedAt} />. Its events are saved, and wait until it
+          is resumed.
+        </Notice>
+      )}
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
       {pausedUntil && (
         <Notice tone="warn">
@@ -101,7 +123,7 @@ function Figures(state: SubscriptionState) {
         label="Behind"
         value={behindText(backlog)}
         note={
-          !isInFile(state)
+          !isSetUp(state)
             ? 'it is removed'
             : oldest === null
               ? parked > 0
@@ -122,14 +144,14 @@ function Figures(state: SubscriptionState) {
         label="Waiting"
         value={number(waiting)}
         note="for a retry or their turn"
-        tone={waiting > 0 && isInFile(state) ? 'warn' : 'plain'}
+        tone={waiting > 0 && isSetUp(state) ? 'warn' : 'plain'}
         href={pathOf('waiting')}
       />
       <Figure
         label="Parked"
         value={number(parked)}
         note="until you send them"
-        tone={parked > 0 && isInFile(state) ? 'bad' : 'plain'}
+        tone={parked > 0 && isSetUp(state) ? 'bad' : 'plain'}
         href={pathOf('parked')}
       />
       <Figure label="Delivered" value={countText(backlog, 'done')} note="confirmed" href={pathOf('done')} />

@@ -3,7 +3,7 @@ import { useSession } from '../session.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading } from '../ui/parts.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { backlogOf, BacklogTable, isInFile } from './backlog.tsx';
+import { backlogOf, BacklogTable, isSetUp } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 
 /** Each asks for its groups. The others show them on their own pages. */
@@ -13,7 +13,7 @@ export function SubscriptionsView() {
   const { client } = useSession();
   const data = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
   const failing = (data.value ?? [])
-    .filter(isInFile)
+    .filter(isSetUp)
     .filter(({ parked, waiting }) => parked + waiting > 0)
     .slice(0, MAX_WITH_ERRORS);
   return (
