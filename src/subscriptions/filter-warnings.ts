@@ -1,10 +1,12 @@
-// Finds sources, filters and order keys of a subscription that cannot match, or that probably mean something else.
+// Finds sources, filters, order keys and versions of a subscription that cannot match, or that probably mean something else.
 import { isCredentialName } from '../items/credentials.ts';
 import type { ItemSelector } from '../items/field-selector.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
 import { placeIn, valuesAt } from './item-places.ts';
+import type { OutdatedRule } from './outdated-rule.ts';
+import { MAX_VERSION_DIGITS, stepOf, versionAt } from './versions.ts';
 
 type Selection = {
   readonly space?: string | undefined;
@@ -12,6 +14,7 @@ type Selection = {
   readonly sources?: readonly string[] | undefined;
   readonly where: readonly Condition[];
   readonly orderKey?: string | undefined;
+  readonly outdated?: OutdatedRule | undefined;
 };
 
 /**
@@ -19,22 +22,18 @@ type Selection = {
  * newest items: a place that none of them has is probably misspelt.
  */
 export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
-  const { space = '', sources, where, orderKey } = selection;
+  const { space = '', sources, where, orderKey, outdated } = selection;
   const items = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
   const orderPlace = orderKey === undefined ? null : placeIn(orderKey);
+  const wanted = orderPlace === null ? [] : items.filter((item) => meets(where, item));
   const isKnown = (source: string): boolean => senders.includes(source) || items.some((item) => item.source === source);
   return [
     ...(sources ?? [])
       .filter((source) => !isKnown(source))
       .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
     ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
-    ...(orderPlace === null
-      ? []
-      : ofOrderKey(
-          orderPlace,
-          items.filter((item) => meets(where, item)),
-        )
-    ).map((text) => `orderKey "${orderKey}": ${text}`),
+    ...(orderPlace === null ? [] : ofOrderKey(orderPlace, wanted)).map((text) => `orderKey "${orderKey}": ${text}`),
+    ...(outdated === undefined ? [] : ofOutdated(outdated, wanted)),
   ];
 }
 
@@ -56,6 +55,30 @@ function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
   const hasSeveral =
     ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item).length > 1);
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
+}
+
+const NO_VERSION = `recent items have no version there: one whole number of up to ${MAX_VERSION_DIGITS} digits, or an ISO time that is not in the future`;
+
+function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
+  const { version, steps = {}, per = [] } = rule;
+  /** One of the places is enough. `unread` is the warning if values are there, but `isRead` holds for no item. */
+  const check = (member: string, places: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
+    const missing = places.flatMap((place) => placeIn(place) ?? []).map((place) => whyMissing(place, items));
+    const isUnread = items.length > 0 && !items.some(isRead);
+    const text = missing.includes(null) ? (isUnread ? unread : null) : missing[0];
+    return text ? [`outdated.${member} ${places.map((place) => `"${place}"`).join(', ')}: ${text}`] : [];
+  };
+  return [
+    ...(version === undefined
+      ? []
+      : check('version', version, (item) => versionAt(version, item) !== null, NO_VERSION)),
+    ...Object.keys(steps).flatMap((place) =>
+      check('steps', [place], (item) => stepOf(rule, item) !== '', 'recent items have none of these values'),
+    ),
+    ...per.flatMap((place) =>
+      check('per', [place], () => !isAlwaysObject(placeIn(place) as ItemSelector, items), ONLY_OBJECTS),
+    ),
+  ];
 }
 
 function whyMissing(place: ItemSelector, items: readonly Item[]): string | null {

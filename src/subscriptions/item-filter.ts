@@ -13,7 +13,7 @@ import { A_PLACE, placeIn, type Value, valuesAt } from './item-places.ts';
 export const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
 const A_VALUE = 'must be a text, a number, true or false';
-const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
+export const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
 const A_NUMBER = 'must be a number';
 const limit = z.union([z.number(), z.string().max(100).regex(DECIMAL, A_NUMBER)], A_NUMBER).optional();
 const oneOrMore = <T extends z.ZodType>(one: T) =>
@@ -61,7 +61,7 @@ export type Operators = Extract<Choice, object>;
 /** The place must meet one of the choices. `text` is the place as it was written. */
 export type Condition = { readonly place: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
 
-const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
+export const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
 
 /** The member `where` of the subscriptions file. */
 export const where = z.record(placeText, oneOrMore(choice)).transform((entries) =>
@@ -101,7 +101,7 @@ const passes = (text: string, { prefix, gt, gte, lt, lte }: Operators): boolean 
   (lte === undefined || difference(text, lte) <= 0);
 
 /** A long number is a text in the file. In an item, it has its canonical form. */
-function asInItems(given: string | number | boolean): string {
+export function asInItems(given: string | number | boolean): string {
   const isLong = typeof given === 'string' && isLongNumber(given);
   return (isLong ? JsonValue.in(Buffer.from(given))?.scalar : undefined) ?? String(given);
 }

@@ -7,7 +7,7 @@ export type Receipted = Pick<Delivery, 'attempt' | 'attemptNumber' | 'failingSin
 
 /** 128 bits. Ids of items are visible to readers, so without them, a guessed receipt could finish an item. */
 const SIGNATURE_LENGTH = 32;
-const RECEIPT = /^([A-Za-z0-9.-]{1,100}_\d{1,9}_\d{1,15})_([0-9a-f]{32})$/;
+const RECEIPT = /^([A-Za-z0-9.-]{1,140}_\d{1,9}_\d{1,15})_([0-9a-f]{32})$/;
 
 /** The longest receipt that a request can contain. */
 export const MAX_RECEIPT_LENGTH = 200;

@@ -5,11 +5,13 @@ import { clientName } from '../access/key-file.ts';
 import { inSpace } from '../items/space.ts';
 import type { Subscription } from './deliveries.ts';
 import { type Condition, orderKey, where } from './item-filter.ts';
+import { type OutdatedRule, outdatedRule } from './outdated-rule.ts';
 import { type PushTarget, pushTarget } from './push-target.ts';
 
 /** A consumer of saved items: which it wants, and what happens if it fails. */
 export type Consumer = Subscription & {
   readonly where: readonly Condition[];
+  readonly outdated?: OutdatedRule | undefined;
   readonly leaseMs: number;
   /** The pause after the first failed attempt, the second and so on. The last one repeats. */
   readonly retryAfterMs: readonly number[];
@@ -65,11 +67,16 @@ const subscription = z
       .prefault('8d'),
     orderKey: orderKey.optional(),
     whenParked: z.enum(['wait', 'continue']).optional(),
+    outdated: outdatedRule.optional(),
     push: pushTarget.optional(),
   })
   .refine((given) => given.orderKey !== undefined || given.whenParked === undefined, {
     path: ['whenParked'],
     message: 'needs orderKey: without an order, no item waits for a parked one',
+  })
+  .refine((given) => given.orderKey !== undefined || given.outdated === undefined, {
+    path: ['outdated'],
+    message: 'needs orderKey, which names the object that an item is a version of',
   });
 
 export const subscriptionFile = z.strictObject({

@@ -1,0 +1,39 @@
+// The member `outdated` of a subscription: where items have their version, and what happens to an older one.
+import { z } from 'zod';
+import { writtenAs } from '../access/json-file.ts';
+import { placeText, value } from './item-filter.ts';
+
+const MAX_PLACES = 8;
+const MAX_STEPS = 50;
+/** In `steps`, every value that is not listed. */
+export const OTHER_STEP = '*';
+
+const places = writtenAs(
+  z.union([placeText, z.array(placeText).min(1)]),
+  z.preprocess((given) => [given].flat(), z.array(placeText).min(1).max(MAX_PLACES)),
+);
+
+/** The values in an inner list are the same step. */
+const order = z
+  .array(z.union([value, z.array(value).min(1).max(MAX_STEPS)], 'must be a value, or a list of values of one step'))
+  .min(2)
+  .max(MAX_STEPS)
+  .refine((steps) => new Set(steps.flat().map(String)).size === steps.flat().length, 'names a value twice');
+
+export const outdatedRule = z
+  .strictObject({
+    /** The first of these places that has a value counts. */
+    version: places.optional(),
+    /** Decides between equal versions, or alone. */
+    steps: z
+      .record(placeText, order)
+      .refine((given) => Object.keys(given).length === 1, 'must have one place, like {"/status": ["sent", "read"]}')
+      .optional(),
+    /** Tell objects apart, together with the source and the order key. */
+    per: places.optional(),
+    // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name
+    then: z.enum(['mark', 'skip']).default('mark'),
+  })
+  .refine(({ version, steps }) => version !== undefined || steps !== undefined, 'needs version or steps');
+
+export type OutdatedRule = z.output<typeof outdatedRule>;
