@@ -3,7 +3,7 @@
 import type { ItemDetails, Original } from '../items/content.ts';
 import { spaceOf } from '../items/space.ts';
 import type { TermLists } from '../search/query.ts';
-import { searchedTexts } from '../search/searched-texts.ts';
+import { partsWithEscapes, searchedTexts } from '../search/searched-texts.ts';
 import { findGroupedTerms, findTerms, mixed, termOfOrigin } from '../search/terms.ts';
 import { atOnce } from '../search/work.ts';
 import type { ArchivedItem } from './line.ts';
@@ -28,7 +28,8 @@ export function addTermsOf({ source, kind, content, details, original }: Archive
     original: original === null ? undefined : (JSON.parse(original) as Original),
   });
   const add = (term: number): void => void terms.add(term);
-  for (const { text } of atOnce(texts)) {
+  for (const { text: whole, isEscaped } of atOnce(texts)) {
+    const text = isEscaped === true ? partsWithEscapes(whole) : whole;
     findTerms(text, add);
     findGroupedTerms(text, add);
   }

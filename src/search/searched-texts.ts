@@ -12,7 +12,12 @@ export type Searchable = {
   readonly original?: Pick<Original, 'query' | 'headers' | 'around'> | undefined;
 };
 
-export type SearchedText = { readonly place: 'content' | 'key' | 'request'; readonly text: string };
+export type SearchedText = {
+  readonly place: 'content' | 'key' | 'request';
+  readonly text: string;
+  /** Whether the text before it is the same, but for its escapes. */
+  readonly isEscaped?: boolean;
+};
 
 /** Each text without its escapes, and as it was sent: what looks like an escape may be none, as in `100%4711`. */
 export function* searchedTexts({ content, details, original }: Searchable): Work<SearchedText[]> {
@@ -41,7 +46,20 @@ export function* searchedTexts({ content, details, original }: Searchable): Work
 function* bothWays(place: SearchedText['place'], sent: string, mayBeForm: boolean): Work<SearchedText[]> {
   if (sent === '') return [];
   const plain = yield* unescaped(mayBeForm ? yield* withSpacesForPlus(sent) : sent);
-  return (plain === sent ? [sent] : [plain, sent]).map((text) => ({ place, text }));
+  return [{ place, text: plain }, ...(plain === sent ? [] : [{ place, text: sent, isEscaped: true }])];
+}
+
+/** Leaves out what stands between two double quotes and has no escape. No term reaches beyond such a quote. */
+export function partsWithEscapes(text: string): string {
+  const parts: string[] = [];
+  const marks = /[\\%&+]/g;
+  while (marks.test(text)) {
+    const end = text.indexOf('"', marks.lastIndex);
+    parts.push(text.slice(text.lastIndexOf('"', marks.lastIndex - 1) + 1, end === -1 ? undefined : end));
+    if (end === -1) break;
+    marks.lastIndex = end;
+  }
+  return parts.join('"');
 }
 
 function* withSpacesForPlus(text: string): Work<string> {

@@ -28,14 +28,15 @@ export type TermSink = (
 const ZERO = 0x30;
 const NINE = 0x39;
 /** The character in lower case if it can be in a word, else 0. */
-const IN_WORD = Uint8Array.from({ length: 128 }, (_, code) => {
+const IN_WORD = Uint8Array.from({ length: 256 }, (_, code) => {
   const char = String.fromCharCode(code).toLowerCase();
   return /[a-z\d]/.test(char) ? char.charCodeAt(0) : 0;
 });
-const charAt = (text: string, at: number): number => {
-  const code = text.charCodeAt(at);
-  return code < 128 ? (IN_WORD[code] as number) : 0;
-};
+
+/** A text with one byte for each of its places. V8 has many kinds of strings, and a loop that meets several is slow. */
+type Chars = Uint8Array;
+const charsOf = (text: string): Chars => Buffer.from(text.replaceAll(/[\u0100-\uffff]/g, ' '), 'latin1');
+const charAt = (chars: Chars, at: number): number => IN_WORD[chars[at] as number] as number;
 
 /** The finalizer of MurmurHash3: each bit changes all others. */
 export function mixed(value: number): number {
@@ -47,18 +48,19 @@ export function mixed(value: number): number {
 const FNV_OFFSET = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
 
-function hashOf(text: string, start: number, end: number): number {
+function hashOf(chars: Chars, start: number, end: number): number {
   let hash = FNV_OFFSET;
-  for (let at = start; at < end; at++) hash = Math.imul(hash ^ charAt(text, at), FNV_PRIME);
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ charAt(chars, at), FNV_PRIME);
   return mixed(hash);
 }
 
+const termOf = (text: string): number => hashOf(charsOf(text), 0, text.length);
+
 /** The term for the items of a source, or of a space. */
-export const termOfOrigin = (kind: 'source' | 'space', name: string): number =>
-  hashOf(`${kind} ${name}`, 0, kind.length + 1 + name.length);
+export const termOfOrigin = (kind: 'source' | 'space', name: string): number => termOf(`${kind} ${name}`);
 
 /** `digits` has no leading zeros. */
-export const termOfNumber = (digits: string): number => hashOf(digits, 0, digits.length);
+export const termOfNumber = (digits: string): number => termOf(digits);
 
 /** Another term, so that 4711 does not read each block with the price 47.11. Only its last bit differs. */
 export const groupedTermOf = (numberTerm: number): number => numberTerm ^ 1;
@@ -72,13 +74,15 @@ export const MAX_RUN_LENGTH = 80;
 const MAX_GROUPS = 12;
 
 /** Stands for the further grouped terms of a table of numbers. With all of them, its filter would be larger than it is. */
-export const MANY_GROUPS = hashOf('many groups', 0, 'many groups'.length);
+export const MANY_GROUPS = termOf('many groups');
 
 /** The filters of release 0.4.0 lack these terms. */
 export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text.length / 10): void {
   let room = most;
-  const digits = /(?!(?<=\()0\))\d+/g;
+  const digits = /\d+/g;
   for (let first; (first = digits.exec(text)) !== null;) {
+    GAP_AND_DIGITS.lastIndex = digits.lastIndex;
+    if (!GAP_AND_DIGITS.test(text) || (first.index > 0 && text.startsWith('(0)', first.index - 1))) continue;
     const groups = [first[0]];
     const ends = [digits.lastIndex];
     GAP_AND_DIGITS.lastIndex = digits.lastIndex;
@@ -88,7 +92,7 @@ export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text
       groups.push(next[1] as string);
       ends.push(digits.lastIndex);
     }
-    if (groups.length === 1 || groups.length > MAX_GROUPS || digits.lastIndex - first.index > MAX_RUN_LENGTH) continue;
+    if (groups.length > MAX_GROUPS || digits.lastIndex - first.index > MAX_RUN_LENGTH) continue;
     if (room < 0) return sink(MANY_GROUPS, 'grouped', first.index, text.length);
     for (const [i, group] of groups.entries()) {
       let number = group;
@@ -103,34 +107,33 @@ export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text
 }
 
 export function findTerms(text: string, sink: TermSink): void {
-  let start = 0;
-  let digits = 0;
-  for (let at = 0; at <= text.length; at++) {
-    const char = at < text.length ? charAt(text, at) : 0;
-    if (char === 0) {
-      if (digits > 0 || at - start >= WINDOW_LENGTH) findInWord(text, start, at, digits, sink);
-      start = at + 1;
-      digits = 0;
-    } else if (char <= NINE) digits++;
+  const chars = charsOf(text);
+  const { length } = chars;
+  for (let at = 0; at < length; at++) {
+    const start = at;
+    let digits = 0;
+    for (let char; at < length && (char = IN_WORD[chars[at] as number] as number) !== 0; at++)
+      digits += +(char <= NINE);
+    if (digits > 0 || at - start >= WINDOW_LENGTH) findInWord(chars, start, at, digits, sink);
   }
 }
 
-function findInWord(text: string, start: number, end: number, digits: number, sink: TermSink): void {
-  const hasNumber = digits >= MIN_NUMBER_DIGITS && findNumbers(text, start, end, sink);
+function findInWord(chars: Chars, start: number, end: number, digits: number, sink: TermSink): void {
+  const hasNumber = digits >= MIN_NUMBER_DIGITS && findNumbers(chars, start, end, sink);
   const length = end - start;
   if (digits === length) return;
-  if (length >= WINDOW_LENGTH) findPieces(text, start, end, sink);
-  else if (length >= MIN_CODE_LENGTH && !hasNumber) sink(hashOf(text, start, end), 'code', start, end);
+  if (length >= WINDOW_LENGTH) findPieces(chars, start, end, sink);
+  else if (length >= MIN_CODE_LENGTH && !hasNumber) sink(hashOf(chars, start, end), 'code', start, end);
 }
 
-function findNumbers(text: string, wordStart: number, wordEnd: number, sink: TermSink): boolean {
+function findNumbers(chars: Chars, wordStart: number, wordEnd: number, sink: TermSink): boolean {
   let isFound = false;
   for (let start = wordStart, end = start; start < wordEnd; start = ++end) {
-    while (end < wordEnd && text.charCodeAt(end) <= NINE) end++;
+    while (end < wordEnd && charAt(chars, end) <= NINE) end++;
     let first = start;
-    while (first < end && text.charCodeAt(first) === ZERO) first++;
+    while (first < end && charAt(chars, first) === ZERO) first++;
     if (end - first < MIN_NUMBER_DIGITS) continue;
-    sink(hashOf(text, first, end), 'number', start, end);
+    sink(hashOf(chars, first, end), 'number', start, end);
     isFound = true;
   }
   return isFound;
@@ -139,11 +142,11 @@ function findNumbers(text: string, wordStart: number, wordEnd: number, sink: Ter
 const PIECES_IN_WINDOW = WINDOW_LENGTH - PIECE_LENGTH + 1;
 const lastHashes = new Int32Array(PIECES_IN_WINDOW);
 
-function findPieces(text: string, start: number, end: number, sink: TermSink): void {
+function findPieces(chars: Chars, start: number, end: number, sink: TermSink): void {
   let previous: number | null = null;
   for (let i = 0; start + i + PIECE_LENGTH <= end; i++) {
     const pieceEnd = start + i + PIECE_LENGTH;
-    lastHashes[i % PIECES_IN_WINDOW] = hashOf(text, start + i, pieceEnd);
+    lastHashes[i % PIECES_IN_WINDOW] = hashOf(chars, start + i, pieceEnd);
     if (i < PIECES_IN_WINDOW - 1) continue;
     let least = lastHashes[0] as number;
     for (let j = 1; j < PIECES_IN_WINDOW; j++) least = Math.min(least, lastHashes[j] as number);

@@ -1,8 +1,11 @@
 // Files keep their filters for ever. If this fails, searches would miss items in them: undo the change, or raise TERMS_VERSION.
 import { hash } from 'node:crypto';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FilterWriter } from '../../../src/archive/search-filter.ts';
+import { addTermsOf, FilterWriter } from '../../../src/archive/search-filter.ts';
+import { searchedTexts } from '../../../src/search/searched-texts.ts';
 import { findGroupedTerms, findTerms, TERMS_VERSION } from '../../../src/search/terms.ts';
+import { atOnce } from '../../../src/search/work.ts';
 
 test('the same items give the same filter', () => {
   const writer = new FilterWriter();
@@ -14,6 +17,37 @@ test('the same items give the same filter', () => {
   writer.add({ ...key, source: 'form', kind: 'string', content: 'a=ab12cd+1234', details: null, original });
   writer.closeBlock();
   expect([TERMS_VERSION, hash('sha256', writer.finish()).slice(0, 16)]).toEqual([1, '59915c6673870534']);
+});
+
+test('an item has each term of its text, as it was sent and without its escapes', () => {
+  const pieces = fc.constantFrom(
+    '"',
+    '\\',
+    'n',
+    'u0031',
+    '%',
+    '%25',
+    '31',
+    '&#50;',
+    '+',
+    ' ',
+    '.',
+    '4711',
+    'abc',
+    '(0)',
+    '€',
+  );
+  const texts = fc.array(pieces, { maxLength: 30, size: 'max' }).map((all) => all.join(''));
+  fc.assert(
+    fc.property(texts, fc.constantFrom('json', 'string'), (text, kind) => {
+      const key = { partition: 0, id: '1-0', digest: '', token: '', source: 'shop' };
+      const terms = new Set<number>();
+      addTermsOf({ ...key, kind, content: text, details: null, original: null }, terms);
+      for (const searched of atOnce(searchedTexts({ content: { kind, text }, details: {} })))
+        for (const find of [findTerms, findGroupedTerms]) find(searched.text, (term) => expect(terms).toContain(term));
+    }),
+    { numRuns: 2_000 },
+  );
 });
 
 test.each([
