@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { askRedis } from '../stack/ask-redis.ts';
 import { type Stack, type StackOptions, startStack } from '../stack/stack.ts';
+import { startNats } from './nats-servers.ts';
 import { startPostgres } from './postgres-server.ts';
 import type { Load } from './load.ts';
 import type { Work } from './load-job.ts';
@@ -19,6 +20,8 @@ export type Candidate = {
   readonly load?: Load;
   /** Instead of the work of the others. */
   readonly work?: Work;
+  /** Whether it has done what requests have left for later, if they ended so long ago. Quiet processes do not show that. */
+  readonly hasCaughtUp?: (sinceMs: number) => Promise<boolean>;
 };
 
 /** A rewrite of the append-only file takes seconds, and would run during the turns of other candidates. */
@@ -39,14 +42,23 @@ export function startForEvents(
   name: string,
   options: Omit<StackOptions, 'dir'> = {},
 ): Promise<Stack> {
+  const redisArgs = ['--maxmemory', '8gb', ...NO_REWRITES];
+  return startOurs(
+    workshop,
+    { ...options, env: { ...settingsForEvents(workshop, name), ...options.env }, redisArgs },
+    name,
+  );
+}
+
+/** The source for the sender of the benchmarks, and a holding place. */
+export function settingsForEvents(workshop: Workshop, name: string): Record<string, string> {
   const file = join(workshop.dir, 'signed-sources.json');
   writeFileSync(join(workshop.dir, 'sender.secret'), SECRET);
   writeFileSync(
     file,
     JSON.stringify({ sources: { [SOURCE]: { verify: { scheme: 'github', secretFile: 'sender.secret' } } } }),
   );
-  const env = { SOURCES_FILE: file, HOLD_URL: join(workshop.dir, `${name}-holding`), ...options.env };
-  return startOurs(workshop, { ...options, env, redisArgs: ['--maxmemory', '8gb', ...NO_REWRITES] }, name);
+  return { SOURCES_FILE: file, HOLD_URL: join(workshop.dir, `${name}-holding`) };
 }
 
 /** The first instance of a stack, without nginx. */
@@ -121,6 +133,12 @@ async function startOnRedis(
   return { ...peer, pids: replicas === 0 ? pids : { ...pids, replicas: pidsOf(copies.map(({ part }) => part)) } };
 }
 
+async function startOnPostgres(workshop: Workshop, name: string, standbys: number): Promise<Candidate> {
+  const database = await startPostgres(workshop, name, standbys);
+  const peer = await startPeer(workshop, 'postgres', { name, env: { POSTGRES_URL: database.url } });
+  return { ...peer, pids: { ...peer.pids, database: database.pids } };
+}
+
 /** All candidates for HTTP, by name. */
 export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise<Candidate>>> = {
   ours: async (workshop) => instanceOf(await startOurs(workshop)),
@@ -131,10 +149,12 @@ export const CANDIDATES: Readonly<Record<string, (workshop: Workshop) => Promise
   indexed: (workshop) => startOnRedis(workshop, 'least', 2, 'indexed', { INDEXED: '1' }),
   locked: (workshop) => startOnRedis(workshop, 'least', 2, 'locked', { INDEXED: '1', LOCKED: '1' }),
   complete: (workshop) => startOnRedis(workshop, 'least', 2, 'complete', { INDEXED: '1', LOCKED: '1', DUTIES: '1' }),
-  async postgres(workshop) {
-    const database = await startPostgres(workshop);
-    const peer = await startPeer(workshop, 'postgres', { env: { POSTGRES_URL: database.url } });
-    return { ...peer, pids: { ...peer.pids, database: database.pids } };
+  postgres: (workshop) => startOnPostgres(workshop, 'postgres', 0),
+  'postgres-replicated': (workshop) => startOnPostgres(workshop, 'postgres-replicated', 2),
+  async jetstream(workshop) {
+    const servers = await startNats(workshop);
+    const peer = await startPeer(workshop, 'jetstream', { env: { NATS_SERVERS: servers.addresses.join() } });
+    return { ...peer, pids: { ...peer.pids, database: servers.pids } };
   },
 };
 

@@ -61,13 +61,17 @@ export function rowsByName(rows: readonly Row[]): (name: string) => Row {
 let seeds = 0;
 
 /** Unique, because contents are created from it. */
-function newSeed(): string {
+export function newSeed(): string {
   return `${process.pid.toString(36)}-${Date.now().toString(36)}-${seeds++}`;
 }
 
 type Seconds = Readonly<Record<string, number>>;
 
-function sampleOf({ requests, seconds, statuses, latencyMs }: LoadResult, before: Seconds, after: Seconds): Sample {
+export function sampleOf(
+  { requests, seconds, statuses, latencyMs }: LoadResult,
+  before: Seconds,
+  after: Seconds,
+): Sample {
   const spent = Object.entries(after).map(([role, time]) => [role, ((time - (before[role] ?? 0)) / requests) * 1e6]);
   return { perSecond: requests / seconds, statuses, latencyMs, cpuMicroseconds: Object.fromEntries(spent) };
 }

@@ -4,6 +4,8 @@ import { PERCENTILES } from './load-job.ts';
 /** One candidate in one round. */
 export type Sample = {
   readonly perSecond: number;
+  /** Without the time for work that the candidate has left for later, if that was measured. */
+  readonly perSecondOfTurn?: number;
   readonly statuses: Readonly<Record<string, number>>;
   /** At each of `PERCENTILES`. */
   readonly latencyMs: readonly number[];
@@ -39,6 +41,7 @@ export function spreadOf(numbers: readonly number[]): Spread {
 export type Metric = (sample: Sample) => number;
 
 export const perSecond: Metric = (sample) => sample.perSecond;
+export const perSecondOfTurn: Metric = (sample) => sample.perSecondOfTurn ?? sample.perSecond;
 export const cpuOfRole =
   (role: string): Metric =>
   (sample) =>

@@ -15,9 +15,22 @@ import { shards } from './scenarios/shards.ts';
 import { sizes } from './scenarios/sizes.ts';
 import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
+import { whole } from './scenarios/whole.ts';
 import { Workshop } from './workshop.ts';
 
-const SCENARIOS: readonly Scenario[] = [ratios, saves, small, disk, shards, sizes, stored, archive, rebuild, failover];
+const SCENARIOS: readonly Scenario[] = [
+  ratios,
+  whole,
+  saves,
+  small,
+  disk,
+  shards,
+  sizes,
+  stored,
+  archive,
+  rebuild,
+  failover,
+];
 
 const HELP = `npm run bench -- [options]
 

@@ -7,7 +7,7 @@
 #   --programs   only the others, for the installed package
 #   --cuts       also the tools with which the chaos suite cuts networks
 #   --browser    also Chromium, for tests of pages
-#   --bench      also PostgreSQL for npm run bench
+#   --bench      also PostgreSQL and NATS for npm run bench
 #   --archive    also the S3 server Garage and DuckDB, for tests of the archive
 #
 # If one of the last four cannot be installed, the tests or benchmarks that need it are reported as not run.
@@ -146,7 +146,8 @@ for option in "$@"; do
     --bench)
       # On Debian, its programs are in no PATH.
       command -v postgres >/dev/null || ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || packages='postgresql'
-      optionally 'what is measured over PostgreSQL'
+      command -v nats-server >/dev/null || packages="$packages nats-server"
+      optionally 'what is compared with PostgreSQL and NATS'
       ;;
     --archive)
       from_conda garage garage=2.2.0 'no archive is in a real bucket'

@@ -1,0 +1,54 @@
+// What a user gets: webhooks through nginx with every process running, compared with stores that also keep three copies.
+import type { Stack } from '../../stack/stack.ts';
+import { type Candidate, instanceOf, settingsForEvents, startCandidates, startOurs } from '../candidate.ts';
+import { rowsByName } from '../compare.ts';
+import { comparedRows, cpuOfAll, cpuOfRole, type Figure, perSecond, perSecondOfTurn, spread } from '../report.ts';
+import type { Scenario } from '../scenario.ts';
+import { compareSustained } from '../sustained.ts';
+import { pidsOf } from '../workshop.ts';
+
+const PEERS = ['postgres-replicated', 'jetstream', 'postgres'];
+/** The archiver works every ten seconds. */
+const TURN_MS = 10_000;
+const MAX_ROUNDS = 3;
+const ROLES = { api: 'the instance', archiver: 'the archiver', redis: 'Redis and its helpers', nginx: 'nginx' };
+
+export const whole: Scenario = {
+  name: 'whole',
+  title: 'Real webhooks through nginx and into the archive, compared with other stores of three copies',
+  async run({ workshop, times, say }) {
+    const peers = await startCandidates(workshop, PEERS, say);
+    const stack = await startOurs(workshop, { archivers: 1, env: settingsForEvents(workshop, 'whole') }, 'whole');
+    say('webhooks, with everything running');
+    const turns = { rounds: Math.min(times.rounds, MAX_ROUNDS), durationMs: TURN_MS };
+    const shape = { connections: 32, work: { kind: 'webhook' } } as const;
+    const row = rowsByName(await compareSustained(shape, [wholeOf(stack), ...peers], turns, workshop.load));
+    await stack.stop();
+    const ours = row('whole');
+    return [
+      ...peers.map(({ name }) => comparedRows('webhooks per second', ours, row(name), perSecond)),
+      ...peers.map(({ name }) => comparedRows('… in a burst of ten seconds', ours, row(name), perSecondOfTurn)),
+      ...peers.map(({ name }) => comparedRows('CPU of a webhook, µs', ours, row(name), cpuOfAll)),
+      ...Object.entries(ROLES).map(([role, name]): Figure => ({
+        what: `… only ${name}`,
+        value: spread(ours, cpuOfRole(role)).median,
+      })),
+    ];
+  },
+};
+
+function wholeOf(stack: Stack): Candidate {
+  const { url, archivers, redis, nginx } = stack;
+  const api = instanceOf(stack).pids['api'] ?? [];
+  return {
+    name: 'whole',
+    url,
+    pids: { api, archiver: pidsOf(archivers), redis: pidsOf(redis.parts), nginx: pidsOf([nginx]) },
+    hasCaughtUp: (sinceMs) => hasArchived(archivers[0]?.url ?? '', sinceMs),
+  };
+}
+
+async function hasArchived(url: string, sinceMs: number): Promise<boolean> {
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  return Number(/^\w*archive_lag_seconds (\S+)$/m.exec(metrics)?.[1]) * 1_000 < sinceMs;
+}
