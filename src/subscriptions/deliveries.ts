@@ -2,6 +2,7 @@
 import type { ExpiredItem, Item } from '../items/item.ts';
 import type { ItemPosition } from '../items/log-id.ts';
 import type { Condition } from './item-filter.ts';
+import type { OutdatedRule } from './outdated-rule.ts';
 
 /** What the store must know of a subscription. It keeps a position and the unfinished items under the name. */
 export type Subscription = {
@@ -20,6 +21,8 @@ export type Subscription = {
   readonly orderKey?: string | undefined;
   /** Whether later items with the same order key wait for a parked one. By default they do, so that it cannot overwrite them. */
   readonly whenParked?: 'wait' | 'continue' | undefined;
+  /** Where items have their version. Needs `orderKey`. */
+  readonly outdated?: OutdatedRule | undefined;
   /** Where it begins if the store does not know it yet. */
   readonly from: DeliveryStart;
 };
@@ -44,11 +47,18 @@ export type TakeOptions = {
   readonly limits?: { readonly leased?: number | undefined; readonly perSecond?: number | undefined } | undefined;
 };
 
+/**
+ * The version of an item against the highest one of its object that the consumer has confirmed. `tied`: another item had the
+ * same. `unknown`: it has none that can be compared. Receipts contain the index, so the order stays.
+ */
+export const FRESHNESS = ['newest', 'tied', 'outdated', 'unknown'] as const;
+export type Freshness = (typeof FRESHNESS)[number];
+
 /** An item that is handed out. Nobody else gets it until the lease ends. */
 export type Delivery = {
   readonly item: Item;
   /**
-   * Names this attempt in `settle`; opaque, at most 100 characters of `A-Za-z0-9.-`. It can be guessed, so clients must get
+   * Names this attempt in `settle`; opaque, at most 140 characters of `A-Za-z0-9.-`. It can be guessed, so clients must get
    * it together with a signature by `receiptSecret`.
    */
   readonly attempt: string;
@@ -61,6 +71,10 @@ export type Delivery = {
   readonly isRetry: boolean;
   /** False for a first attempt, and if the last lease ended without a response for other items of its pull, too. */
   readonly mayBeParked: boolean;
+  /** Only in a subscription with `outdated`. */
+  readonly freshness?: Freshness;
+  /** If it is outdated: the id of the item with the higher version. */
+  readonly outdatedBy?: string;
 };
 
 /** The result of an attempt. `reason` is stored and shown; at most 500 characters. */
@@ -111,6 +125,7 @@ export type SubscriptionState = {
   readonly filtered: number;
   /** Wanted items that had no value for the order key. */
   readonly keyless: number;
+  readonly versions: VersionCounts;
   /** Why no new items are handed out. */
   readonly blockedBy: Blockage | null;
   /** Until then, no item is handed out: see `pause`. */
@@ -122,6 +137,20 @@ export type SubscriptionState = {
   readonly lastFailure: FailedAttempt | null;
   /** The last `reportReceiver`, and how long ago it was. */
   readonly receiver: { readonly ageMs: number; readonly problem: string } | null;
+};
+
+/** All are 0 unless the subscription has had `outdated`. */
+export type VersionCounts = {
+  /** Outdated items that no worker got. */
+  readonly skipped: number;
+  /** These three count items that were confirmed with the freshness `outdated`, `tied` and `unknown`. */
+  readonly marked: number;
+  readonly tied: number;
+  readonly unversioned: number;
+  /** Those whose version is stored now. */
+  readonly objects: number;
+  /** Objects that were forgotten before their time, because there were too many. */
+  readonly forgottenEarly: number;
 };
 
 /** A partition has too many waiting or parked items, or the order queues are full. `heldBy` is the id of an item. */
@@ -156,9 +185,10 @@ export type ItemRepeat = {
 
 /**
  * How an item was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: an operator
- * dropped it. `skipped`: the subscription began or continued after it. `expired`: its content expired first.
+ * dropped it. `skipped`: the subscription began or continued after it. `expired`: its content expired first. `outdated`: no
+ * worker got it, because a higher version of its object was confirmed.
  */
-export const OUTCOMES = ['done', 'filtered', 'dropped', 'skipped', 'expired'] as const;
+export const OUTCOMES = ['done', 'filtered', 'dropped', 'skipped', 'expired', 'outdated'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
 /**
@@ -178,6 +208,8 @@ export type ItemDelivery = {
   readonly dueMs: number | null;
   /** Attempts that failed, and the one that succeeded after them, oldest first. Old ones are forgotten. */
   readonly attempts: readonly { readonly atMs: number; readonly attemptNumber: number; readonly outcome: string }[];
+  /** The id of the item with a higher version, if it was outdated when its turn came last. Old ones are forgotten. */
+  readonly outdatedBy?: string;
 };
 
 /** The same without its attempts, which are expensive to find. */
@@ -230,7 +262,7 @@ export interface Deliveries {
   create(subscription: Subscription): Promise<boolean>;
   /**
    * Leases the next items; retries and fresh ones take turns. Decides once about each new item, when its turn comes. Creates the
-   * subscription if necessary.
+   * subscription if necessary. With `outdated`, it compares the version of each item every time.
    */
   take(subscription: Subscription, options: TakeOptions): Promise<readonly Delivery[]>;
   /** Ends or extends attempts. The outcomes are in the same order. Throws a `TypeError` for an invalid `attempt`. */
@@ -280,6 +312,8 @@ export interface Deliveries {
    * stay, but a step forward skips those that were never handed out.
    */
   seek(name: string, to: DeliveryStart): Promise<void>;
+  /** Forgets which versions were confirmed, so that no item is outdated by them. */
+  forgetVersions(name: string): Promise<void>;
   /** Deletes position, unfinished and parked items. */
   remove(name: string): Promise<void>;
   /** When an item was sent again, oldest first. Old times are forgotten. */

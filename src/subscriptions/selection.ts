@@ -58,5 +58,6 @@ export function refusalToResend(
   if (item === null || 'contentExpired' in item || spaceOf(item.source) !== (subscription.space ?? '')) {
     return 'not-found';
   }
-  return outcome === 'done' || outcome === 'dropped' || wants(subscription, item) ? null : 'not-wanted';
+  const wasWanted = outcome === 'done' || outcome === 'dropped' || outcome === 'outdated';
+  return wasWanted || wants(subscription, item) ? null : 'not-wanted';
 }

@@ -42,7 +42,8 @@ function choiceText(choice: Choice): string {
 
 const conditionText = ({ text, choices }: Condition): string => `${text} ${choices.map(choiceText).join(', or ')}`;
 
-export function shownSetup({ push, where, orderKey, whenParked, leaseMs, retryAfterMs, parkAfter }: Consumer) {
+export function shownSetup(consumer: Consumer) {
+  const { push, where, orderKey, whenParked, outdated, leaseMs, retryAfterMs, parkAfter } = consumer;
   return {
     push:
       push === undefined
@@ -57,6 +58,7 @@ export function shownSetup({ push, where, orderKey, whenParked, leaseMs, retryAf
     filter: where.map(conditionText),
     orderKey: orderKey ?? null,
     whenParked: orderKey === undefined ? null : (whenParked ?? 'wait'),
+    ...(outdated && { outdated }),
     leaseSeconds: leaseMs / 1_000,
     retryAfterSeconds: retryAfterMs.map((ms) => ms / 1_000),
     parkAfter: 'ms' in parkAfter ? { seconds: parkAfter.ms / 1_000 } : parkAfter,

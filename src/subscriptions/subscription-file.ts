@@ -5,13 +5,12 @@ import { clientName } from '../access/key-file.ts';
 import { inSpace } from '../items/space.ts';
 import type { Subscription } from './deliveries.ts';
 import { type Condition, orderKey, where } from './item-filter.ts';
-import { type OutdatedRule, outdatedRule } from './outdated-rule.ts';
+import { outdatedRule } from './outdated-rule.ts';
 import { type PushTarget, pushTarget } from './push-target.ts';
 
 /** A consumer of saved items: which it wants, and what happens if it fails. */
 export type Consumer = Subscription & {
   readonly where: readonly Condition[];
-  readonly outdated?: OutdatedRule | undefined;
   readonly leaseMs: number;
   /** The pause after the first failed attempt, the second and so on. The last one repeats. */
   readonly retryAfterMs: readonly number[];

@@ -1,5 +1,5 @@
 // Subscriptions in memory, for tests of what is above the store. They behave like those in Redis with one partition:
-// delivery-examples.ts runs against both, and delivery-model.test.ts compares them. They have no rate.
+// delivery-examples.ts runs against both, and delivery-model.test.ts compares them. They have no rate and no versions.
 import { ServiceFailure } from '../../src/items/errors.ts';
 import { type Item, itemAt } from '../../src/items/item.ts';
 import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
@@ -200,6 +200,10 @@ export class MemoryDeliveries implements Deliveries {
 
   async seek(name: string, to: DeliveryStart): Promise<void> {
     this.#change(name, (known) => known?.seek(this.#placeOf(to)));
+  }
+
+  async forgetVersions(): Promise<void> {
+    this.#rejectIfDown();
   }
 
   async remove(name: string): Promise<void> {

@@ -73,7 +73,7 @@ export class MemorySubscription {
   readonly #store: Store;
   /** Finished items without one were skipped. */
   readonly #outcomes = new Map<string, Outcome>();
-  readonly #counts = { done: 0, filtered: 0, expired: 0, dropped: 0, skipped: 0, keyless: 0 };
+  readonly #counts = { done: 0, filtered: 0, expired: 0, dropped: 0, skipped: 0, outdated: 0, keyless: 0 };
   #attempts: Attempt[] = [];
   /** The place of the first unread item, and of that after the last `seek`. */
   #next: number;
@@ -277,6 +277,7 @@ export class MemorySubscription {
       hasLegacyDone: false,
       filtered,
       keyless,
+      versions: { objects: 0, skipped: 0, marked: 0, tied: 0, unversioned: 0, forgottenEarly: 0 },
       blockedBy: this.#blockage(),
       halt: this.halt,
       pausedUntilMs: this.pausedUntilMs > nowMs ? this.pausedUntilMs : null,

@@ -176,7 +176,10 @@ export const keptKeys = (keyspace: Keyspace) => {
   return { sources: `${start}sources`, indexStart: `${start}index.`, recordStart: `${start}webhook.` };
 };
 
-/** All keys of a subscription in a partition. `orderQueues` exists only in partition 0 of a Sentinel set. */
+/**
+ * The keys of a subscription in a partition that the archive keeps, and that move with it. `orderQueues` exists only in partition
+ * 0 of a Sentinel set. Those of `deliver/versions.lua` are left out.
+ */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;
   return {

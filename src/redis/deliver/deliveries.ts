@@ -233,6 +233,10 @@ export class RedisDeliveries implements Deliveries {
     await sweep(this.#masters, name, false);
   }
 
+  async forgetVersions(name: string): Promise<void> {
+    await this.#masters.at(0, 'forgetVersions', { name });
+  }
+
   async remove(name: string): Promise<void> {
     await this.#masters.everywhere('remove', { name });
   }

@@ -1,5 +1,5 @@
 // The calls of the delivery script, and their replies. The script has a function of the same name for each.
-import type { SetAsideOutcome } from '../../subscriptions/deliveries.ts';
+import type { Freshness, SetAsideOutcome } from '../../subscriptions/deliveries.ts';
 import type { Attempt } from './attempt.ts';
 
 /** `filtered` and `gone` are for items that no worker gets, see settle.lua. */
@@ -57,12 +57,19 @@ type Start = { name: string; from: string; passed: readonly number[] };
 type OfPart = { name: string; partition: number };
 type OfItem = OfPart & { id: string };
 export type ItemState = 'unread' | 'queued' | 'leased' | 'waiting' | 'parked' | 'finished';
-export type ScriptState = [state: ItemState, dueMs: number, outcomeOrFilter: string, isFailing: 0 | 1];
+export type ScriptState = [
+  state: ItemState,
+  dueMs: number,
+  outcomeOrFilter: string,
+  isFailing: 0 | 1,
+  outdatedBy?: string,
+];
 export type History = [
   state: ItemState,
   dueMs: number,
   outcomeOrFilter: string,
   attempts: [atMs: number, attempt: number, outcome: string][],
+  outdatedBy?: string,
 ];
 
 export type DeliveryCalls = {
@@ -75,6 +82,17 @@ export type DeliveryCalls = {
   take: { args: TakeArgs; reply: TakeReply };
   /** For each one 1: settled, 0: taken over, 2: too many are parked, -1: its partition is on another master. */
   settle: { args: { name: string; holdsKey: boolean; settlements: readonly ScriptSettlement[] }; reply: number[] };
+  /** `orderKey` is the digest that the item has by now. The reply is empty for an item that no worker gets. */
+  compare: {
+    args: {
+      name: string;
+      skips: boolean;
+      perSecond: number | undefined;
+      attempts: readonly (Attempt & { orderKey: string })[];
+    };
+    reply: [freshness?: Freshness, outdatedBy?: string][];
+  };
+  forgetVersions: { args: { name: string }; reply: 1 };
   sweep: { args: { name: string; isFirst: boolean }; reply: 0 | 1 };
   pause: { args: { name: string; ms: number }; reply: 1 };
   receiver: { args: { name: string; problem: string }; reply: 1 };

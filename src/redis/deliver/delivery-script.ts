@@ -17,7 +17,21 @@ import type { Shard, Shards } from '../data/shards.ts';
 import type { News } from './delivery-calls.ts';
 
 /** Each file uses only those before it. */
-const FILES = ['logs', 'parts', 'outcomes', 'legacy', 'states', 'sweep', 'take', 'settle', 'manage', 'report', 'run'];
+const FILES = [
+  'logs',
+  'parts',
+  'outcomes',
+  'legacy',
+  'states',
+  'versions',
+  'sweep',
+  'take',
+  'settle',
+  'compare',
+  'manage',
+  'report',
+  'run',
+];
 /** A full Redis still delivers. Calls use the keys of several partitions, see save-items.lua. */
 const SOURCE = withIds(
   [

@@ -121,7 +121,7 @@ export class ItemStates {
 }
 
 function stateFrom(subscription: string, found: ScriptState, item: Item | ExpiredItem): ItemState {
-  const [state, dueMs, ending, isFailing] = found;
+  const [state, dueMs, ending, isFailing, outdatedBy] = found;
   return {
     subscription,
     state: state === 'queued' ? 'waiting' : state,
@@ -129,5 +129,6 @@ function stateFrom(subscription: string, found: ScriptState, item: Item | Expire
     dueMs: dueMs === 0 ? null : dueMs,
     isFailing: isFailing === 1,
     isQueued: state === 'queued',
+    ...(outdatedBy && { outdatedBy }),
   };
 }

@@ -5,6 +5,7 @@ import { isBefore, positionOf } from '../../items/log-id.ts';
 import type { Delivery, Subscription, TakeOptions } from '../../subscriptions/deliveries.ts';
 import { decide, filterText, type Wanted } from '../../subscriptions/selection.ts';
 import type { Shards } from '../data/shards.ts';
+import { parseAttempt } from './attempt.ts';
 import {
   type LogState,
   logsIn,
@@ -16,6 +17,7 @@ import {
 import type { DeliveryMasters, Master } from './delivery-masters.ts';
 import type { Entry } from './log-cache.ts';
 import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
+import { withFreshness } from './compared-versions.ts';
 import { readFailure } from './retry-read.ts';
 import { withContents } from './taken-contents.ts';
 import type { Awaited } from './work-watch.ts';
@@ -108,7 +110,11 @@ export class Leaser {
       const isTaken = taken.some(({ items }) => items.some((one) => nameOf(one) === first));
       this.#offersTakenFirst = isTaken ? this.#offersTakenFirst + 1 : 0;
     }
-    const { deliveries, returned, failure } = await withContents(taken, {
+    const {
+      deliveries: leased,
+      returned,
+      failure,
+    } = await withContents(taken, {
       subscription,
       offered: (validOffer() && offer?.entries) ?? new Map(),
       cache: this.#master.cache,
@@ -116,7 +122,18 @@ export class Leaser {
     });
     // If this fails, they are due again after their lease.
     if (returned.length > 0) await this.#deps.settle(subscription, returned).catch(() => {});
-    const wait = returned.length > 0 ? null : this.#waitAfter(subscription, pulls, limits, { before, offer, reply });
+    const deliveries = await withFreshness(this.#deps.masters, subscription, leased, limits.perSecond).catch(
+      (error: unknown) => {
+        const released = leased
+          .flat()
+          .map(({ attempt }) => ({ ...parseAttempt(attempt), verdict: 'release' as const }));
+        this.#deps.settle(subscription, released).catch(() => {});
+        throw error;
+      },
+    );
+    // A skipped item lets the next one of its order key begin.
+    const hasLeftOut = returned.length > 0 || deliveries.some((some, i) => some.length !== leased[i]?.length);
+    const wait = hasLeftOut ? null : this.#waitAfter(subscription, pulls, limits, { before, offer, reply });
     const isFutile = wait === null && deliveries.every((some) => some.length === 0);
     this.#reach = isFutile ? Math.min(MAX_REACH, this.#reach * 4) : 1;
     return { deliveries, wait, failure: failure ?? this.#failureAfter(offered) };

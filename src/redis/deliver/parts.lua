@@ -7,6 +7,7 @@
 --   lanes     sorted set  the order queues, only in partition 0: "KEY PLACE PARTITION" of each unfinished item with a key
 --   keys      hash        id -> KEY, so that an item is found without a search
 --   marks, endings        see outcomes.lua
+--   versions, confirmed, overtaken, unqueued   see versions.lua and compare.lua
 -- KEY is a digest of the order key. add-answers.lua describes one more key with the same start.
 --
 -- The fields of `state`:
@@ -14,6 +15,8 @@
 --   guessed                 1 while `passed` is an estimate
 --   space                   of its items, if it has one
 --   done, filtered, missed  counts of finished items. `keyless` counts wanted items without a value for the order key
+--   skipped, marked, tied, unversioned   counts of finished items by their freshness
+--   forgottenEarly, hasOvertaken         see versions.lua
 --   replay, token, sought   how often `seek` was used, the name of the last call, and where it went
 --   seeking, sweep          what is left to do after `seek`, see sweep.lua
 --   rate, paused            the times from which `perSecond`, and a pause, allow the next item
@@ -23,8 +26,11 @@
 --   filter, forgotten       see outcomes.lua
 --   own, former, formerDone, unindexed   see `adopt` in legacy.lua
 
-local KEY_NAMES = { 'state', 'open', 'tried', 'parked', 'failures', 'lanes', 'keys', 'marks', 'endings' }
-local FIELDS = { 'pos', 'passed', 'replay', 'sought', 'space', 'own', 'former', 'filter', 'seeking', 'guessed' }
+local KEY_NAMES = {
+  'state', 'open', 'tried', 'parked', 'failures', 'lanes', 'keys', 'marks', 'endings',
+  'versions', 'confirmed', 'overtaken', 'unqueued',
+}
+local FIELDS = { 'pos', 'passed', 'replay', 'sought', 'space', 'own', 'former', 'filter', 'seeking', 'guessed', 'hasOvertaken' }
 
 -- Most calls use few of the keys.
 local WITH_KEYS = { __index = function(part, name) return part.start .. name end }
@@ -88,6 +94,7 @@ end
 --   isWanted   a worker or an operator has dealt with the item, so no filter applies to it any more
 --   isSeen     a worker has tried it, even if that attempt did not count
 --   isErased   it was erased while a worker had it
+--   isResent   an operator has asked for it after it was finished, so it is not skipped as outdated
 -- Version 0.3.0 reads and writes only the first three numbers.
 local function triesOf(part, id)
   local stored = command('HGET', part.tried, id)
@@ -101,11 +108,13 @@ local function triesOf(part, id)
     isWanted = flags:find('w') ~= nil or silent == '' and since ~= '0',
     isSeen = flags:find('s') ~= nil or since ~= '0',
     isErased = flags:find('e') ~= nil,
+    isResent = flags:find('r') ~= nil,
   }
 end
 
 local function storeTries(part, id, tries)
   local flags = (tries.isWanted and 'w' or '') .. (tries.isSeen and 's' or '') .. (tries.isErased and 'e' or '')
+  if tries.isResent then flags = flags .. 'r' end
   local text = string.format('%d %.0f %d %d %s', tries.serial, tries.since, tries.uncounted, tries.silent, flags)
   command('HSET', part.tried, id, text)
 end

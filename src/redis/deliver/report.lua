@@ -55,7 +55,10 @@ local function queuesIn(part, partitions)
   return { length = length, heldBy = first.id .. '-' .. first.part.log.number }
 end
 
-local COUNTED = { 'missed', 'done', 'filtered', 'keyless', 'rate', 'paused', 'formerDone' }
+local COUNTED = {
+  'missed', 'done', 'filtered', 'keyless', 'rate', 'paused', 'formerDone',
+  'skipped', 'marked', 'tied', 'unversioned', 'forgottenEarly',
+}
 
 local function stateOf(part, partitions)
   local state = { partition = part.log.number, pos = part.pos, isGuessed = part.guessed ~= false }
@@ -75,6 +78,7 @@ local function stateOf(part, partitions)
   state.oldestOpenMs = open > 0 and oldestOpenIn(part) or nil
   state.lastFailure = lastFailureIn(part)
   if part.log.number == 0 then
+    state.objects = command('ZCARD', part.confirmed)
     state.queues = queuesIn(part, partitions)
     local atMs, problem = (command('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
     state.receiver = atMs and { ageMs = now - atMs, problem = problem }
@@ -149,7 +153,8 @@ local function stateOfItem(part, id)
   local state, item = find(part, id)
   local dueMs = item and item.score and dueMsOf(item) or 0
   local outcome = state == STATE.finished and (isAfter(id, part.pos) and 'expired' or outcomeOf(part, id))
-  return { state, dueMs > AT_ONCE and dueMs or 0, outcome or 'unknown', isFailing(item) and 1 or 0 }
+  local by = state ~= STATE.unread and versions.overtakerOf(part, id) or nil
+  return { state, dueMs > AT_ONCE and dueMs or 0, outcome or 'unknown', isFailing(item) and 1 or 0, by }
 end
 
 function run.states(call)
@@ -162,7 +167,7 @@ end
 function run.history(call)
   local part = partOf(logAt(call.partition), call.name)
   if not part.pos then return {} end
-  local state, dueMs, outcome = unpack(stateOfItem(part, call.id))
+  local state, dueMs, outcome, _, by = unpack(stateOfItem(part, call.id))
   local attempts = {}
   for i, attempt in ipairs(attemptsOf(part, call.id)) do
     attempts[i] = { endMsOf(attempt), tonumber(attempt[2][4]), attempt[2][6] }
@@ -171,5 +176,5 @@ function run.history(call)
   if item and hasEndedLease(item) then
     attempts[#attempts + 1] = { dueMsOf(item), attemptNumber(triesOf(part, call.id)), NO_RESPONSE }
   end
-  return { state, dueMs, outcome, attempts }
+  return { state, dueMs, outcome, attempts, by }
 end

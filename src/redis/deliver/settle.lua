@@ -6,9 +6,16 @@ local PARK_LATER_MS = 600000
 -- What the latest attempt of an open item can report. Each returns its outcome, or nil for SETTLED.
 local verdicts = {}
 
-function verdicts.done(item, tries)
-  if tries.isStored then noteAttempt(item.part, item.id, tries, 'done') end
+local COUNT_OF_FRESHNESS = { outdated = 'marked', tied = 'tied', unknown = 'unversioned' }
+
+local function finishDone(item, one)
   finish(item, 'done')
+  if COUNT_OF_FRESHNESS[one.freshness] then count(item.part, COUNT_OF_FRESHNESS[one.freshness], 1) end
+end
+
+function verdicts.done(item, tries, one)
+  if tries.isStored then noteAttempt(item.part, item.id, tries, 'done') end
+  finishDone(item, one)
 end
 
 function verdicts.park(item, tries, one, holdsKey)
@@ -57,12 +64,12 @@ local function settleOne(part, one, holdsKey)
   local item = openAt(part, one.id, one.key)
   if not item then
     local parked = one.verdict == 'done' and parkedAt(part, one.id)
-    if parked then finish(parked, 'done') end
+    if parked then finishDone(parked, one) end
     return one.verdict == 'extend' and TAKEN_OVER or SETTLED
   end
   local tries = triesOf(part, one.id)
-  -- Any attempt can finish an item without a key. With one, the next item would begin while another worker has this one.
-  local isLateDone = one.verdict == 'done' and item.key == ''
+  -- Any attempt can finish an item without a key or version. Else the next item would begin while another worker has this one.
+  local isLateDone = one.verdict == 'done' and item.key == '' and not one.object
   if tries.serial ~= one.serial and not isLateDone then return TAKEN_OVER end
   if one.verdict ~= 'extend' then tell(part.name, FREED) end
   -- The reason of a failure can quote the content.
@@ -80,6 +87,9 @@ function run.settle(call)
     else
       -- Without a position, the subscription was removed.
       outcomes[i] = part.pos and settleOne(part, one, call.holdsKey) or SETTLED
+      -- An unread item was handed out by a removed subscription of the same name.
+      local isConfirmed = one.object and one.verdict == 'done' and outcomes[i] == SETTLED and part.pos
+      if isConfirmed and not isAfter(one.id, part.pos) then versions.raise(call.name, one) end
     end
   end
   return outcomes

@@ -121,13 +121,14 @@ export class SingleItems {
     await this.makeFindable(name, partition);
     const history = await this.#deps.masters.at(partition, 'history', { name, partition, id: idOf(position) });
     if (history.length === 0) return null;
-    const [state, dueMs, ending, attempts] = history;
+    const [state, dueMs, ending, attempts, outdatedBy] = history;
     return {
       subscription: name,
       state: state === 'queued' ? 'waiting' : state,
       outcome: ending.startsWith('{') ? outcomeUnder(ending, await find()) : outcomeNamed(ending),
       dueMs: dueMs === 0 ? null : dueMs,
       attempts: attempts.map(([atMs, attemptNumber, outcome]) => ({ atMs, attemptNumber, outcome })),
+      ...(outdatedBy && { outdatedBy }),
     };
   }
 }

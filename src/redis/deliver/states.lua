@@ -236,10 +236,11 @@ end
 -- parked, finished -> waiting, and due before all other retries. Its attempts count from 1 again.
 local function reopen(item)
   local part = item.part
-  local serial = triesOf(part, item.id).serial
+  local before = triesOf(part, item.id)
+  local serial, isResent = before.serial, before.isResent or not item.record
   if item.record then command('ZREM', part.parked, item.record) end
   if item.key ~= '' then command('HSET', part.keys, item.id, item.key) end
-  postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true }, AT_ONCE)
+  postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true, isResent = isResent }, AT_ONCE)
 end
 
 -- queued, ready, leased, waiting, parked -> unread: the position has moved back. Also the first half of `finish`.
@@ -250,7 +251,7 @@ local function discard(item)
   leaveQueue(item)
 end
 
-local COUNT_OF = { done = 'done', filtered = 'filtered', expired = 'missed' }
+local COUNT_OF = { done = 'done', filtered = 'filtered', expired = 'missed', outdated = 'skipped' }
 
 -- queued, ready, leased, waiting, parked -> finished. An erased item has no outcome.
 local function finish(item, outcome)

@@ -1,11 +1,22 @@
 // Adds up the state of a subscription over all partitions.
 import { positionOf } from '../../items/log-id.ts';
-import type { Blockage, SubscriptionState } from '../../subscriptions/deliveries.ts';
+import type { Blockage, SubscriptionState, VersionCounts } from '../../subscriptions/deliveries.ts';
 import type { LogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
-type Count = 'unread' | 'leased' | 'waiting' | 'parked' | 'missed' | 'done' | 'formerDone' | 'filtered' | 'keyless';
+type VersionCount = Exclude<keyof VersionCounts, 'objects'>;
+type Count =
+  | VersionCount
+  | 'unread'
+  | 'leased'
+  | 'waiting'
+  | 'parked'
+  | 'missed'
+  | 'done'
+  | 'formerDone'
+  | 'filtered'
+  | 'keyless';
 
 /** See `stateOf` in report.lua. */
 type PartState = Readonly<Record<Count, number>> & {
@@ -21,6 +32,7 @@ type PartState = Readonly<Record<Count, number>> & {
   readonly oldestOpenMs?: number;
   readonly lastFailure?: NonNullable<SubscriptionState['lastFailure']>;
   /** Only in partition 0. */
+  readonly objects?: number;
   readonly queues?: { readonly length: number; readonly heldBy?: string };
   readonly receiver?: NonNullable<SubscriptionState['receiver']>;
 };
@@ -36,7 +48,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
   const parts = texts.flatMap((text) => (JSON.parse(text) as PartState | null) ?? []);
   if (parts.length === 0) return null;
   const sum = (count: Count): number => parts.reduce((total, part) => total + part[count], 0);
-  const { queues, receiver = null } = parts.find(({ partition }) => partition === 0) ?? {};
+  const { queues, receiver = null, objects = 0 } = parts.find(({ partition }) => partition === 0) ?? {};
   const oldest = await Promise.all(parts.map((part) => oldestIn(deps, part)));
   const failures = parts.flatMap(({ lastFailure }) => lastFailure ?? []);
   // The order queues have all unfinished items with a key. Those that are neither open nor parked wait.
@@ -54,6 +66,14 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     hasLegacyDone: sum('formerDone') > 0,
     filtered: sum('filtered'),
     keyless: sum('keyless'),
+    versions: {
+      objects,
+      skipped: sum('skipped'),
+      marked: sum('marked'),
+      tied: sum('tied'),
+      unversioned: sum('unversioned'),
+      forgottenEarly: sum('forgottenEarly'),
+    },
     blockedBy: blockageOf(parts, queues?.heldBy),
     pausedUntilMs: parts.find(({ paused, nowMs }) => paused > nowMs)?.paused ?? null,
     halt: parts.find(({ halt }) => halt !== undefined)?.halt ?? null,

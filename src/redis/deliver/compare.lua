@@ -1,0 +1,69 @@
+-- Compares the versions of items that `take` has just leased with the confirmed ones, and skips outdated items on request.
+--
+-- The order queue lets one item of an object out at a time. An item outside its queue, as after `resend`, could be at a worker
+-- together with another version, and both would look newest. So one of them waits. The key for that, in partition 0:
+--   unqueued   sorted set  "OBJECT PARTITION MEMBER" of items that were handed out outside their queue; MEMBER is as in `open`
+
+do
+  local WAIT_MS = 500
+  local WITHHELD = {}
+
+  local function isAtWorker(home, record)
+    local number, member = record:match('^%S+ (%d+) (.*)$')
+    return isLeased(withScore(itemIn(partOf(logOf[tonumber(number)], home.name), member)))
+  end
+
+  -- Removes more ended records than a call can add.
+  local function tidy(home, most)
+    for _, record in ipairs(list('ZRANGE', home.unqueued, 0, most)) do
+      if not isAtWorker(home, record) then command('ZREM', home.unqueued, record) end
+    end
+  end
+
+  -- Returns false if a worker has another item of the object.
+  local function reserve(home, item, one)
+    local own = table.concat({ one.object, one.partition, memberOf(item) }, ' ')
+    local other = memberWith(home.unqueued, one.object)
+    if other and other ~= own and isAtWorker(home, other) then return false end
+    if other then command('ZREM', home.unqueued, other) end
+    if item.key == one.orderKey then return true end
+    local first = firstInQueue(home.name, one.orderKey)
+    if first and isLeased(withScore(first)) then return false end
+    command('ZADD', home.unqueued, 0, own)
+    return true
+  end
+
+  local function skip(home, item, tries, perSecond)
+    finish(item, not tries.isErased and 'outdated' or nil)
+    -- No request is made for it, so it gives back its share of the rate.
+    local rateMs = perSecond and tonumber(command('HGET', home.state, 'rate') or nil)
+    if rateMs then setField(home, 'rate', string.format('%.3f', rateMs - 1000 / perSecond)) end
+  end
+
+  local function compareOne(home, one, call)
+    local part = partOf(logAt(one.partition), call.name)
+    local item = part.pos and not isReplayed(part, one) and openAt(part, one.id, one.key)
+    local tries = item and hasLease(item) and triesOf(part, one.id)
+    -- The attempt has ended since `take`, or in a call whose reply was lost.
+    if not tries or tries.serial ~= one.serial then return WITHHELD end
+    local freshness, stored = versions.freshnessOf(home, one)
+    local by = freshness == 'outdated' and stored.itemId or nil
+    versions.noteOvertaken(part, one.id, by)
+    if by and call.skips and not tries.isResent then
+      skip(home, item, tries, call.perSecond)
+    elseif by or freshness == 'unknown' or reserve(home, item, one) then
+      return { freshness, by }
+    else
+      release(item, tries, now + WAIT_MS)
+    end
+    tell(call.name, FREED)
+    return WITHHELD
+  end
+
+  function run.compare(call)
+    local home, replies = partOf(logAt(0), call.name), {}
+    tidy(home, #call.attempts)
+    for i, one in ipairs(call.attempts) do replies[i] = compareOne(home, one, call) end
+    return replies
+  end
+end

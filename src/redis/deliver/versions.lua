@@ -1,0 +1,98 @@
+-- The highest version of each object that the consumer has confirmed. Only subscriptions with `outdated` have these keys:
+--   versions   hash        only in partition 0: OBJECT -> "VERSION ITEM", and " tied" if another item had that version, too
+--   confirmed  sorted set  only in partition 0: OBJECT, by the time of its last confirmation
+--   overtaken  sorted set  "PLACE ITEM": an outdated item, and the item with the higher version. Keeps only the newest
+-- OBJECT and VERSION come from subscriptions/versions.ts. The archiver does not copy these keys: they can be large, and without
+-- them more is delivered, never less.
+--
+-- `freshnessOf` returns newest or outdated, and in doubt:
+--   'tied'     another item had the same version
+--   'unknown'  the item has no version, or one of another kind than the stored one
+
+local versions = {}
+
+-- In a block, because a script has at most 200 local names.
+do
+  local KEPT_MS = 30 * 86400000
+  local MAX_OBJECTS = 20 * maxWaiting
+  local EXPIRED_AT_ONCE = 4
+
+  -- 1 if `a` is higher, -1 if lower, 0 for a tie. Nil if one is a number and the other a time.
+  local function orderOf(a, b)
+    if a:sub(1, 1) ~= b:sub(1, 1) then return nil end
+    local mainA, stepA = a:match('^(%w+)-(%d*)$')
+    local mainB, stepB = b:match('^(%w+)-(%d*)$')
+    if mainA ~= mainB then return mainA > mainB and 1 or -1 end
+    if stepA == stepB or stepA == '' or stepB == '' then return 0 end
+    return stepA > stepB and 1 or -1
+  end
+
+  local function storedOf(home, object)
+    local version, itemId, tied = (command('HGET', home.versions, object) or ''):match('^(%S+) (%S+)(.*)$')
+    return version and { version = version, itemId = itemId, isTied = tied ~= '' }
+  end
+
+  local function itemIdOf(one) return one.id .. '-' .. one.partition end
+
+  -- The freshness of an attempt with this object and version, and what is stored.
+  function versions.freshnessOf(home, one)
+    if not one.object then return 'unknown' end
+    local stored = storedOf(home, one.object)
+    local order = not stored and 1 or orderOf(one.version, stored.version)
+    if not order then return 'unknown' end
+    if order == 0 and (stored.isTied or stored.itemId ~= itemIdOf(one)) then return 'tied', stored end
+    return order < 0 and 'outdated' or 'newest', stored
+  end
+
+  local function remove(home, objects)
+    if #objects == 0 then return end
+    command('HDEL', home.versions, unpack(objects))
+    command('ZREM', home.confirmed, unpack(objects))
+  end
+
+  local function makeRoom(home)
+    remove(home, list('ZRANGEBYSCORE', home.confirmed, '-inf', now - KEPT_MS, 'LIMIT', 0, EXPIRED_AT_ONCE))
+    if command('ZCARD', home.confirmed) < MAX_OBJECTS then return end
+    remove(home, list('ZRANGE', home.confirmed, 0, 0))
+    count(home, 'forgottenEarly', 1)
+  end
+
+  -- Only for an attempt that is confirmed in this script.
+  function versions.raise(name, one)
+    if not hasQueues() then return end
+    local home = partOf(logOf[0], name)
+    local freshness, stored = versions.freshnessOf(home, one)
+    if freshness == 'unknown' or not home.pos then return end
+    if not stored then makeRoom(home) end
+    if freshness == 'newest' then
+      command('HSET', home.versions, one.object, one.version .. ' ' .. itemIdOf(one))
+    elseif freshness == 'tied' then
+      -- A version with a step holds back earlier steps, so it stays.
+      local kept = #one.version > #stored.version and { version = one.version, itemId = itemIdOf(one) } or stored
+      command('HSET', home.versions, one.object, kept.version .. ' ' .. kept.itemId .. ' tied')
+    end
+    command('ZADD', home.confirmed, now, one.object)
+  end
+
+  -- Without `by`, the item is no longer outdated.
+  function versions.noteOvertaken(part, id, by)
+    local place = placeOf(id)
+    if part.hasOvertaken then command('ZREMRANGEBYLEX', part.overtaken, '[' .. place .. ' ', '(' .. place .. '!') end
+    if not by then return end
+    if not part.hasOvertaken then setField(part, 'hasOvertaken', 1) end
+    command('ZADD', part.overtaken, 0, place .. ' ' .. by)
+    if command('ZCARD', part.overtaken) <= maxWaiting then return end
+    command('ZREM', part.overtaken, command('ZRANGE', part.overtaken, 0, 0)[1])
+  end
+
+  -- The item that was newer when this one was handed out last, or nil.
+  function versions.overtakerOf(part, id)
+    return part.hasOvertaken and afterPlace(memberWith(part.overtaken, placeOf(id))) or nil
+  end
+end
+
+function run.forgetVersions(call)
+  local home = partOf(logAt(0), call.name)
+  command('DEL', home.versions, home.confirmed)
+  return 1
+end
