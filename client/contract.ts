@@ -180,6 +180,27 @@ export type SubscriptionState = {
   readonly sources?: readonly string[] | null;
   /** Null if it is not in the subscriptions file. Services before 0.5.0 omit it. */
   readonly setup?: SubscriptionSetup | null;
+  /** Null unless it has `outdated`. Services before 0.5.0 omit it. */
+  readonly outdated?: OutdatedCounts | null;
+};
+
+/**
+ * The version of an item against the highest one of its object that you have confirmed. `tied`: another item had the same.
+ * `unknown`: it has none that can be compared.
+ */
+export type Freshness = 'newest' | 'tied' | 'outdated' | 'unknown';
+
+export type OutdatedCounts = {
+  /** Outdated items that were not delivered. */
+  readonly skipped: number;
+  /** These three count items that were confirmed with the freshness `outdated`, `tied` and `unknown`. */
+  readonly marked: number;
+  readonly tied: number;
+  readonly unversioned: number;
+  /** Objects whose version is remembered now. */
+  readonly objects: number;
+  /** Objects that were forgotten within 30 days, because there were too many. */
+  readonly forgottenEarly: number;
 };
 
 /** The entry of a subscription in its file, with the defaults and without secrets. */
@@ -196,6 +217,13 @@ export type SubscriptionSetup = {
   readonly filter: readonly string[];
   readonly orderKey: string | null;
   readonly whenParked: string | null;
+  readonly outdated?: {
+    readonly version?: readonly string[];
+    readonly steps?: Readonly<Record<string, readonly unknown[]>>;
+    readonly per?: readonly string[];
+    /** `mark` or `skip`. */
+    readonly then: string;
+  };
   readonly leaseSeconds: number;
   /** The last one repeats. */
   readonly retryAfterSeconds: readonly number[];
@@ -243,10 +271,12 @@ export type ItemDelivery = {
   /** `unread`, `leased`, `waiting`, `parked` or `finished`. */
   readonly state: string;
   /**
-   * How it finished: `done`, `filtered`, `dropped`, `skipped` or `expired`. Only `done` means that a consumer confirmed it.
-   * Null if it is not finished, or if that is no longer known. Services before 0.4.0 do not send it.
+   * How it finished: `done`, `filtered`, `dropped`, `skipped`, `expired` or `outdated`. Only `done` means that a consumer
+   * confirmed it. Null if it is not finished, or if that is no longer known. Services before 0.4.0 do not send it.
    */
   readonly outcome?: string | null;
+  /** If it was skipped or marked as outdated: the id of the item with the higher version. */
+  readonly outdatedBy?: string;
   /** When the lease ends, or the next attempt begins. */
   readonly dueAt: string | null;
   readonly attempts: readonly {

@@ -1,5 +1,5 @@
 // One item of a subscription while it is handled, and what becomes of it.
-import type { Item } from './contract.ts';
+import type { Freshness, Item } from './contract.ts';
 
 /** The limits of the service. It would reject a report beyond them, with all others of the same request. */
 const MAX_PAUSE_SECONDS = 2_592_000;
@@ -30,6 +30,8 @@ export type Given<I> = {
   readonly attempt: number;
   readonly leasedUntil: string;
   readonly redelivered?: boolean;
+  readonly freshness?: Freshness;
+  readonly outdatedBy?: string;
   readonly item: I;
 };
 
@@ -40,6 +42,10 @@ export class Delivery<I = Item> {
   readonly attempt: number;
   /** Whether a worker has tried the item before, also in an attempt that did not count. */
   readonly redelivered: boolean;
+  /** Null unless the subscription has `outdated`. Do not overwrite your data with an item that is `outdated`. */
+  readonly freshness: Freshness | null;
+  /** If it is outdated: the id of the item with the higher version. */
+  readonly outdatedBy: string | null;
   /** @internal */
   readonly receipt: string;
   /** @internal */
@@ -56,6 +62,8 @@ export class Delivery<I = Item> {
     this.item = given.item;
     this.attempt = given.attempt;
     this.redelivered = given.redelivered ?? given.attempt > 1;
+    this.freshness = given.freshness ?? null;
+    this.outdatedBy = given.outdatedBy ?? null;
     this.receipt = given.receipt;
   }
 

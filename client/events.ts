@@ -44,7 +44,8 @@ export type EventState =
   | 'done'
   | 'filtered'
   | 'dropped'
-  | 'skipped';
+  | 'skipped'
+  | 'outdated';
 
 export type EventFilter = {
   readonly source?: string | undefined;

@@ -34,6 +34,8 @@ export type ServiceStatus = {
 export type ItemAction = 'resend' | 'park' | 'drop';
 
 export type TimelineDelivery = EventDelivery & {
+  /** As in `ItemDelivery`. */
+  readonly outdatedBy?: string;
   /** When the lease ends, or the next attempt begins. */
   readonly dueAt: string | null;
   /** Its last error, while it is parked. This is known even if its attempts no longer are. */

@@ -167,6 +167,11 @@ export class Subscription implements AsyncIterable<Delivery> {
     return (await this.#ask({ ...postOf('/resume', {}), expected: [200] }, signal)) as SubscriptionState;
   }
 
+  /** Forgets which versions were confirmed, so that no item is outdated by them. `seek` then delivers the whole history. */
+  async forgetVersions({ signal }: Call = {}): Promise<void> {
+    await this.#ask({ method: 'DELETE', path: '/versions', expected: [204] }, signal);
+  }
+
   /** Deletes its position and parked items, after it was removed from the subscriptions file. */
   async delete({ signal }: Call = {}): Promise<void> {
     await this.#ask({ method: 'DELETE', path: '', expected: [204] }, signal);

@@ -10,10 +10,11 @@ export const subscriptions: Command = {
   summary: 'Shows how far each subscription is, and its last failure.',
   usage: '[NAME] [options]',
   help: `  --delete            delete its position; remove it from the subscriptions file first
+  --forget-versions   forget which versions it has confirmed, so that no item is outdated by them
 
 A number after ~ can include items that the subscription does not want.
 `,
-  options: { delete: { type: 'boolean', default: false } },
+  options: { delete: { type: 'boolean', default: false }, 'forget-versions': { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context) {
     const { client, output, signal, values, positionals } = context;
@@ -21,6 +22,8 @@ A number after ~ can include items that the subscription does not want.
       await client.subscription(onlyArgument(context, 'NAME')).delete({ signal });
       return EXIT.ok;
     }
+    if (values['forget-versions'] === true)
+      await client.subscription(onlyArgument(context, 'NAME')).forgetVersions({ signal });
     const names = new Set(positionals);
     const all = await client.subscriptions({ signal });
     const found = names.size === 0 ? all : all.filter(({ name }) => names.has(name));
@@ -144,6 +147,7 @@ const OUTCOMES: Readonly<Record<string, string>> = {
   dropped: 'somebody dropped it',
   skipped: 'the subscription began later, or a seek passed it',
   expired: 'its content expired before it was done',
+  outdated: 'not delivered, because a higher version was confirmed',
 };
 
 /** On one line, and without characters that a terminal would obey. */
@@ -167,7 +171,8 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory, r
     const isLeftOpen = removed.includes(delivery.subscription) && delivery.state !== 'finished';
     if (isLeftOpen && delivery.state === 'unread') continue;
     const state = isLeftOpen ? 'removed (the subscription is no longer in the file)' : stateText(delivery);
-    lines.push(`${delivery.subscription}: ${state}`);
+    const by = delivery.outdatedBy === undefined ? '' : `, outdated by ${delivery.outdatedBy}`;
+    lines.push(`${delivery.subscription}: ${state}${by}`);
     for (const { attempt, at, outcome, answer } of delivery.attempts)
       lines.push(`  ${attempt}  ${at}  ${outcome}${answerText(answer)}`);
   }
@@ -253,7 +258,9 @@ function tableOf(states: readonly SubscriptionState[]): string {
       .join('  ')
       .trimEnd(),
   );
-  const remarks = states.flatMap((state) => remarksOn(state).map((remark) => `${state.name}: ${remark}`));
+  const remarks = states.flatMap((state) =>
+    [...remarksOn(state), ...versionsOf(state)].map((remark) => `${state.name}: ${remark}`),
+  );
   return [...table, ...remarks].join('\n');
 }
 
@@ -262,6 +269,15 @@ function remarksOn({ problem, limit, pausedUntil, pausedAt, pausedBy, warnings =
   if (typeof pausedAt === 'string') return [`${pausedBy ?? 'Somebody'} paused it at ${pausedAt}.`, ...warnings];
   if (typeof pausedUntil === 'string') return [`Its consumer asked for a pause until ${pausedUntil}.`, ...warnings];
   return typeof limit === 'string' ? [`The limit "${limit}" holds items back.`, ...warnings] : [...warnings];
+}
+
+function versionsOf({ outdated }: SubscriptionState): string[] {
+  if (!outdated) return [];
+  const { skipped, marked, tied, unversioned, objects, forgottenEarly } = outdated;
+  const early = forgottenEarly === 0 ? '' : `, ${forgottenEarly} forgotten early`;
+  return [
+    `Outdated: ${skipped} skipped, ${marked} marked. Tied: ${tied}. Without a version: ${unversioned}. Objects: ${objects}${early}.`,
+  ];
 }
 
 function ageOf(time: string): string {

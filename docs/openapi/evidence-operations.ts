@@ -12,7 +12,7 @@ import { ITEM, jsonOf } from './examples.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { itemId } from './item-schemas.ts';
 import { problemResponses } from './problem-responses.ts';
-import { count, header, inSubscription, name, ok, READ_CODES, time } from './subscription-operations.ts';
+import { count, header, inSubscription, name, ok, outdatedBy, READ_CODES, time } from './subscription-operations.ts';
 
 const text = (description: string) => z.string().meta({ description });
 const STORE_CODES = ['store-unavailable', 'not-replicated', 'draining'] as const;
@@ -80,6 +80,7 @@ const timeline = z
         outcome: z.enum(OUTCOMES).nullable().meta({
           description: 'As in ItemHistory. Also `filtered` for an unread item that the subscription does not want.',
         }),
+        outdatedBy,
         isFailing: z.boolean().meta({ description: 'An attempt has failed or was put off, and more will follow.' }),
         dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
         parkedBecause: text(

@@ -12,7 +12,7 @@ import {
   seekBody,
   settleBody,
 } from '../../src/http/subscriptions/subscription-bodies.ts';
-import { OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
+import { FRESHNESS, OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
 import { LIMITS } from '../../src/subscriptions/subscription-status.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
@@ -31,6 +31,11 @@ export const count = (description: string) => z.int().min(0).meta({ description 
 const receipt = z
   .string()
   .meta({ description: 'Proves that you got the item. Send it back in `done`, `retry` and so on.' });
+
+export const outdatedBy = itemId.optional().meta({
+  description:
+    'Only if it is outdated: the item with a higher version of its object, which the consumer has confirmed.',
+});
 
 const RECEIPT = '1763712000000-0-7.1_1_1763712001000_5f1d3c0a9b8e7d6c5b4a39281706f5e4';
 
@@ -55,6 +60,11 @@ const delivery = z
       .literal(true)
       .optional()
       .meta({ description: 'A worker has tried it before, even if that attempt did not count.' }),
+    freshness: z.enum(FRESHNESS).optional().meta({
+      description:
+        'Only in a subscription with `outdated`. Its version against the highest one of its object that was confirmed. `tied`: another item had the same. `unknown`: it has none that can be compared.',
+    }),
+    outdatedBy,
     item,
     original: z
       .looseObject({
@@ -93,6 +103,15 @@ const setup = z
     filter: z.array(z.string()).meta({ description: 'For people: a sentence for each condition of `where`.' }),
     orderKey: z.string().nullable(),
     whenParked: z.enum(['wait', 'continue']).nullable(),
+    outdated: z
+      .strictObject({
+        version: z.array(z.string()).optional(),
+        steps: z.record(z.string(), z.array(z.unknown())).optional(),
+        per: z.array(z.string()).optional(),
+        // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name
+        then: z.enum(['mark', 'skip']),
+      })
+      .optional(),
     leaseSeconds: z.number(),
     retryAfterSeconds: z.array(z.number()).meta({ description: 'The last one repeats.' }),
     parkAfter: z.union([z.strictObject({ seconds: z.number() }), z.strictObject({ attempts: z.int() })]),
@@ -122,7 +141,9 @@ const state = z
       .string()
       .nullable()
       .meta({ description: 'The client of the API key that paused it. Null without keys.' }),
-    warnings: z.array(z.string()).meta({ description: 'Probable mistakes in `sources`, `where` and `orderKey`.' }),
+    warnings: z
+      .array(z.string())
+      .meta({ description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`.' }),
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
     }),
@@ -136,6 +157,17 @@ const state = z
     done: count('Items that workers have confirmed since the beginning; see `estimates`.'),
     filtered: count('Items that it did not want. Null for clients in a space.').nullable(),
     withoutOrderKey: count('Wanted items that had no value for `orderKey`, and so no order.'),
+    outdated: z
+      .strictObject({
+        skipped: count('Outdated items that were not delivered.'),
+        marked: count('Items that were confirmed with the freshness `outdated`.'),
+        tied: count('Items that were confirmed with the freshness `tied`.'),
+        unversioned: count('Items that were confirmed with the freshness `unknown`.'),
+        objects: count('Objects whose version is remembered now.'),
+        forgottenEarly: count('Objects that were forgotten within 30 days, because there were too many.'),
+      })
+      .nullable()
+      .meta({ description: 'Null unless the subscription has `outdated`.' }),
     estimates: z.array(z.enum(['unread', 'done'])).meta({
       description: 'The figures that are estimated, or can include items that the subscription does not want.',
     }),
@@ -171,6 +203,7 @@ const STATE = {
   done: 1_204,
   filtered: 310,
   withoutOrderKey: 0,
+  outdated: null,
   estimates: ['unread'],
   lastFailure: { id: ITEM.id, at: ITEM.createdAt, error: 'no such customer' },
 };
@@ -210,8 +243,9 @@ const history = z
         state: z.enum(['unread', 'leased', 'waiting', 'parked', 'finished']),
         outcome: z.enum(OUTCOMES).nullable().meta({
           description:
-            'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: by an operator. `skipped`: the subscription began or continued after it. `expired`: its content expired first. Null if it is not finished, or if that is no longer known.',
+            'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: by an operator. `skipped`: the subscription began or continued after it. `expired`: its content expired first. `outdated`: it was not delivered, because a higher version was confirmed. Null if it is not finished, or if that is no longer known.',
         }),
+        outdatedBy,
         dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
         attempts: z.array(z.strictObject({ attempt: z.int(), at: time, outcome: z.string(), answer })),
       }),
@@ -497,6 +531,17 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
     'It continues where it was, within three seconds.',
     STATE,
   ),
+  '/v1/subscriptions/{name}/versions': {
+    delete: {
+      operationId: 'forgetVersions',
+      tags: ['subscriptions'],
+      summary: 'Forget the confirmed versions',
+      description:
+        'For a subscription with `outdated`. No item is outdated by what was confirmed before. Skipped items come only with a seek or resend request.',
+      requestParams: inSubscription,
+      responses: { 204: { description: 'Forgotten.', headers: headersOf([]) }, ...problemResponses(...READ_CODES) },
+    },
+  },
   '/v1/items/search': {
     post: {
       operationId: 'searchItems',

@@ -77,7 +77,7 @@ export function createMetrics(labels: MetricLabels) {
     // Their series come and go with the subscriptions in the file, see `openSubscriptions`.
     subscriptionItems: set.gauge(
       'subscription_items',
-      'Items that a subscription has not finished, by state. `missed` ones expired or were lost before they were done.',
+      'Items that a subscription has not finished, by state. `missed` ones expired or were lost before they were done. `outdated` and `unversioned` count finished ones, if it compares versions.',
       { subscription: [], state: [] },
     ),
     subscriptionStopped: set.gauge(

@@ -71,6 +71,12 @@ export function openSubscriptions(
       metrics.subscriptionBehind.set({ subscription }, behindSeconds);
       for (const [state, count] of Object.entries(items)) metrics.subscriptionItems.set({ subscription, state }, count);
     }
+    for (const known of states) {
+      if (known === null || entries().get(known.name)?.outdated === undefined) continue;
+      const { skipped, marked, unversioned } = known.versions;
+      metrics.subscriptionItems.set({ subscription: known.name, state: 'outdated' }, skipped + marked);
+      metrics.subscriptionItems.set({ subscription: known.name, state: 'unversioned' }, unversioned);
+    }
   }
 
   const polls: PollLoop = new PollLoop(async () => {

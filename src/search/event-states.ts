@@ -16,6 +16,7 @@ export const EVENT_STATES = [
   'filtered',
   'dropped',
   'skipped',
+  'outdated',
 ] as const;
 export type EventState = (typeof EVENT_STATES)[number];
 
@@ -42,8 +43,13 @@ export async function statesOf(visible: VisibleSubscriptions | null, items: read
 }
 
 /** Without a state: whether the subscription wants the event. */
-export function isInState({ state, outcome, isFailing }: ItemState, wanted: EventState | undefined): boolean {
+export function isInState(
+  { state, outcome, isFailing, outdatedBy }: ItemState,
+  wanted: EventState | undefined,
+): boolean {
   if (wanted === undefined) return outcome !== 'filtered';
+  // Also one that was delivered with a mark.
+  if (wanted === 'outdated' && outdatedBy !== undefined) return true;
   return wanted === 'failing' ? isFailing : wanted === (outcome ?? state);
 }
 

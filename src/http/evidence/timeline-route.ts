@@ -48,6 +48,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
         subscription: state.subscription,
         state: state.state,
         outcome: isUnwanted ? 'filtered' : state.outcome,
+        outdatedBy: state.outdatedBy,
         isFailing: state.isFailing,
         dueAt: timeOf(state.dueMs),
         parkedBecause: reasons[index] ?? null,

@@ -131,6 +131,13 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     return sendFresh(reply, await stateOf(request, deps, acting.subscription));
   });
 
+  app.delete('/v1/subscriptions/:name/versions', options, async (request, reply) => {
+    const acting = await actingFor(request);
+    acting.audit('forget-versions');
+    await deliveries.forgetVersions(acting.subscription);
+    return reply.code(204).send();
+  });
+
   app.delete('/v1/subscriptions/:name', options, async (request, reply) => {
     const acting = await actingFor(request);
     acting.audit('delete');

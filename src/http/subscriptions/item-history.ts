@@ -85,10 +85,11 @@ export async function historyOf(
     id: formatItemId(position),
     createdAt: new Date(position.ms).toISOString(),
     repeats: repeats.map(({ atMs, count, differing }) => ({ at: timeOf(atMs), count, differing })),
-    deliveries: visible.map(({ subscription, state, outcome: ending, dueMs, attempts }) => ({
+    deliveries: visible.map(({ subscription, state, outcome: ending, dueMs, attempts, outdatedBy }) => ({
       subscription,
       state,
       outcome: ending,
+      outdatedBy,
       dueAt: timeOf(dueMs),
       attempts: attemptsJson(
         attempts,

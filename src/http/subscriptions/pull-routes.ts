@@ -135,10 +135,11 @@ function reportsIn({ done, release, retry, park, extend }: Settle): Report[] {
 
 /** In pieces of bytes, so that the content is not decoded and encoded again. */
 function deliveryJson(delivery: Receipted, original: PulledOriginal | null, isFirst: boolean): (string | Buffer)[] {
-  const { receipt, attemptNumber, leasedUntilMs, isRetry, item } = delivery;
+  const { receipt, attemptNumber, leasedUntilMs, isRetry, item, freshness, outdatedBy } = delivery;
   const leasedUntil = new Date(leasedUntilMs).toISOString();
   const redelivered = isRetry ? '"redelivered":true,' : '';
-  const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}"item":`;
+  const compared = freshness === undefined ? '' : `${JSON.stringify({ freshness, outdatedBy }).slice(1, -1)},`;
+  const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}${compared}"item":`;
   const end = original === null ? '}' : `,"original":${JSON.stringify(original)}}`;
   return [isFirst ? start : `,${start}`, ...itemPieces(item), end];
 }

@@ -57,6 +57,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     done,
     filtered: isWhole ? filtered : null,
     withoutOrderKey: keyless,
+    outdated: consumer?.outdated === undefined ? null : (state?.versions ?? null),
     estimates: estimates.filter((figure) => isWhole || figure !== 'unread'),
     lastFailure: lastFailure && {
       id: lastFailure.itemId,

@@ -408,6 +408,7 @@ test('no call sends a request if its signal is aborted', async () => {
     ),
     ...[client.list(call), client.searchEvents('1', call), shop.parked(call)].map((pages) => pages.next()),
     shop.retryParked('all', call),
+    shop.forgetVersions(call),
     shop.traffic('day', call),
     source.traffic('day', call),
     source.rejections(call),
