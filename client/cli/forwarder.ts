@@ -61,9 +61,9 @@ export class Forwarder {
   }
 
   async #send(delivery: Delivery<PulledItem>): Promise<Result> {
-    const { item } = delivery;
+    const { item, freshness } = delivery;
     const { connection, destination, output, signal } = this.#deps;
-    const request = requestFor(item, destination, Date.now());
+    const request = requestFor(item, destination, Date.now(), freshness);
     if (request.unsigned !== null) this.#explainUnsigned(item, request.unsigned);
     const at = new Date();
     const startedMs = performance.now();
@@ -81,13 +81,23 @@ export class Forwarder {
     const { method } = request;
     const { status } = answer;
     if (output.isJson) {
-      await output.json({ at: at.toISOString(), id, source, method, status, durationMs, error });
+      await output.json({
+        at: at.toISOString(),
+        id,
+        source,
+        method,
+        status,
+        durationMs,
+        error,
+        ...(freshness && { freshness }),
+      });
     } else {
       const remark = error === null ? '' : `  ${error}${result.kind === 'unreached' ? '; waiting for it' : ''}`;
       const target = redirectIn(answer) === null ? '' : `  ${delivery.measured.answer?.split('\n', 1)[0]}`;
       const time = at.toTimeString().slice(0, 8);
+      const mark = freshness === null ? '' : `  ${freshness}`;
       const took = `${durationMs} ms`.padStart(8);
-      await output.line(`${time}  ${status ?? '---'}  ${took}  ${method}  ${source}  ${id}${remark}${target}`);
+      await output.line(`${time}  ${status ?? '---'}  ${took}  ${method}  ${source}  ${id}${mark}${remark}${target}`);
     }
     return result;
   }

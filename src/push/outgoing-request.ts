@@ -1,5 +1,6 @@
 // Makes the request for an item, and signs it. `items listen` uses it too, so it imports no package.
 import { createHmac } from 'node:crypto';
+import type { Freshness } from '../../client/contract.ts';
 import { isCredentialName, isCredentialParameter } from '../items/credentials.ts';
 import { spelled } from '../items/header-case.ts';
 import { type AuthScheme, fieldOf, isSignature, USUAL_TOLERANCE_MS } from '../sources/signing/auth-scheme.ts';
@@ -30,6 +31,9 @@ export type Prepared = OutgoingRequest & {
 const USER_AGENT = { 'user-agent': 'item-integration' };
 /** A sender can have its own `webhook-id`. */
 const ID_HEADER = 'item-integration-id';
+const FRESHNESS_HEADER = 'item-integration-freshness';
+/** PHP and other CGI servers read `_` and `.` in a name like `-`. */
+const isFreshnessHeader = (name: string): boolean => name.replaceAll(/[_.]/g, '-') === FRESHNESS_HEADER;
 
 /** A signed time must still be recent when the request arrives, also by a clock that differs. */
 const MAX_SHARED_AGE_MS = USUAL_TOLERANCE_MS - 60_000;
@@ -40,11 +44,17 @@ type Headers = Readonly<Record<string, string>>;
 export const keyIn = (secret: string): Buffer => Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
 
 /** The original request if the pull has asked for it, otherwise the item as JSON. `nowMs` is the time of day. */
-export function requestFor(item: PulledItem, destination: Destination, nowMs: number): Prepared {
+export function requestFor(
+  item: PulledItem,
+  destination: Destination,
+  nowMs: number,
+  freshness: Freshness | null = null,
+): Prepared {
   const { url, keys } = destination;
+  const added = { ...destination.headers, ...(freshness && { [FRESHNESS_HEADER]: freshness }) };
   if (item.original === undefined) {
     const ours = standardHeaders({}, item.id, item.json, keys, nowMs);
-    const headers = { 'content-type': 'application/json', ...USER_AGENT, ...ours, ...destination.headers };
+    const headers = { 'content-type': 'application/json', ...USER_AGENT, ...ours, ...added };
     return { method: 'POST', url, headers, body: item.json, unsigned: null };
   }
 
@@ -52,14 +62,16 @@ export function requestFor(item: PulledItem, destination: Destination, nowMs: nu
   const request = { ...head, body: Buffer.from(bodyBase64, 'base64') };
   const signed = signAnew(request, destination.signerOf(item), { url: addressFor(destination, head.path), nowMs });
   const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
-  const ofSender = passedHeaders(signed.headers, isNeeded);
+  // A handler trusts the freshness, so it never comes from the sender.
+  const passed = Object.entries(passedHeaders(signed.headers, isNeeded));
+  const ofSender = Object.fromEntries(passed.filter(([name]) => !isFreshnessHeader(name)));
   const ours = standardHeaders(ofSender, item.id, signed.body, keys, nowMs);
   const came = (name: string): boolean =>
     name === 'content-length' || Object.hasOwn(ofSender, name) || head.withheld?.includes(`header:${name}`) === true;
   return {
     ...signed,
     url: new URL(signed.url),
-    headers: { ...USER_AGENT, ...ofSender, ...ours, [ID_HEADER]: item.id, ...destination.headers },
+    headers: { ...USER_AGENT, ...ofSender, ...ours, [ID_HEADER]: item.id, ...added },
     spell: (name) => (came(name) ? spelled(name, head.spelling) : name),
     unsigned: ways.length === 0 && head.proof === undefined ? null : signed.unsigned,
   };

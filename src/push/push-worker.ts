@@ -126,7 +126,7 @@ export class PushWorker {
   async #push(delivery: Pushed): Promise<void> {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
-    const request = requestFor(delivery.item, this.#destination, Date.now());
+    const request = requestFor(delivery.item, this.#destination, Date.now(), delivery.freshness);
     const startedMs = performance.now();
     const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null) return delivery.release();
