@@ -84,7 +84,17 @@ type DeliveryProps = TimelineDelivery & {
   readonly owner: SubscriptionState | undefined;
 };
 
-function Delivery({ timeline, owner, state, parkedBecause, subscription, status, dueAt, actions }: DeliveryProps) {
+function Delivery({
+  timeline,
+  owner,
+  state,
+  parkedBecause,
+  subscription,
+  status,
+  dueAt,
+  actions,
+  outdatedBy,
+}: DeliveryProps) {
   const { client } = useSession();
   const [asking, setAsking] = useState<ItemAction | null>(null);
   const needsHelp = status === 'parked' || status === 'failing';
@@ -122,10 +132,16 @@ function Delivery({ timeline, owner, state, parkedBecause, subscription, status,
             {status === 'pending' && holdUp !== null ? 'It waits for the subscription.' : lookOf(status).meaning}
             {status === 'failing' && dueAt !== null && <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />}
           </p>
+          {outdatedBy !== undefined && (
+            <p class="muted">
+              Outdated by <a href={pathTo('events', outdatedBy)}>{outdatedBy}</a>
+              {status === 'outdated' ? '.' : ', and marked so for the consumer.'}
+            </p>
+          )}
         </div>
         <div class="row">
           {actions.includes('resend') &&
-            (status === 'delivered' ? (
+            (status === 'delivered' || status === 'outdated' ? (
               ask('resend', 'send', 'Send again')
             ) : (
               <Action icon="send" kind={needsHelp ? 'primary' : 'plain'} run={() => act('resend')}>
@@ -146,14 +162,28 @@ function Delivery({ timeline, owner, state, parkedBecause, subscription, status,
       )}
       {asking !== null && (
         <Dialog
-          title={asking === 'drop' ? `Drop this event from ${subscription}?` : 'Send it a second time?'}
+          title={
+            asking === 'drop'
+              ? `Drop this event from ${subscription}?`
+              : status === 'outdated'
+                ? 'Send an outdated event?'
+                : 'Send it a second time?'
+          }
           onClose={() => setAsking(null)}
         >
           <p>
             {asking === 'drop'
               ? `It is not delivered to ${subscription}. The event stays saved, and you can still send it later.`
-              : `${subscription} has already confirmed this event. It comes with the same id, so a consumer that skips known ids does nothing, and any other handles it twice.`}
+              : status === 'outdated'
+                ? `${subscription} has confirmed a newer version of this object.`
+                : `${subscription} has already confirmed this event. It comes with the same id, so a consumer that skips known ids does nothing, and any other handles it twice.`}
           </p>
+          {asking === 'resend' && owner?.setup?.outdated && (
+            <p>
+              An event that you send again is never skipped. If it is outdated, it comes with that mark, and a consumer
+              that ignores the mark overwrites newer data.
+            </p>
+          )}
           <div class="row end">
             <button class="button" onClick={() => setAsking(null)}>
               Cancel

@@ -16,6 +16,7 @@ const STATES = {
   waiting: 'Waiting',
   dropped: 'Dropped',
   skipped: 'Skipped',
+  outdated: 'Outdated',
   filtered: 'Filtered out',
 };
 const HOUR_MS = 3_600_000;

@@ -4,7 +4,7 @@ import { counted, exactDuration, number } from '../format.ts';
 import { Card } from '../ui/parts.tsx';
 
 export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
-  const { push, filter, orderKey, whenParked, leaseSeconds } = setup;
+  const { push, filter, orderKey, whenParked, outdated, leaseSeconds } = setup;
   const conditions = filter.map((condition, index) => (
     <p key={condition}>
       {index > 0 && <span class="muted">and </span>}
@@ -21,6 +21,7 @@ export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
     ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
     ['Retries', retryText(setup)],
     ['Order', orderKey === null ? 'None: no event waits for another.' : order],
+    ...(outdated === undefined ? [] : [['Outdated', <OutdatedRule key="rule" {...outdated} />] as const]),
     [
       'Limits',
       push === null
@@ -53,6 +54,19 @@ const Address = ({ address, as }: Push) => (
     </p>
   </>
 );
+
+function OutdatedRule({ version = [], steps = {}, per = [], then }: NonNullable<SubscriptionSetup['outdated']>) {
+  const order = [version.join(' or '), ...Object.keys(steps).map((place) => `the steps of ${place}`)];
+  return (
+    <>
+      An event is {then === 'skip' ? 'skipped' : 'marked'} if the consumer has confirmed a newer version of its object.
+      <p class="muted">
+        Compared by {order.filter(Boolean).join(', then by ')}
+        {per.length > 0 && `, for each ${per.join(' and ')}`}.
+      </p>
+    </>
+  );
+}
 
 function retryText({ retryAfterSeconds, parkAfter }: SubscriptionSetup): string {
   if ('attempts' in parkAfter && parkAfter.attempts === 1) return 'None: an event is parked when it fails.';

@@ -84,7 +84,7 @@ function PauseButton({ name, pausedAt }: SubscriptionState) {
   );
 }
 
-function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed }: SubscriptionState) {
+function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed, outdated }: SubscriptionState) {
   return (
     <>
       {pausedAt && (
@@ -104,6 +104,17 @@ function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, miss
           It has missed {counted(missed, 'event')}, because their contents expired or were lost.
         </Notice>
       )}
+      {outdated && outdated.unversioned > 0 && (
+        <Notice tone="warn">
+          It has delivered {counted(outdated.unversioned, 'event')} without a version that it could compare.
+        </Notice>
+      )}
+      {outdated && outdated.forgottenEarly > 0 && (
+        <Notice tone="warn">
+          It has forgotten the versions of {counted(outdated.forgottenEarly, 'object')} early, because there were too
+          many.
+        </Notice>
+      )}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
           {warning}
@@ -114,7 +125,7 @@ function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, miss
 }
 
 function Figures(state: SubscriptionState) {
-  const { name, leased, waiting, parked, oldestUnfinishedAt: oldest, limit } = state;
+  const { name, leased, waiting, parked, oldestUnfinishedAt: oldest, limit, outdated } = state;
   const backlog = backlogOf(state);
   const pathOf = (wanted: string): string => eventsPath({ subscription: name, state: wanted });
   return (
@@ -155,6 +166,14 @@ function Figures(state: SubscriptionState) {
         href={pathOf('parked')}
       />
       <Figure label="Delivered" value={countText(backlog, 'done')} note="confirmed" href={pathOf('done')} />
+      {outdated && (
+        <Figure
+          label="Outdated"
+          value={number(outdated.skipped + outdated.marked)}
+          note={`${number(outdated.skipped)} skipped, ${number(outdated.marked)} marked`}
+          href={pathOf('outdated')}
+        />
+      )}
     </div>
   );
 }

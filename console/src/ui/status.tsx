@@ -10,6 +10,7 @@ export type DeliveryStatus =
   | 'pending'
   | 'delivered'
   | 'dropped'
+  | 'outdated'
   | 'skipped'
   | 'expired'
   | 'unknown'
@@ -24,6 +25,12 @@ const LOOKS: Readonly<Record<DeliveryStatus, Look>> = {
   pending: { word: 'Pending', tone: 'plain', icon: 'clock', meaning: 'It comes in its turn.' },
   delivered: { word: 'Delivered', tone: 'good', icon: 'check', meaning: 'The consumer has confirmed it.' },
   dropped: { word: 'Dropped', tone: 'plain', icon: 'trash', meaning: 'Somebody gave it up.' },
+  outdated: {
+    word: 'Outdated',
+    tone: 'plain',
+    icon: 'minus',
+    meaning: 'It was not delivered, because the consumer has confirmed a newer version.',
+  },
   skipped: { word: 'Skipped', tone: 'plain', icon: 'minus', meaning: 'The subscription began or continued after it.' },
   expired: { word: 'Expired', tone: 'bad', icon: 'cross', meaning: 'Its content expired before it was delivered.' },
   unknown: {
