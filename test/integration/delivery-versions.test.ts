@@ -253,7 +253,7 @@ test('shuffled versions with failures and replays leave a consumer on the newest
           const highest = confirmed.get(id) ?? -1;
           const allowed = v < highest ? ['outdated'] : v > highest ? ['newest'] : ['newest', 'tied'];
           expect(allowed).toContain(one.freshness);
-          if (compared === SKIP && one.freshness === 'outdated') expect(resent).toContain(one.item.id);
+          expect(compared === SKIP && one.freshness === 'outdated' && !resent.has(one.item.id)).toBe(false);
           if (one.freshness !== 'outdated') written.set(id, v);
           seen.add(one.freshness);
         }
@@ -269,8 +269,8 @@ test('shuffled versions with failures and replays leave a consumer on the newest
       }
       async function expectNoWrongSkip(): Promise<void> {
         const outcomes = await worker.outcomes([...saved.keys()]);
-        for (const [i, { id, v }] of [...saved.values()].entries())
-          if (outcomes[i] === 'outdated') expect(confirmed.get(id)).toBeGreaterThan(v);
+        const skipped = [...saved.values()].filter((_, i) => outcomes[i] === 'outdated');
+        expect(skipped.filter(({ id, v }) => v >= (confirmed.get(id) ?? -1))).toEqual([]);
         if (outcomes.includes('outdated')) seen.add('skipped');
       }
 
