@@ -6,7 +6,7 @@ import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { slotOf } from './cluster-nodes.ts';
 import { ClusterVoters } from './cluster-voters.ts';
 import { connectionsOf, SentinelVoters } from './sentinel-voters.ts';
-import { POLL_INTERVAL_MS } from './times.ts';
+import { IDLE_POLL_INTERVAL_MS, POLL_INTERVAL_MS } from './times.ts';
 import { type Election, ONLY_SHARD, type Poll, type ViewOptions, type Voters, WatchedShard } from './watched-shard.ts';
 
 type WatchOptions = ViewOptions & {
@@ -65,8 +65,12 @@ export class MasterWatch {
     this.#voters?.close();
   }
 
-  async #poll(voters: Voters, askedAtMs: number): Promise<void> {
-    const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs);
+  get #isIdle(): boolean {
+    return this.#shards.get(ONLY_SHARD)?.isIdle === true;
+  }
+
+  async #poll(voters: Voters, askedAtMs: number): Promise<number | void> {
+    const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs, this.#isIdle);
     // It may have opened connections meanwhile.
     if (this.#polls?.isClosed) return voters.close();
     this.#updateShards(new Set(shards.keys()));
@@ -81,6 +85,7 @@ export class MasterWatch {
       this.#options.onPoll?.(shard, poll);
     });
     await Promise.all(updates);
+    return this.#isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
   }
 
   #updateShards(names: ReadonlySet<string>): void {

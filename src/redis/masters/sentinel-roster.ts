@@ -10,6 +10,8 @@ export type SentinelReply = VoterAnswer & {
   readonly quorum: number;
   /** Changes with each failover. */
   readonly state: string;
+  /** Whether a node is down, disconnected or late with its reply to a ping, or a Sentinel has joined. */
+  readonly hasDoubt?: boolean;
 };
 
 /** A connection to a Sentinel, and its report in this poll. */

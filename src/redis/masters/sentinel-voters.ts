@@ -23,7 +23,11 @@ import { type Election, ONLY_SHARD, type Voters } from './watched-shard.ts';
  * How often Sentinels query the nodes, by default every 10 s. Saves would wait that long for a returning replica that lags.
  * Shorter than a failover takes to begin, so that no Sentinel promotes a replica by its priority from before it lagged.
  */
-const PACE = ['INFO-PERIOD', String(POLL_INTERVAL_MS), 'TILT-PERIOD', String(TILT_PERIOD_MS)];
+const paceOf = (intervalMs: number) => ['INFO-PERIOD', String(intervalMs), 'TILT-PERIOD', String(TILT_PERIOD_MS)];
+/** While the set is idle, the keeper changes no priority. This is also the pace of Sentinels during a failover. */
+const IDLE_INFO_PERIOD_MS = 1_000;
+/** A healthy node answers a ping much sooner. */
+const LATE_PING_MS = 100;
 
 const STORE_AGAIN_AFTER_MS = 5_000;
 
@@ -52,6 +56,8 @@ export class SentinelVoters implements Voters {
   readonly #roster = new SentinelRoster(performance.now());
   readonly #sentinels = new Map<string, Redis>();
   readonly #stored = new WeakMap<Redis, StoreAttempt>();
+  /** The last reply of each Sentinel about the others. */
+  readonly #others = new WeakMap<Redis, string[][]>();
   readonly #master: Redis;
   #masterAddress: string | null = null;
 
@@ -72,11 +78,11 @@ export class SentinelVoters implements Voters {
     this.#master.on('ready', pollNow);
   }
 
-  async ask(askedAtMs: number): Promise<Election> {
+  async ask(askedAtMs: number, isIdle = false): Promise<Election> {
     const [masterReply, ...asked] = await Promise.all([
       this.#askMaster(),
       ...[...this.#sentinels].map(async ([address, sentinel]) => {
-        const reply = await this.#askSentinel(sentinel);
+        const reply = await this.#askSentinel(sentinel, isIdle);
         const storeError = reply instanceof Error ? null : this.#storeState(sentinel, reply.state, askedAtMs);
         return { address, isListed: this.#listed.includes(address), reply, storeError };
       }),
@@ -133,10 +139,13 @@ export class SentinelVoters implements Voters {
   }
 
   /** How a Sentinel sees the set, or why that failed. */
-  async #askSentinel(sentinel: Redis): Promise<SentinelReply | Error> {
+  async #askSentinel(sentinel: Redis, isIdle: boolean): Promise<SentinelReply | Error> {
     holdWrites(sentinel);
-    if (this.#setsPace) sentinel.call('SENTINEL', 'DEBUG', ...PACE).catch(() => {});
+    const pace = paceOf(isIdle ? IDLE_INFO_PERIOD_MS : POLL_INTERVAL_MS);
+    if (this.#setsPace) sentinel.call('SENTINEL', 'DEBUG', ...pace).catch(() => {});
     const name = this.#masterName;
+    // A third of the cost. A Sentinel that goes ends the idle time by its own silence, and a new one by their number.
+    const knownOthers = isIdle ? this.#others.get(sentinel) : undefined;
     try {
       const replies = Promise.all([
         sentinel.call('SENTINEL', 'MYID') as Promise<string>,
@@ -144,11 +153,13 @@ export class SentinelVoters implements Voters {
         sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name) as Promise<[string, string]>,
         sentinel.call('SENTINEL', 'MASTER', name) as Promise<string[]>,
         sentinel.call('SENTINEL', 'REPLICAS', name) as Promise<string[][]>,
-        sentinel.call('SENTINEL', 'SENTINELS', name) as Promise<string[][]>,
+        knownOthers ?? (sentinel.call('SENTINEL', 'SENTINELS', name) as Promise<string[][]>),
         sentinel.call('INFO', 'sentinel') as Promise<string>,
       ]);
       sendHeld(sentinel);
       const [id, address, master, replicas, others, info] = await replies;
+      this.#others.set(sentinel, others);
+      const hasNewOthers = Number(valueIn(master, 'num-other-sentinels')) > others.length;
       return {
         id,
         others: new Map(others.map((fields) => [valueIn(fields, 'runid'), addressIn(fields)])),
@@ -159,6 +170,7 @@ export class SentinelVoters implements Voters {
         isFailingOver: /\bfailover_in_progress\b/.test(valueIn(master, 'flags')),
         isInTilt: /^sentinel_tilt:1/m.test(info),
         masterSilentMs: Number(valueIn(master, 'last-ok-ping-reply')),
+        hasDoubt: hasNewOthers || [master, ...replicas].some(isLate),
       };
     } catch (error) {
       if (/No such master/.test((error as Error).message)) return nameWatched(sentinel, error as Error);
@@ -179,6 +191,9 @@ const valueIn = (fields: readonly string[], name: string): string => {
   return at === -1 ? '' : (fields[at + 1] ?? '');
 };
 const addressIn = (fields: readonly string[]): string => `${valueIn(fields, 'ip')}:${valueIn(fields, 'port')}`;
+
+const isLate = (fields: readonly string[]): boolean =>
+  /down\b|disconnected/.test(valueIn(fields, 'flags')) || Number(valueIn(fields, 'last-ping-sent')) > LATE_PING_MS;
 
 function seenIn(fields: readonly string[]): SeenNode {
   const priority = valueIn(fields, 'slave-priority');

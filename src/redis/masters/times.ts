@@ -4,6 +4,8 @@ import { QUERY_OPTIONS } from '../connection/connection-options.ts';
 
 /** How often instances and keepers query the Sentinels or the cluster, and the Sentinels the nodes. */
 export const POLL_INTERVAL_MS = 300;
+/** The same for an idle Sentinel set, see `IdleTracker`. Below `MAX_GAP_MS` and `MAX_VIEW_AGE_MS`, so that their rules hold. */
+export const IDLE_POLL_INTERVAL_MS = 800;
 /** On a busy machine, polls are further apart. After a longer gap, a replica may have lagged unnoticed. */
 export const MAX_GAP_MS = 1_000;
 /** After this time, the promotable replicas may have changed. */

@@ -3,10 +3,11 @@
 import type { DataNode, Failover, SetReport } from '../../status/report.ts';
 import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
+import { IdleTracker } from './idle.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import type { Asked } from './sentinel-roster.ts';
 import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
-import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS } from './times.ts';
+import { IDLE_POLL_INTERVAL_MS, MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS } from './times.ts';
 
 /** After this time without a master, the setup may be wrong. */
 const MAX_TIME_WITHOUT_MASTER_MS = 5_000;
@@ -40,8 +41,8 @@ export type PollReplies = {
 /** Those who elect a new master: Sentinels, or the masters of a Redis Cluster. */
 export type Voters = {
   readonly kind: SetReport['voters']['kind'];
-  /** Queries all of them once. */
-  ask(askedAtMs: number): Promise<Election>;
+  /** Queries all of them once. `isIdle`: see `IdleTracker`. */
+  ask(askedAtMs: number, isIdle: boolean): Promise<Election>;
   close(): void;
 };
 
@@ -99,6 +100,7 @@ export class WatchedShard {
   readonly #nowMs: () => number;
   readonly #inSync: InSyncTracker;
   readonly #tracker: SetViewTracker;
+  readonly #idle = new IdleTracker();
   #master: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
@@ -133,6 +135,10 @@ export class WatchedShard {
     return this.#master;
   }
 
+  get isIdle(): boolean {
+    return this.#idle.isIdle;
+  }
+
   get lastPoll(): Poll | null {
     return this.#lastPoll;
   }
@@ -163,6 +169,7 @@ export class WatchedShard {
       inSync: this.#inSync,
     };
     this.#lastPoll = poll;
+    this.#idle.update(poll);
     if (reply !== null) this.#requireAll(poll, reply);
     const { confirmed } = poll;
     if (confirmed !== null) this.#confirm({ ...poll, confirmed });
@@ -222,7 +229,9 @@ export class WatchedShard {
   report(kind: SetReport['voters']['kind']): SetReport {
     const poll = this.#lastPoll;
     const last = this.#lastConfirmed;
-    const master = last !== null && this.#nowMs() - last.askedAtMs <= MAX_VIEW_AGE_MS ? last.confirmed.master : null;
+    // Otherwise the master of an idle set would seem gone whenever a poll is a little late.
+    const maxAgeMs = MAX_VIEW_AGE_MS + (this.isIdle ? IDLE_POLL_INTERVAL_MS : 0);
+    const master = last !== null && this.#nowMs() - last.askedAtMs <= maxAgeMs ? last.confirmed.master : null;
     return {
       name: this.name,
       master,

@@ -22,6 +22,7 @@ class FakeSentinel extends EventEmitter {
   isSilent = false;
 
   tilt = '0';
+  otherSentinels = '2';
   infoPeriods: string[] = [];
   id: string;
   epoch = '1';
@@ -52,6 +53,7 @@ class FakeSentinel extends EventEmitter {
         ...partsOf(A),
         flags: this.flags,
         quorum: '2',
+        'num-other-sentinels': this.otherSentinels,
         'config-epoch': this.epoch,
         'last-ok-ping-reply': '250',
       }).flat();
@@ -247,6 +249,47 @@ test('a Sentinel gets the interval for its checks repeatedly, because it forgets
     'INFO-PERIOD 300 TILT-PERIOD 5000',
     'INFO-PERIOD 300 TILT-PERIOD 5000',
   ]);
+});
+
+describe('a whole set without saves', () => {
+  /** The time between two polls, a moment later. */
+  async function nextGapMs(): Promise<number> {
+    await pass(1_500);
+    const times = polls.slice(-2).map(({ askedAtMs }) => askedAtMs);
+    return Math.round(times[1]! - times[0]!);
+  }
+  beforeEach(() => pass(10_000));
+
+  test('is polled less often, and its view never gets old', async () => {
+    for (let i = 0; i < 100; i++) {
+      await pass(37);
+      expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
+      expect(watch.reportOf(watch.shardOf(0)!)).toMatchObject({ master: A, nodes: [{}, { state: 'in-sync' }] });
+    }
+    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([800, 'INFO-PERIOD 1000 TILT-PERIOD 5000']);
+  });
+
+  test.each<[string, () => unknown]>([
+    ['saves', () => (master.role = ['master', 99_000, [['10.0.0.2', '6379', '99000']]])],
+    ['an unanswered ping', () => (sentinels[1]!.replica['last-ping-sent'] = '150')],
+    ['a closed connection to a node', () => (sentinels[1]!.replica['flags'] = 'slave,disconnected')],
+    ['a barred replica', () => (sentinels[2]!.replica['slave-priority'] = '0')],
+    ['a replica that has left the master', () => (master.role = ['master', 100, []])],
+    ['a master that does not respond', () => (master.role = new Error('Command timed out'))],
+    ['one Sentinel that names another master', () => (sentinels[1]!.master = B)],
+    ['a failover', () => (sentinels[1]!.flags = 'master,failover_in_progress')],
+    ['TILT', () => (sentinels[1]!.tilt = '1')],
+    ['a new Sentinel', () => (sentinels[1]!.otherSentinels = '3')],
+  ])('is polled at full pace from the first poll that shows %s', async (_what, cause) => {
+    cause();
+    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([300, 'INFO-PERIOD 300 TILT-PERIOD 5000']);
+  });
+
+  test('is not idle with a silent Sentinel', async () => {
+    silence(1);
+    await pass(800 + RESPONSE_TIMEOUT_MS);
+    expect(watch.shardOf(0)!.isIdle).toBe(false);
+  });
 });
 
 const errorOf = () => polls.at(-1)!.asked[0]!.storeError?.message;
