@@ -1,5 +1,6 @@
 // Metrics that instances and keepers share: process, requests and Redis connections.
 import { collectDefaultMetrics } from 'prom-client';
+import { addEventLoopDelay } from './event-loop-delay.ts';
 import type { Logger } from './logger.ts';
 import { MetricSet } from './metric-set.ts';
 
@@ -15,7 +16,9 @@ export const inShard = (shard: string | undefined): { shard?: string } => (shard
 
 export function createCommonMetrics({ connections, buildInfo }: CommonLabels) {
   const set = new MetricSet();
-  collectDefaultMetrics({ register: set.registry });
+  // Its monitor of the event loop cannot be turned off.
+  collectDefaultMetrics({ register: set.registry, eventLoopMonitoringPrecision: 3_600_000 });
+  addEventLoopDelay(set);
   // These gauges have names of counters, which promtool rejects. Gauges without "_total" have the same values.
   for (const kind of ['handles', 'requests', 'resources']) {
     set.registry.removeSingleMetric(`nodejs_active_${kind}_total`);
