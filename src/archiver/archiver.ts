@@ -17,7 +17,7 @@ export const JOBS = ['journal', 'seal', 'trim', 'sweep'] as const;
 export type Job = (typeof JOBS)[number];
 
 /** A burst fills half of a small Redis in two seconds. */
-const MEMORY_INTERVAL_MS = 200;
+const MEMORY_INTERVAL_MS = { tight: 200, roomy: 1_000 };
 const RETRY_MS = 1_000;
 /** Each attempt lists files, and a bucket charges for that. */
 const SWEEP_RETRY_MS = 30_000;
@@ -100,7 +100,9 @@ export class Archiver {
     };
     repeat('journal', () => this.#journalOnce());
     repeat('seal', () => this.#sealOnce());
-    repeat('trim', async () => ((await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS));
+    repeat('trim', async () =>
+      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.hasRoom ? 'roomy' : 'tight'],
+    );
     repeat('sweep', () => this.#sweepIfDue());
     // If it fails, the jobs fail too, and log why.
     this.#loops.push(new PollLoop(() => this.report(Date.now()).catch(() => {}), this.#context.limits.journalMs));

@@ -1,6 +1,7 @@
 // Reads the layout of the data, and writes it where it is missing.
 import type { Redis } from 'ioredis';
 import { allPartitions, type Shards } from './shards.ts';
+import { holdWrites } from '../connection/connect.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
 import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import type { DataLoss } from './data-loss.ts';
@@ -142,9 +143,11 @@ export class StoredData {
     const reads = await Promise.allSettled(
       allPartitions({ partitions: keyspace.possiblePartitions }).map(async (partition) => {
         const { commands } = shards.shardOf(partition);
+        holdWrites(commands);
         const [meta, lock] = await Promise.all([
           commands.hgetall(metaKey(keyspace, partition)),
-          commands.get(partitionLockKey(keyspace, partition)),
+          // Only the start depends on it.
+          keyspace.layout === null ? commands.get(partitionLockKey(keyspace, partition)) : null,
         ]);
         return { partition, meta, lock };
       }),
