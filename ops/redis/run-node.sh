@@ -91,13 +91,33 @@ flush() {
 # flush_while_alive PID: flushes every second. Also updates the file "alive", whose time shows the next start when this node
 # ran last. Ends with the server, which replaces the process of this shell. If the disk rejects the data, it is not clear
 # what is on it, and the next attempt would succeed without it. So it stops the server, and another node takes over.
+# An idle node starts no program for it: that took more CPU than Redis itself.
 flush_while_alive() {
-  while sleep 1 && kill -0 "$1" 2>/dev/null; do
-    touch "$dir/alive" 2>/dev/null || true
+  quiet=0
+  each_second | while read -r _ && kill -0 "$1" 2>/dev/null; do
+    if is_unchanged; then quiet=$((quiet + 1)); else quiet=0; fi
+    { true >"$dir/alive"; } 2>/dev/null || true
+    # Once more after the last change, because a write sets the time of its file first. Also now and then, because clocks jump.
+    if [ "$quiet" -gt 1 ] && [ $((quiet % 10)) -ne 0 ]; then continue; fi
+    { true >"$dir/flushed"; } 2>/dev/null || true
     if ! flush; then
       say "the disk of $dir rejects data, so this node stops: $error"
       kill "$1"
     fi
+  done
+}
+
+# each_second: a line every second, until nobody reads them.
+each_second() {
+  if command -v perl >/dev/null; then exec perl -e '$| = 1; print "\n" or exit while sleep 1 or 1'; fi
+  while sleep 1 && echo; do :; done
+}
+
+# is_unchanged: whether all append-only files are older than the start of the last flush.
+is_unchanged() {
+  for file in "$dir"/appendonlydir/*.aof; do
+    # shellcheck disable=SC3013 # POSIX has it since 2024, and all usual shells long before
+    [ "$dir/flushed" -nt "$file" ] || return 1
   done
 }
 
