@@ -30,8 +30,10 @@ here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=/dev/null
 . "$here/shard.sh"
 
-me=$ANNOUNCE:${ANNOUNCE_PORT:-${REDIS_PORT:-6379}}
 dir=${REDIS_DIR:-/data}
+is_small() { grep -qsx small "$dir/start-as-master"; }
+if is_small; then : "${REDIS_PORT:=$(sed -n 's/^replica-announce-port //p' "$dir/node.conf")}"; fi
+me=$ANNOUNCE:${ANNOUNCE_PORT:-${REDIS_PORT:-6379}}
 files=$dir/appendonlydir
 copy=$dir/backup.$$
 began=$(date -u +%Y-%m-%dT%H:%M:%SZ)
@@ -42,7 +44,9 @@ for old in "$dir"/backup.*; do
 done
 
 barred=
-if is_cluster_node "$me"; then
+if is_small; then
+  master=$me
+elif is_cluster_node "$me"; then
   master=$(shard_master "$me")
   [ -n "$master" ] || refuse "no majority of the masters names the master of $me"
   if is_barred "$me"; then barred=yes; fi

@@ -7,7 +7,8 @@ import type { StoreAccess, StoreTarget } from '../redis/connection/connection-op
 import { SECRET_SETTINGS, settingsSchema } from './settings.ts';
 
 type Settings = z.output<typeof settingsSchema>;
-export type Config = Readonly<Omit<Settings, 'ACKS'> & { ACKS: 'all' | number }>;
+/** `isSmall` is no setting: the entry of the small set-up adds it. */
+export type Config = Readonly<Omit<Settings, 'ACKS'> & { ACKS: 'all' | number; isSmall?: true }>;
 
 /** Invalid settings. The message has one line and never contains secrets. */
 export class ConfigError extends Error {
@@ -170,7 +171,7 @@ function targetOf({
   REDIS_SENTINELS: sentinels,
   ...others
 }: Partial<Config>): StoreTarget {
-  if (url !== undefined) return { kind: 'standalone', url };
+  if (url !== undefined) return { kind: 'standalone', url, ...(others.isSmall && { isSmall: true }) };
   const set = { kind: 'sentinel', sentinels: sentinels ?? [], masterName: others.REDIS_MASTER_NAME ?? '' } as const;
   if (nodes === undefined) return set;
   const cluster = { kind: 'cluster', nodes } as const;

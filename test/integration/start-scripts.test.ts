@@ -43,6 +43,26 @@ test('a node stops when the disk rejects its data', () => {
   expect(signal).toBe('SIGTERM');
 });
 
+test('a node that was idle still writes a change to the disk', () => {
+  // The server changes its file after the flushes have paused, and ends when one has followed.
+  const server = `[ "$1" != --version ] || exit 0
+    sleep 5; count=$(wc -l <"$DIR/syncs"); echo x >>"$DIR/data/appendonlydir/1.aof"
+    while [ "$(wc -l <"$DIR/syncs")" = "$count" ]; do sleep 0.1; done
+    echo "$count flushes before the change"`;
+  const programs = { 'redis-server': server, sync: 'echo >>"$DIR/syncs"' };
+  const { stdout } = start('start-small.sh', '', programs, {}, { 'data/appendonlydir/1.aof': '' });
+  expect(stdout).toMatch(/^[2-5] flushes before the change$/m);
+});
+
+test.each([
+  ['a node of a Sentinel set', { 'data/sentinels': 'id' }, {}, 'belongs to a set of several nodes'],
+  ['data of unknown origin', { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) }, {}, 'belongs to a set of several'],
+  ['a size without a unit', {}, { REDIS_MAXMEMORY: '256' }, 'REDIS_MAXMEMORY must be a size such as 256mb'],
+])('the small set-up does not start with %s', (_what, files, env, reason) => {
+  const { status, stderr } = start('start-small.sh', '', {}, env, files);
+  expect([status, stderr]).toEqual([1, expect.stringContaining(reason)]);
+});
+
 /** A line of CLUSTER NODES. */
 const line = (id: string, address: string, rest: string) => `${id} ${address}:6379@16379 ${rest}\\n`;
 

@@ -60,6 +60,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     packages: ['client', 'ipaddr.js', 'zod'],
   },
   archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
+  small: { ours: ['archiver', 'observability', 'process', 'push'], packages: [] },
   check: { ours: ['access', 'push', 'sources', 'subscriptions'], packages: ['zod'] },
   reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },

@@ -159,7 +159,8 @@ export class SetupCheck {
       return [node, info instanceof Error && !(before instanceof Error) ? before : info] as const;
     });
     const infos = new Map(await Promise.all(replies));
-    if (access.target.kind === 'standalone') await this.#trySave();
+    // With our rights, the archiver would fail the trial.
+    if (access.target.kind === 'standalone' && access.target.isSmall !== true) await this.#trySave();
     this.#infos = infos;
     this.#lastQuery = { atMs, members };
   }
@@ -192,7 +193,8 @@ export class SetupCheck {
     const hasTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
     if (target.kind === 'standalone') {
       const view = this.#watched.urlView();
-      return [...infos.values()].flatMap((info) => urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk }));
+      const facts = { view, acks, graceMs, hasTls, isOnDisk, isSmall: target.isSmall === true };
+      return [...infos.values()].flatMap((info) => urlProblems({ ...facts, info }));
     }
     const ofNodes = [...infos].flatMap(([node, info]) =>
       info instanceof Error ? [] : nodeProblems(node, info, target.kind === 'cluster', isOnDisk),

@@ -13,6 +13,8 @@ export type UrlFacts = {
   readonly graceMs: number;
   readonly hasTls: boolean;
   readonly isOnDisk: boolean;
+  /** The small set-up has no replica by choice. */
+  readonly isSmall?: boolean;
 };
 
 const FAILOVER_LOSES = 'a failover can lose the items of its last seconds, although they were acknowledged';
@@ -21,7 +23,7 @@ const SEE_PAGE = 'See docs/managed-redis.md';
 /** What can be lost where the operator may have no way to change it. No alert fires for this kind. */
 const risk = (text: string): SetupProblem => certain('durability', 'warns', `${text}. ${SEE_PAGE}`);
 
-export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk }: UrlFacts): SetupProblem[] {
+export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk, isSmall }: UrlFacts): SetupProblem[] {
   if (info instanceof Error) {
     return [queryProblem('REDIS_URL', info, 'REDIS_USERNAME and REDIS_PASSWORD, or both in REDIS_URL', hasTls)];
   }
@@ -31,7 +33,7 @@ export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk }: Url
     const text = `REDIS_URL names a replica, which accepts no writes: name its master ${master}`;
     return [...problems, certain('replica', 'prevents', text)];
   }
-  if (view === null) return problems;
+  if (view === null || (isSmall === true && acks === 'all' && view.usual === 0)) return problems;
   return [...(acks === 'all' ? problemsOfAll(view, graceMs) : problemsOfCount(view, acks)), ...problems];
 }
 

@@ -1,0 +1,40 @@
+#!/bin/sh
+# Starts the only Redis node of the small set-up. It writes to the disk before each reply, see docs/small.md.
+#
+#   REDIS_MAXMEMORY    as for "maxmemory"                                                      (128mb)
+#
+# ANNOUNCE, REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX and further arguments: as for start-redis.sh.
+set -eu
+
+here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck disable=SC2034 # read by ask.sh
+role=replication
+# shellcheck source=/dev/null
+. "$here/ask.sh"
+# shellcheck source=/dev/null
+. "$here/run-node.sh"
+
+refuse() { say "refused: $*" >&2; exit 1; }
+
+memory=${REDIS_MAXMEMORY:-128mb}
+printf '%s\n' "$memory" | grep -qiE '^[1-9][0-9]{0,5}[mg]b$' ||
+  refuse "REDIS_MAXMEMORY must be a size such as 256mb or 1gb, not \"$memory\""
+
+# Another node of a set can have newer items, and its Sentinels would later delete what is saved here.
+# shellcheck disable=SC2154 # set by run-node.sh
+if [ -e "$dir/sentinels" ] || { has_data && [ ! -e "$dir/start-as-master" ]; }; then
+  refuse "$dir belongs to a set of several nodes. Start that set, or restore a backup of it into an empty directory (docs/small.md)"
+fi
+
+# With this file, start-redis.sh makes the node the master of a new set, and then removes it. Its text marks the small set-up.
+mkdir -p "$dir"
+if ! grep -qsx small "$dir/start-as-master"; then
+  echo small >"$dir/start-as-master"
+  sync "$dir/start-as-master" "$dir" 2>/dev/null || sync
+fi
+
+# Redis writes the file before it sends the replies of a turn, and ends if the disk rejects it. So no WAITAOF is needed,
+# which Redis 7.0 lacks.
+say "the only node starts with $memory"
+run_node "appendfsync always
+maxmemory $memory" "$@"

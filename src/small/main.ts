@@ -1,0 +1,9 @@
+// Process entry of the small set-up. With --rebuild, its archiver also fills an empty Redis from the archive.
+import { runAsProcess } from '../process/entry.ts';
+import { loadSmallConfig } from './small-config.ts';
+import { startSmall } from './small-runtime.ts';
+
+const options = { rebuilds: process.argv.includes('--rebuild') };
+await runAsProcess(loadSmallConfig, (config, version, logger, onFatal) =>
+  startSmall(config, version, logger, onFatal, options),
+);
