@@ -19,6 +19,7 @@ const PROGRAMS = [
   'src/keeper/main',
   'src/push/main',
   'src/reshard/main',
+  'src/small/main',
   'stack/up',
 ];
 

@@ -10,7 +10,8 @@ const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 
 const HELP = `item-integration COMMAND [options]
 
-  up           starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data
+  up           starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data.
+               With --small, it fits a server of 512 MB
   key          creates, lists and revokes API keys
   check-files  lists every mistake in the files of keys, sources and subscriptions
   archive      verifies, copies and repairs the archive, and rebuilds Redis from it
@@ -44,7 +45,9 @@ if (name === '--version' || name === '-v') {
     if (status !== 0) process.exit(1);
   }
   const [program, ...first] = COMMANDS[name];
-  const child = spawn(process.execPath, [join(ROOT, program), ...first, ...args], { stdio: 'inherit' });
+  // The launcher does little, and stays in memory.
+  const flags = name === 'up' ? ['--optimize-for-size', '--liftoff-only'] : [];
+  const child = spawn(process.execPath, [...flags, join(ROOT, program), ...first, ...args], { stdio: 'inherit' });
   // The terminal sends Ctrl-C to both; only other signals must be passed on.
   process.on('SIGINT', () => {});
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));

@@ -19,6 +19,9 @@ export type ArchiverOptions = {
   readonly main?: string | undefined;
 };
 
+/** Where an archiver is, also one that shares its process. */
+export type ArchiverPlace = Pick<ArchiverPart, 'name' | 'host' | 'url' | 'settings'>;
+
 export class ArchiverPart extends Part {
   readonly host: string;
   /** The port for health checks and metrics. */
@@ -45,11 +48,14 @@ export class ArchiverPart extends Part {
     this.url = url;
     this.settings = settings;
   }
+}
 
-  /** After a stop that could not finish the journal: since when the archive may lack items. */
-  lacksSince(): string | undefined {
-    return this.lastLogLines(3)
-      .map((line) => /"since":"([^"]+)","msg":"the archive may lack/.exec(line)?.[1])
-      .findLast((since) => since !== undefined);
-  }
+/** After a stop that could not finish the journal, says since when the archive may lack items. */
+export function reportUnfinishedJournal(part: Part | undefined, say: (line: string) => void): void {
+  const since = part
+    ?.lastLogLines(3)
+    .map((line) => /"since":"([^"]+)","msg":"the archive may lack/.exec(line)?.[1])
+    .findLast((time) => time !== undefined);
+  if (since !== undefined)
+    say(`The archive may lack the items since ${since}. Redis has them, and the next start adds them.`);
 }

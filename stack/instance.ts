@@ -21,6 +21,10 @@ export type InstanceOptions = {
   readonly env: Readonly<Record<string, string>>;
   /** The program. Tests can replace the service. */
   readonly main?: string | undefined;
+  /** The flags of Node before the program, and the arguments after it. */
+  readonly flags?: readonly string[];
+  readonly args?: readonly string[];
+  readonly stopGraceMs?: number;
 };
 
 export class Instance extends Part {
@@ -32,14 +36,14 @@ export class Instance extends Part {
   readonly url: string;
 
   constructor({ launcher, name, port, streamPort, metricsPort, env, ...options }: InstanceOptions) {
-    const { host = '127.0.0.1', main = programAt('src/main'), secrets } = options;
+    const { host = '127.0.0.1', main = programAt('src/main'), secrets, flags = COLLECTOR_FLAGS, args = [] } = options;
     const url = `http://${host}:${port}`;
     super({
       launcher,
       command: {
         name,
         // The Node that runs the stack, not the one in PATH.
-        argv: [process.execPath, ...COLLECTOR_FLAGS, main],
+        argv: [process.execPath, ...flags, main, ...args],
         env: {
           HOST: host,
           PORT: `${port}`,
@@ -56,7 +60,7 @@ export class Instance extends Part {
       },
       isReady: async () => (await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(1_000) })).status === 200,
       // Longer than SHUTDOWN_GRACE_MS.
-      stopGraceMs: 20_000,
+      stopGraceMs: options.stopGraceMs ?? 20_000,
     });
     this.host = host;
     this.port = port;

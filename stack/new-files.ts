@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PartError } from './part.ts';
 import type { UpFiles } from './up-files.ts';
 
-const POLL_MS = 250;
+const POLL_MS = 1_000;
 
 type Deps = {
   /** Finds and checks the files, see `upFiles`. */

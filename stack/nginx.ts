@@ -17,6 +17,7 @@ export type NginxOptions = {
   readonly port?: number | undefined;
   /** The directory of the certificates. Turns TLS on. */
   readonly tls?: string | undefined;
+  readonly workers?: number;
   readonly instances: readonly (Pick<Instance, 'host' | 'port' | 'streamPort'> & { readonly metricsPort?: number })[];
 };
 
@@ -79,6 +80,7 @@ export class Nginx extends Part {
       listen,
       status,
       operators,
+      workers: options.workers,
       instances: instances.map(({ host, port }) => `${host}:${port}`),
       streams: instances.map(({ host, streamPort }) => `${host}:${streamPort}`),
       metrics: instances.map(({ host, port, metricsPort = port }) => `${host}:${metricsPort}`),

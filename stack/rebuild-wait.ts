@@ -1,7 +1,7 @@
 // Instances do not get ready while Redis lacks items of the archive. That can take long, or need a person.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandName } from '../src/access/command-name.ts';
-import type { ArchiverPart } from './archiver.ts';
+import type { ArchiverPlace } from './archiver.ts';
 import type { Instance } from './instance.ts';
 import { LONGEST_MS } from './wait.ts';
 
@@ -26,7 +26,7 @@ async function whyNotReady(host: string, port: number | string): Promise<string>
   }
 }
 
-function whatToDo({ settings }: ArchiverPart, dir: string): string {
+function whatToDo({ settings }: ArchiverPlace, dir: string): string {
   const hasKey = Object.keys(settings).some((name) => name.startsWith('ARCHIVE_ACCESS_KEY_ID'));
   return [
     `Redis is empty, and ${settings['ARCHIVE_URL']} has items. If that is not your archive, correct ARCHIVE_URL.`,
@@ -36,7 +36,7 @@ function whatToDo({ settings }: ArchiverPart, dir: string): string {
 }
 
 /** Says what the instance waits for. */
-async function watch(instance: Instance, archiver: ArchiverPart, options: Options, state: WaitState): Promise<void> {
+async function watch(instance: Instance, archiver: ArchiverPlace, options: Options, state: WaitState): Promise<void> {
   const said = new Set<string>();
   const sayOnce = (line: string): void => {
     if (!said.has(line)) options.say(line);
@@ -57,7 +57,7 @@ async function watch(instance: Instance, archiver: ArchiverPart, options: Option
 /** Waits until the instances are ready. The time limit does not apply while they wait for the archive. */
 export async function untilReady(
   instances: readonly Instance[],
-  archiver: ArchiverPart | undefined,
+  archiver: ArchiverPlace | undefined,
   options: Options,
 ): Promise<void> {
   const state = { isOver: false, waitedMs: -Infinity };

@@ -71,11 +71,11 @@ export class RedisNode extends Part {
     this.dir = dir;
   }
 
-  /** A data node. It asks the Sentinels in its environment for the master. */
-  static data(options: NodeOptions): RedisNode {
+  /** A data node. Unless it is that of the small set-up, it asks the Sentinels in its environment for the master. */
+  static data(options: NodeOptions, start: 'start-redis.sh' | 'start-small.sh' = 'start-redis.sh'): RedisNode {
     const { port, host = LOOPBACK } = options;
     const env = { REDIS_PORT: `${port}`, REDIS_BIND: host, REDIS_DIR: join(options.dir, options.name) };
-    return new RedisNode(script('start-redis.sh'), 'replication', { ...options, env: { ...env, ...options.env } });
+    return new RedisNode(script(start), 'replication', { ...options, env: { ...env, ...options.env } });
   }
 
   /** A node of a Redis Cluster, which `busPort` connects with the others. */

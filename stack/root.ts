@@ -13,3 +13,6 @@ export const COLLECTOR_FLAGS = [
   '--heap-growing-percent=100',
   '--no-allocation-site-pretenuring',
 ];
+
+/** For the one process of the small set-up, which spends CPU to save memory, see docs/decisions.md. */
+export const SMALL_FLAGS = ['--optimize-for-size', '--liftoff-only'];

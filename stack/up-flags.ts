@@ -7,6 +7,8 @@ export const UP_HELP = `${commandName('up')} [options]
 
 Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C.
 
+  --small         one process and one Redis, for a server of 512 MB; no failover
+  --grow          turn the small set-up in --keep into the Sentinel set, with all its data
   --instances N   instances of the service, 1 to 16 (2)
   --shards N      Redis masters that share the items, 1 to 8 (1)
   --port P        port of nginx, 1 to 65535 (8080)
@@ -16,6 +18,8 @@ Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C.
 Settings of the service in the environment are handed on, such as ALLOWED_HOSTS for a tunnel.`;
 
 export type UpFlags = {
+  readonly isSmall: boolean;
+  readonly grows: boolean;
   readonly instances: number;
   readonly shards: number;
   readonly port: number;
@@ -28,16 +32,25 @@ export function parseUpFlags(args: readonly string[]): UpFlags {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      instances: { type: 'string', default: '2' },
+      small: { type: 'boolean', default: false },
+      grow: { type: 'boolean', default: false },
+      instances: { type: 'string' },
       shards: { type: 'string', default: '1' },
       port: { type: 'string', default: '8080' },
       keep: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
+  const instances = wholeNumber('--instances', values.instances ?? (values.small ? '1' : '2'), 1, 16);
+  const shards = wholeNumber('--shards', values.shards, 1, 8);
+  if (values.small && (values.grow || instances > 1 || shards > 1))
+    throw new Error('--small is one instance and one Redis: leave out --grow, --instances and --shards.');
+  if (values.grow && shards > 1) throw new Error('--grow makes a Sentinel set: leave out --shards.');
   return {
-    instances: wholeNumber('--instances', values.instances, 1, 16),
-    shards: wholeNumber('--shards', values.shards, 1, 8),
+    isSmall: values.small,
+    grows: values.grow,
+    instances,
+    shards,
     port: wholeNumber('--port', values.port, 1, 65_535),
     keep: values.keep === undefined ? undefined : resolve(values.keep),
     help: values.help,

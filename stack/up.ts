@@ -1,11 +1,12 @@
 // npm run up: the whole system as local processes, from one command until Ctrl-C.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
+import { checkDataKind } from './data-kind.ts';
 import { announce } from './demo/running-stack.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
@@ -13,10 +14,14 @@ import { applyNewFiles } from './new-files.ts';
 import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
+import { startSmallStack } from './small-stack.ts';
 import { type StackOptions, startClusterStack, startStack } from './stack.ts';
 import { takesDemo, whatIsNew, whatToKill, whatToTry } from './story.ts';
 import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
+
+/** How long after a promotion a majority may need to name the new master. */
+const AGREEMENT_MS = 8_000;
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
@@ -39,7 +44,8 @@ async function main(): Promise<number> {
   }
 }
 
-async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
+async function run(flags: UpFlags): Promise<void> {
+  const { isSmall, instances, shards, port, keep } = flags;
   const missing = missingPrograms(['redis-server', 'nginx']);
   if (missing.length > 0) throw new Error(`Not installed: ${missing.join(', ')}; "sh stack/bootstrap.sh" installs it.`);
   if (!(await isFree(port))) throw new Error(`Port ${port} is taken; choose another one with --port.`);
@@ -48,6 +54,8 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
     if (keep === undefined) rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   };
   try {
+    const grows = checkDataKind(dir, flags);
+    if (grows) say('The small set-up becomes a Sentinel set. Its Redis is the first master.');
     const logDir = join(dir, 'logs');
     const launcher = new LocalLauncher(logDir);
     if (keep === undefined) launcher.removeWhenKilled(dir);
@@ -87,7 +95,9 @@ async function run({ instances, shards, port, keep }: UpFlags): Promise<void> {
       metricsPorts: hasKeys,
       signal: stop.signal,
     };
-    await using stack = await (shards === 1 ? startStack(options) : startClusterStack({ ...options, shards }));
+    const start = isSmall ? startSmallStack : startStack;
+    await using stack = await (shards === 1 ? start(options) : startClusterStack({ ...options, shards }));
+    if (grows) say('The replicas have all data. From now on, start without --small and --grow.');
     using cleanup = new DisposableStack();
     if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);
@@ -125,13 +135,17 @@ function saveArchiverSettings(dir: string, settings: Readonly<Record<string, str
   writeFileSync(join(dir, 'archiver.json'), `${JSON.stringify(Object.fromEntries(needed), null, 2)}\n`);
 }
 
-/** Reports each new master until the stop. */
+/** Reports each new master until the stop. It asks only after Redis has logged something, as it does in every failover. */
 async function reportMasters(redis: RedisServers, first: readonly string[]): Promise<void> {
+  let [logged, loggedAtMs] = ['', 0];
   for (let last = first; !stop.signal.aborted;) {
-    const names = await masterNames(redis, 0).catch(() => last);
+    const sizes = redis.nodes.map(({ logPath }) => statSync(logPath, { throwIfNoEntry: false })?.size).join();
+    if (sizes !== logged) [logged, loggedAtMs] = [sizes, performance.now()];
+    const isChanging = performance.now() - loggedAtMs < AGREEMENT_MS;
+    const names = isChanging ? await masterNames(redis, 0).catch(() => last) : last;
     for (const name of names) if (!last.includes(name)) say(`${name} is a master now.`);
     last = names;
-    await sleep(500, undefined, { signal: stop.signal }).catch(() => {});
+    await sleep(isChanging ? 500 : 1_000, undefined, { signal: stop.signal }).catch(() => {});
   }
 }
 
@@ -164,5 +178,5 @@ function stopOnSignals(force: () => void): void {
   const parent = process.ppid;
   setInterval(() => {
     if (process.ppid !== parent && !stop.signal.aborted) onSignal();
-  }, 500).unref();
+  }, 1_000).unref();
 }
