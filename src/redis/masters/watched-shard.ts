@@ -42,7 +42,7 @@ export type PollReplies = {
 export type Voters = {
   readonly kind: SetReport['voters']['kind'];
   /** Queries all of them once. `isIdle`: see `IdleTracker`. */
-  ask(askedAtMs: number, isIdle: boolean): Promise<Election>;
+  ask(askedAtMs: number, isIdle?: boolean): Promise<Election>;
   close(): void;
 };
 
