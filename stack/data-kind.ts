@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { SINGLE_NODE } from './single-redis.ts';
 import type { UpFlags } from './up-flags.ts';
 
+const isOfSeveral = (name: string): boolean => name !== SINGLE_NODE && /^(redis|sentinel|voter)-/.test(name);
+
 /** What has run in this directory. The files are those of start-small.sh and start-redis.sh. */
 function kindIn(dir: string): 'small' | 'several' | null {
   const redis = join(dir, 'redis');
   const mark = join(redis, SINGLE_NODE, 'start-as-master');
   if (existsSync(mark) && readFileSync(mark, 'utf8').trim() === 'small') return 'small';
-  const isOfSeveral = (name: string): boolean => name !== SINGLE_NODE && /^(redis|sentinel|voter)-/.test(name);
   return existsSync(redis) && readdirSync(redis).some(isOfSeveral) ? 'several' : null;
 }
 

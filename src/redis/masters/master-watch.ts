@@ -5,6 +5,7 @@ import type { ConnectionObserver } from '../connection/connect.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { slotOf } from './cluster-nodes.ts';
 import { ClusterVoters } from './cluster-voters.ts';
+import { IdleTracker } from './idle.ts';
 import { connectionsOf, SentinelVoters } from './sentinel-voters.ts';
 import { IDLE_POLL_INTERVAL_MS, POLL_INTERVAL_MS } from './times.ts';
 import { type Election, ONLY_SHARD, type Poll, type ViewOptions, type Voters, WatchedShard } from './watched-shard.ts';
@@ -26,6 +27,7 @@ export class MasterWatch {
   readonly #shards = new Map<string, WatchedShard>();
   /** The name of the shard of each partition. */
   readonly #places: (string | null)[] = [];
+  readonly #idle = new IdleTracker();
   #unowned: readonly number[] = [];
   /** Null with a URL, see `UrlWatch`. */
   readonly #voters: Voters | null;
@@ -57,7 +59,7 @@ export class MasterWatch {
 
   /** For the status page. Null for a single node. */
   reportOf(shard: WatchedShard): SetReport | null {
-    return this.#voters && shard.report(this.#voters.kind);
+    return this.#voters && shard.report(this.#voters.kind, this.#idle.isIdle);
   }
 
   close(): void {
@@ -65,12 +67,8 @@ export class MasterWatch {
     this.#voters?.close();
   }
 
-  get #isIdle(): boolean {
-    return this.#shards.get(ONLY_SHARD)?.isIdle === true;
-  }
-
   async #poll(voters: Voters, askedAtMs: number): Promise<number | void> {
-    const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs, this.#isIdle);
+    const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs, this.#idle.isIdle);
     // It may have opened connections meanwhile.
     if (this.#polls?.isClosed) return voters.close();
     this.#updateShards(new Set(shards.keys()));
@@ -80,12 +78,13 @@ export class MasterWatch {
       const before = shard.master;
       const poll = await shard.update({ ...replies, askedAtMs, answers });
       if (this.#polls?.isClosed) return;
+      this.#idle.update(poll);
       if (before !== null && shard.master !== null && shard.master !== before)
         this.#options.onMasterChange?.(shard, shard.master);
       this.#options.onPoll?.(shard, poll);
     });
     await Promise.all(updates);
-    return this.#isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    return this.#idle.isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
   }
 
   #updateShards(names: ReadonlySet<string>): void {

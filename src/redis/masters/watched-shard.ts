@@ -3,7 +3,6 @@
 import type { DataNode, Failover, SetReport } from '../../status/report.ts';
 import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
-import { IdleTracker } from './idle.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import type { Asked } from './sentinel-roster.ts';
 import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
@@ -100,7 +99,6 @@ export class WatchedShard {
   readonly #nowMs: () => number;
   readonly #inSync: InSyncTracker;
   readonly #tracker: SetViewTracker;
-  readonly #idle = new IdleTracker();
   #master: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
@@ -135,10 +133,6 @@ export class WatchedShard {
     return this.#master;
   }
 
-  get isIdle(): boolean {
-    return this.#idle.isIdle;
-  }
-
   get lastPoll(): Poll | null {
     return this.#lastPoll;
   }
@@ -169,7 +163,6 @@ export class WatchedShard {
       inSync: this.#inSync,
     };
     this.#lastPoll = poll;
-    this.#idle.update(poll);
     if (reply !== null) this.#requireAll(poll, reply);
     const { confirmed } = poll;
     if (confirmed !== null) this.#confirm({ ...poll, confirmed });
@@ -226,11 +219,11 @@ export class WatchedShard {
   }
 
   /** For the status page. As for saves, a master must have been confirmed within the last second. */
-  report(kind: SetReport['voters']['kind']): SetReport {
+  report(kind: SetReport['voters']['kind'], isIdle = false): SetReport {
     const poll = this.#lastPoll;
     const last = this.#lastConfirmed;
     // Otherwise the master of an idle set would seem gone whenever a poll is a little late.
-    const maxAgeMs = MAX_VIEW_AGE_MS + (this.isIdle ? IDLE_POLL_INTERVAL_MS : 0);
+    const maxAgeMs = MAX_VIEW_AGE_MS + (isIdle ? IDLE_POLL_INTERVAL_MS : 0);
     const master = last !== null && this.#nowMs() - last.askedAtMs <= maxAgeMs ? last.confirmed.master : null;
     return {
       name: this.name,

@@ -251,13 +251,14 @@ test('a Sentinel gets the interval for its checks repeatedly, because it forgets
   ]);
 });
 
+/** The time between two polls, a moment later. */
+async function nextGapMs(): Promise<number> {
+  await pass(1_500);
+  const times = polls.slice(-2).map(({ askedAtMs }) => askedAtMs);
+  return Math.round(times[1]! - times[0]!);
+}
+
 describe('a whole set without saves', () => {
-  /** The time between two polls, a moment later. */
-  async function nextGapMs(): Promise<number> {
-    await pass(1_500);
-    const times = polls.slice(-2).map(({ askedAtMs }) => askedAtMs);
-    return Math.round(times[1]! - times[0]!);
-  }
   beforeEach(() => pass(10_000));
 
   test('is polled less often, and its view never gets old', async () => {
@@ -287,8 +288,8 @@ describe('a whole set without saves', () => {
 
   test('is not idle with a silent Sentinel', async () => {
     silence(1);
-    await pass(800 + RESPONSE_TIMEOUT_MS);
-    expect(watch.shardOf(0)!.isIdle).toBe(false);
+    await pass(1_500);
+    expect(sentinels[0]!.infoPeriods.at(-1)).toBe('INFO-PERIOD 300 TILT-PERIOD 5000');
   });
 });
 
