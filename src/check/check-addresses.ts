@@ -1,14 +1,13 @@
 // Judges the address of a receiver by the rules of the push workers.
 import { ADDRCONFIG } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
-import { type AddressRules, hostOf, mayConnect, reachOf } from '../push/address-check.ts';
 import type { Receiver } from '../push/read-receivers.ts';
+import { type AddressRules, hostOf, LOOPBACK_NAME, mayConnect, reachOf } from '../subscriptions/receiver-address.ts';
 
 /** The addresses of a name on this machine; none if they are not known. */
 export type AddressesOf = (name: string) => readonly string[];
 
 const LOOKUP_MS = 2_000;
-const LOOPBACK_NAME = /(^|\.)localhost\.?$/;
 const LOOPBACK = ['127.0.0.1', '::1'];
 const ALL_LISTED: AddressRules['allow'] = [
   ['0.0.0.0', 0],

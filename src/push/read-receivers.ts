@@ -1,30 +1,30 @@
 // Reads the receivers of all subscriptions, with their secrets.
 import { dirname, resolve } from 'node:path';
-import { unescape } from 'node:querystring';
 import { FileError, jsonIn, type ReadFile, secretsIn } from '../access/json-file.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
 import type { Signer } from '../sources/signing/sign-anew.ts';
-import { addressIn, type PushTarget } from '../subscriptions/push-target.ts';
-import { readSubscriptions } from '../subscriptions/subscription-file.ts';
+import type { PushTarget } from '../subscriptions/push-target.ts';
+import type { AddressRules } from '../subscriptions/receiver-address.ts';
+import { addressWithLoginIn, headerIn, signingSecretsIn } from '../subscriptions/receiver-secrets.ts';
+import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
 import { type Certificates, readCertificates } from './certificates.ts';
 import type { Signers } from './signers.ts';
 
-const MIN_SECRET_BYTES = 24;
-
 /** A `push` of the file, with what its files contain. */
-export type Receiver = PushTarget & {
-  readonly url: URL;
-  /** Two while the secret is changed. Original requests can have none. */
-  readonly secrets: readonly string[];
-  /** By names in lower case. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly certificates: Certificates;
-  /** For original requests: those of the sources in its space, by name. */
-  readonly signers: readonly (readonly [source: string, signer: Signer])[];
-  readonly allowsLoopback: boolean;
-  /** Of its subscription. */
-  readonly retryAfterMs: readonly number[];
-};
+export type Receiver = PushTarget &
+  Pick<AddressRules, 'stored'> & {
+    readonly url: URL;
+    /** Two while the secret is changed. Original requests can have none. */
+    readonly secrets: readonly string[];
+    /** By names in lower case. */
+    readonly headers: Readonly<Record<string, string>>;
+    readonly certificates: Certificates;
+    /** For original requests: those of the sources in its space, by name. */
+    readonly signers: readonly (readonly [source: string, signer: Signer])[];
+    readonly allowsLoopback: boolean;
+    /** Of its subscription. */
+    readonly retryAfterMs: readonly number[];
+  };
 
 type ReceiverFiles = {
   readonly subscriptions: string;
@@ -42,11 +42,10 @@ export type Mistake = { readonly mistake: string };
 export function readReceivers(files: ReceiverFiles, readFile: ReadFile): ReadonlyMap<string, Receiver | Mistake> {
   const receivers = new Map<string, Receiver | Mistake>();
   const owners = secretsOfSources(files.sources, readFile);
-  for (const [name, { push, space = '', retryAfterMs }] of readSubscriptions(readFile(files.subscriptions))) {
-    if (push === undefined) continue;
+  for (const [name, consumer] of readSubscriptions(readFile(files.subscriptions))) {
+    if (consumer.push === undefined) continue;
     try {
-      const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
-      const receiver = { ...receiverFrom(push, files, readFile), signers, retryAfterMs };
+      const receiver = receiverOf(consumer, consumer.push, files, readFile);
       for (const secret of receiver.secrets) {
         const owner = owners.get(secret);
         if (owner !== undefined)
@@ -60,6 +59,17 @@ export function readReceivers(files: ReceiverFiles, readFile: ReadFile): Readonl
     }
   }
   return receivers;
+}
+
+/** Throws `FileError`. */
+export function receiverOf(
+  { space = '', retryAfterMs }: Consumer,
+  push: PushTarget,
+  files: ReceiverFiles,
+  readFile: ReadFile,
+): Receiver {
+  const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
+  return { ...receiverFrom(push, files, readFile), signers, retryAfterMs };
 }
 
 function receiverFrom(
@@ -91,48 +101,11 @@ function receiverFrom(
   };
 }
 
-function signersIn(space: string, signers: Signers | null): Receiver['signers'] {
+export function signersIn(space: string, signers: Signers | null): Receiver['signers'] {
   if (signers === null) throw new FileError('Nothing can be signed, because the sources file has a mistake.');
   return [...signers]
     .filter(([source]) => spaceOf(source) === space)
     .map(([source, signer]) => [nameIn(source), signer]);
-}
-
-/** User and password become a header. */
-function addressWithLoginIn(text: string): { readonly url: URL; readonly login: Readonly<Record<string, string>> } {
-  const url = addressIn(onlyLineIn(text));
-  if (url === null) throw new FileError('it must contain one https:// address');
-  if (url.username === '' && url.password === '') return { url, login: {} };
-  const credentials = Buffer.from(unescape(`${url.username}:${url.password}`)).toString('base64');
-  url.username = '';
-  url.password = '';
-  return { url, login: { authorization: `Basic ${credentials}` } };
-}
-
-function headerIn(text: string): string {
-  const value = onlyLineIn(text);
-  if (!/^[\x20-\x7e]+$/.test(value)) throw new FileError('it must contain the text of one header, in ASCII');
-  return value;
-}
-
-/** Empty if there are several. A single line is the value even if it looks like a comment. */
-function onlyLineIn(text: string): string {
-  const lines = text.split('\n').flatMap((line) => line.trim() || []);
-  const [value = '', ...others] = lines.length > 1 ? lines.filter((line) => !line.startsWith('#')) : lines;
-  return others.length === 0 ? value : '';
-}
-
-function signingSecretsIn(text: string): string[] {
-  const secrets = secretsIn(text);
-  if (secrets.every(isLongEnough)) return secrets;
-  throw new FileError(
-    `each line must contain at least ${MIN_SECRET_BYTES} random bytes in base64, such as from "openssl rand -base64 32"`,
-  );
-}
-
-function isLongEnough(secret: string): boolean {
-  const text = secret.replace(/^whsec_/, '');
-  return /^[A-Za-z0-9+/]+=*$/.test(text) && Buffer.from(text, 'base64').length >= MIN_SECRET_BYTES;
 }
 
 /** The owner of each secret. Mistakes in these files are reported by the instances. */

@@ -5,7 +5,8 @@ import { isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
-import { type AddressRules, checkedLookup, checkIfKnown, hostOf, mayConnect, refusal } from './address-check.ts';
+import { type AddressRules, hostOf, mayConnect } from '../subscriptions/receiver-address.ts';
+import { checkedLookup, checkIfKnown, refusal } from './address-check.ts';
 import type { Certificates } from './certificates.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { openTunnel, type Proxy, proxyFor } from './proxy.ts';
@@ -23,17 +24,18 @@ export function agentFor(target: Target, network: Network): HttpAgent {
   const { url, certificates, timeoutSeconds } = target;
   const host = hostOf(url);
   const isAllowed = (address: string): boolean => mayConnect(address, url, target);
-  const options = { ...AGENT_OPTIONS, lookup: checkedLookup(network.lookup, isAllowed) };
+  const options = { ...AGENT_OPTIONS, lookup: checkedLookup(network.lookup, isAllowed, target) };
   const agent =
     url.protocol === 'https:'
       ? new HttpsAgent({ ...options, secureContext: createSecureContext(certificates) })
       : new HttpAgent(options);
-  const proxy = proxyFor(url, network.proxy);
+  // A proxy would also connect to a name that cannot be checked here.
+  const proxy = target.stored?.allowsPublic === false ? null : proxyFor(url, network.proxy);
   const connectWith = agent.createConnection.bind(agent);
 
   async function connect(asked: ClientRequestArgs): Promise<Duplex> {
     // Node does not look up literal addresses.
-    if (isIP(host) !== 0 && !isAllowed(host)) throw refusal();
+    if (isIP(host) !== 0 && !isAllowed(host)) throw refusal(target);
     if (proxy === null) return connectWith(asked) as Duplex;
     if (isIP(host) === 0) await checkIfKnown(host, options.lookup);
     const socket = await openTunnel(proxy, url, timeoutSeconds);

@@ -24,7 +24,7 @@ function addressWithoutSecret(text: string): URL | null {
 }
 
 /** `10.2.0.0/16` or one address. */
-function rangeIn(text: string): readonly [address: string, bits: number] | null {
+export function rangeIn(text: string): readonly [address: string, bits: number] | null {
   const [, address = '', bits] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
   const most = isIP(address) === 6 ? 128 : 32;
   const prefix = bits === undefined ? most : Number(bits);

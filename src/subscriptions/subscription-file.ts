@@ -20,7 +20,9 @@ export type Consumer = Subscription & {
   readonly push?: PushTarget | undefined;
 };
 
-const MAX_SUBSCRIPTIONS = 100;
+export const MAX_SUBSCRIPTIONS = 100;
+export const NO_ORDER_IN_CLUSTER =
+  'needs Redis with Sentinels, because each master of a Redis Cluster has its own clock';
 export const MAX_LEASE_SECONDS = 43_200;
 const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const MAX_PAUSE_MS = 30 * UNIT_MS.d;
