@@ -6,6 +6,7 @@ import { commandName } from './command-name.ts';
 import { findingText, locate } from './file-findings.ts';
 import { FileError, jsonIn, readTextFile } from './json-file.ts';
 import {
+  ALL_SCOPES,
   createKey,
   EMPTY_KEY_FILE,
   fullNameOf,
@@ -15,10 +16,10 @@ import {
   parseKeyFile,
   readKeyFile,
   revokeKey,
-  SCOPES,
 } from './key-file.ts';
-import { otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
+import { keysFolder, otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
 import { withElements } from './list-edit.ts';
+import { addSetupKey, SETUP_KEY_NAME } from './setup-key.ts';
 
 const COMMAND = commandName('key');
 
@@ -26,12 +27,16 @@ export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scope
                      [--expires-days 365] [--file PATH]
 ${COMMAND} list [--file PATH]
 ${COMMAND} revoke ID [--file PATH]
+${COMMAND} setup [--file PATH]
 
 Without --file, the file is API_KEYS_FILE, or else api-keys.json in keys/ (KEYS_DIR, also from .env), as for compose. The
 service applies changes within seconds. A key is shown once, when it is created: only its hash is stored.
-Scopes: ${SCOPES.join(', ')}.
+Scopes: ${ALL_SCOPES.join(', ')}.
 Clients with different --space know nothing of each other's items.
-With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.`;
+With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.
+
+"setup" makes no API key, but the key that encrypts stored secrets: SETUP_KEY_FILE, or else ${SETUP_KEY_NAME} in that folder.
+If the file exists, it adds a key, see docs/setup.md.`;
 
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;
@@ -49,6 +54,7 @@ type Arguments = ReturnType<typeof read>;
 export function runKeyCommand(args: readonly string[], now: Date, shell: Shell): Output {
   const given = read(args);
   const { file } = given.values;
+  if (isDeepStrictEqual(given.positionals, ['setup'])) return makeSetupKey(file, shell);
   const path = file === undefined ? usualKeyPath(shell) : resolve(shell.cwd, file);
   const notes = otherKeyPaths(path, shell).map(
     (other) => `${other} was not used. If your service reads that file, add --file ${other}`,
@@ -60,6 +66,19 @@ export function runKeyCommand(args: readonly string[], now: Date, shell: Shell):
     if (!(error instanceof FileError)) throw error;
     throw new FileError([`${mistakesIn(path, error)}. Nothing was changed.`, ...notes].join('\n'));
   }
+}
+
+function makeSetupKey(file: string | undefined, shell: Shell): Output {
+  const path = resolve(shell.cwd, file ?? (shell.env['SETUP_KEY_FILE'] || join(keysFolder(shell), SETUP_KEY_NAME)));
+  const next = existsSync(path)
+    ? `Added a key to ${path}. When all instances and push workers have the file, encrypt the secrets with it (POST /v1/setup/rekey). Then remove the earlier lines.`
+    : `Created ${path}, which only you can read. Give it to the instances and the push workers as SETUP_KEY_FILE.`;
+  try {
+    addSetupKey(path);
+  } catch (error) {
+    throw error instanceof FileError ? new FileError(`${path}: ${error.message}. Nothing was changed.`) : error;
+  }
+  return { text: `${next}\nBack it up: without it, all secrets must be entered again.`, notes: [] };
 }
 
 /** With the line of each mistake, if the file can be read. */
@@ -146,8 +165,8 @@ const listIn = (text: string): string[] => [...new Set(text.split(',').map((part
 
 function scopesIn(text: string): string[] {
   const scopes = listIn(text);
-  if (!scopes.every((scope) => SCOPES.some((known) => known === scope)))
-    throw new KeyUsageError(`--scopes takes ${SCOPES.join(', ')}`);
+  if (!scopes.every((scope) => ALL_SCOPES.some((known) => known === scope)))
+    throw new KeyUsageError(`--scopes takes ${ALL_SCOPES.join(', ')}`);
   return scopes;
 }
 

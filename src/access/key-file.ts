@@ -8,7 +8,10 @@ import { FileError, parseFile, type ReadFile, readTextFile } from './json-file.t
  * items of subscriptions. `manage`: drop or repeat items of subscriptions, and move their positions.
  */
 export const SCOPES = ['items:write', 'items:read', 'items:delete', 'items:deliver', 'subscriptions:manage'] as const;
-export type Scope = (typeof SCOPES)[number];
+/** Creates and changes sources and subscriptions of all spaces. A push can send any item elsewhere. */
+export const SETUP_SCOPE = 'setup' as const;
+export const ALL_SCOPES = [...SCOPES, SETUP_SCOPE] as const;
+export type Scope = (typeof ALL_SCOPES)[number];
 
 // Secret scanners recognise the prefix. The id names the key in lists and logs.
 const KEY = /^items_([a-z0-9]{12})_[A-Za-z0-9_-]{43}$/;
@@ -43,7 +46,7 @@ const keyRecord = z.strictObject({
   space: clientName.optional(),
   /** SHA-256 of the key, in hex. */
   sha256: z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits'),
-  scopes: z.array(z.enum(SCOPES)).min(1).max(SCOPES.length),
+  scopes: z.array(z.enum(ALL_SCOPES)).min(1).max(ALL_SCOPES.length),
   /** The only subscriptions that the key may use. Missing means all. */
   subscriptions: z.array(clientName).min(1).max(100).optional(),
   createdAt: time,
@@ -68,6 +71,10 @@ export function parseKeyFile(text: string, nowMs: number): KeyFile {
   const placeOf = (keys: readonly KeyRecord[]): string => `keys.${file.keys.indexOf(keys.at(-1) as KeyRecord)}`;
   for (const [id, same] of Map.groupBy(file.keys, (key) => key.id)) {
     if (same.length > 1) mistakes.push(`${placeOf(same)}: the id ${id} occurs twice; remove one of the two keys`);
+  }
+  for (const key of file.keys) {
+    if (key.scopes.includes(SETUP_SCOPE) && (key.space ?? key.subscriptions) !== undefined)
+      mistakes.push(`${placeOf([key])}: the scope setup is only for keys without a space and for all subscriptions`);
   }
   for (const [client, live] of Map.groupBy(file.keys.filter(isLiveAt(nowMs)), fullNameOf)) {
     if (live.length <= MAX_LIVE_KEYS) continue;
