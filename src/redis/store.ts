@@ -5,6 +5,7 @@ import type { EvidenceStore } from '../evidence/store.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
+import type { SetupStore } from '../setup/stored-entry.ts';
 import type { StoreReports } from '../status/aggregator.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { ArchiveGuard } from './read-through/archive-guard.ts';
@@ -17,6 +18,7 @@ import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
+import { RedisSetupStore } from './definitions/setup-store.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
 import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
@@ -64,6 +66,8 @@ export type RedisStore = OpenStore & {
   readonly kept: KeptStore;
   readonly eventLog: EventLog;
   readonly holding: HoldingStore;
+  /** The stored sources and subscriptions. */
+  readonly definitions: SetupStore;
   readonly lastBackup: () => number;
   /** What keeps the archive from working, one sentence each. */
   readonly archiveProblems: () => readonly string[];
@@ -129,6 +133,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     kept: new RedisKeptStore(shards),
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
     holding: new RedisHoldingStore(shards),
+    definitions: new RedisSetupStore(shards, observers),
     erasure: {
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);

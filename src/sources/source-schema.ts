@@ -9,7 +9,7 @@ import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
 import { addressCheck, response } from './response-schema.ts';
 import { placeIn, templateOf } from './signing/template.ts';
 
-const MAX_SOURCES = 200;
+export const MAX_SOURCES = 200;
 
 const headerName = readBy((text) => (HEADER_NAME.test(text) ? text.toLowerCase() : null), 'the name of a header');
 const UNITS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };

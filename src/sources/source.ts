@@ -48,6 +48,8 @@ export type Source = Comparison & {
   readonly asksFor: 'api-key' | 'signature' | 'nothing';
   /** Checks its webhooks, and signs them anew. Null unless it asks for a signature, which can also be a password or token. */
   readonly signer: Verifier | null;
+  /** Only a stored source can lack its secret: it has none yet, or no key decrypts it. Then it verifies nothing. */
+  readonly lacksSecret?: 'missing' | 'locked';
   /** Whether webhooks with a wrong signature are kept, so that they can be accepted later. */
   readonly keepsRejected: boolean;
   /** Whether its webhooks may be held while Redis cannot save them. Not by default where a program may expect an id. */

@@ -1,7 +1,8 @@
 // What an earlier release would expose or misread in the stored data.
 import { spaceOf } from '../../items/space.ts';
+import { storedEntryIn } from '../../setup/stored-entry.ts';
 import { describe, SHARED_VERSION, versionIn } from './data-version.ts';
-import { itemsKey, type Layout, metaKey } from './keys.ts';
+import { itemsKey, type Layout, metaKey, setupKeys } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 import { type EntryFields, readEntries, savedItem, sourceIn } from './stream-entry.ts';
 
@@ -21,6 +22,15 @@ const RESTORE = 'Stay with this version, or restore a backup from before';
 
 /** Add one for everything new in the data that an earlier release would get wrong. */
 const OBSTACLES: readonly Obstacle[] = [
+  {
+    since: '0.4.1',
+    async find(shards) {
+      const fields = await storedEntries(shards);
+      return fields.length === 0
+        ? null
+        : `It knows no stored sources and subscriptions, and would reject their webhooks and deliver nothing: ${fields.join(', ')}. Write them into the files, and delete the stored ones.`;
+    },
+  },
   {
     since: '0.4.0',
     async find(shards) {
@@ -75,6 +85,18 @@ export async function findObstacles(shards: Shards, release: EarlierRelease): Pr
     if (reason !== null) reasons.push(reason);
   }
   return reasons;
+}
+
+async function storedEntries(shards: Shards): Promise<string[]> {
+  const { pages } = shards.shardOf(0);
+  const { entries } = setupKeys(shards.keyspace);
+  const fields = await pages.hkeys(entries).catch((error: Error) => {
+    // Then it cannot have stored any.
+    if (error.message.startsWith('NOPERM')) return [];
+    throw error;
+  });
+  const records = fields.length === 0 ? [] : await pages.hmget(entries, ...fields);
+  return fields.filter((_, i) => storedEntryIn(records[i] ?? '')?.action !== 'deleted').toSorted();
 }
 
 async function highestFormat(shards: Shards): Promise<number> {

@@ -170,6 +170,15 @@ export const expiredSourcesKey = (keyspace: Keyspace, partition: number): string
 export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}evidence.`;
 
+/**
+ * The stored sources and subscriptions, all in partition 0. `entries` is a hash of records, `history` a stream of changes, and
+ * `stamp` a string that is new after each change. Their rights are those of subscriptions, whose names have no dot.
+ */
+export const setupKeys = (keyspace: Keyspace) => {
+  const start = `${subscriptionsKey(keyspace, 0)}setup.`;
+  return { stamp: `${start}stamp`, entries: `${start}entries`, history: `${start}history` };
+};
+
 /** The keys of rejected webhooks that are kept, see `evidence/kept.lua`. All are in partition 0. */
 export const keptKeys = (keyspace: Keyspace) => {
   const start = `${evidenceKeyStart(keyspace, 0)}kept.`;

@@ -1,0 +1,40 @@
+// Encrypts the secrets of stored entries with AES-256-GCM.
+import { createCipheriv, createDecipheriv, hash, randomBytes } from 'node:crypto';
+import type { SetupKeys } from '../access/setup-key.ts';
+import type { Secrets, StoredEntry } from './stored-entry.ts';
+
+const CIPHER = 'aes-256-gcm';
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+
+type Subject = Pick<StoredEntry, 'kind' | 'name' | 'entry'>;
+
+/** Authenticated with the secrets, so that the password of Redis is not enough to redirect a push. */
+const contextOf = ({ kind, name, entry }: Subject): Buffer => Buffer.from(JSON.stringify([kind, name, entry]));
+
+const idOf = (key: Buffer): string => hash('sha256', `id ${key.toString('hex')}`).slice(0, 8);
+
+export const isSealedWith = (key: Buffer, sealed: string): boolean => sealed.startsWith(`${idOf(key)}.`);
+
+/** The id of the key, a dot, and in base64url: nonce, tag and cipher text. */
+export function seal(key: Buffer, subject: Subject, secrets: Secrets): string {
+  const nonce = randomBytes(NONCE_BYTES);
+  const cipher = createCipheriv(CIPHER, key, nonce).setAAD(contextOf(subject));
+  const text = Buffer.concat([cipher.update(JSON.stringify(secrets)), cipher.final()]);
+  return `${idOf(key)}.${Buffer.concat([nonce, cipher.getAuthTag(), text]).toString('base64url')}`;
+}
+
+/** Null if no key fits, or if the record was changed without one. */
+export function unseal(keys: SetupKeys, record: Subject & Pick<StoredEntry, 'sealed'>): Secrets | null {
+  const key = keys.find((one) => isSealedWith(one, record.sealed));
+  if (key === undefined) return null;
+  const bytes = Buffer.from(record.sealed.slice(record.sealed.indexOf('.') + 1), 'base64url');
+  try {
+    const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES });
+    decipher.setAAD(contextOf(record)).setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES));
+    const text = Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()]);
+    return JSON.parse(text.toString()) as Secrets;
+  } catch {
+    return null;
+  }
+}
