@@ -13,7 +13,10 @@ export type Access = {
   /** The only subscriptions that it may use; null for all of its space. */
   readonly subscriptions: readonly string[] | null;
   /** `read`: items, timelines, sources and errors. `manage`: send again, park, drop and replay. `watch`: `status`. */
-  readonly may: Readonly<Record<'save' | 'read' | 'erase' | 'deliver' | 'manage' | 'watch', boolean>>;
+  readonly may: Readonly<Record<'save' | 'read' | 'erase' | 'deliver' | 'manage' | 'watch', boolean>> & {
+    /** Whether `client.setup` is allowed, with this key and from here. 0.4.0 lacks it. */
+    readonly setup?: boolean;
+  };
 };
 
 /** The state of the whole service. Its other members are for the console, and may change. */
@@ -219,7 +222,7 @@ export type Acceptance = {
 /** A webhook that was not accepted. Its body, its query and the values of other headers are not kept. */
 export type Rejection = {
   readonly at: string;
-  /** `signature-missing`, `signature-wrong`, `signature-stale`, or the code of a problem, such as `payload-too-large`. */
+  /** `signature-missing`, `signature-wrong`, `signature-stale`, `secret-missing`, or the code of a problem, such as `payload-too-large`. */
   readonly reason: string;
   /** For people. */
   readonly detail: string;

@@ -7,6 +7,7 @@ import { evidenceOperations } from './evidence-operations.ts';
 import { itemOperations } from './item-operations.ts';
 import { problemResponses, responseOf } from './problem-responses.ts';
 import { serviceOperations } from './service-operations.ts';
+import { setupOperations } from './setup-operations.ts';
 import { sourceOperations } from './source-operations.ts';
 import { subscriptionOperations } from './subscription-operations.ts';
 
@@ -57,6 +58,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       { name: 'items', description: 'Save and read items.' },
       { name: 'sources', description: 'Webhooks of senders that you cannot change.' },
       { name: 'subscriptions', description: 'Deliver saved items to your own systems.' },
+      { name: 'setup', description: 'Create and change sources and subscriptions.' },
       { name: 'events', description: 'Find an item, and see what became of it.' },
       { name: 'documents', description: 'Documentation.' },
       { name: 'operation', description: 'Health checks and metrics.' },
@@ -67,6 +69,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       ...batchOperations,
       ...sourceOperations,
       ...subscriptionOperations,
+      ...setupOperations,
       ...eventOperations,
       ...evidenceOperations,
       ...serviceOperations,

@@ -1,7 +1,7 @@
 // Operations that explain what happened, and what an API key may do.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { SCOPES } from '../../src/access/key-file.ts';
+import { ALL_SCOPES } from '../../src/access/key-file.ts';
 import { MAX_CHANGES } from '../../src/evidence/differences.ts';
 import { NOT_KEPT_REASONS } from '../../src/evidence/kept-store.ts';
 import { ACTIONS, ATTEMPT_RESULTS } from '../../src/evidence/store.ts';
@@ -153,7 +153,9 @@ const WEBHOOKS = { saved: 84, duplicate: 3, rejected: 1 };
 const rejection = z
   .strictObject({
     at: time,
-    reason: text('`signature-missing`, `signature-wrong`, `signature-stale`, or the code of a problem.'),
+    reason: text(
+      '`signature-missing`, `signature-wrong`, `signature-stale`, `secret-missing`, or the code of a problem.',
+    ),
     detail: z.string(),
     status: z.int().meta({ description: 'Of the response. From 500, the webhook may have been saved all the same.' }),
     count: count(
@@ -275,9 +277,9 @@ const access = z
     client: z.string().nullable(),
     keyId: z.string().nullable(),
     space: z.string().nullable(),
-    scopes: z.array(z.enum(SCOPES)),
+    scopes: z.array(z.enum(ALL_SCOPES)),
     subscriptions: z.array(name).nullable().meta({ description: 'The only ones that it may use; null for all.' }),
-    may: z.strictObject({ save: may, read: may, erase: may, deliver: may, manage: may, watch: may }),
+    may: z.strictObject({ save: may, read: may, erase: may, deliver: may, manage: may, watch: may, setup: may }),
   })
   .meta({ id: 'Access' });
 const ACCESS = {
@@ -287,7 +289,7 @@ const ACCESS = {
   space: null,
   scopes: ['items:read'],
   subscriptions: null,
-  may: { save: false, read: true, erase: false, deliver: false, manage: false, watch: false },
+  may: { save: false, read: true, erase: false, deliver: false, manage: false, watch: false, setup: false },
 };
 
 const status = z

@@ -78,6 +78,7 @@ const responses = {
     'store-unavailable',
     'not-replicated',
     'draining',
+    'secrets-locked',
     'storage-full',
   ),
 };

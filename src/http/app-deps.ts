@@ -1,4 +1,5 @@
 // What the applications need from outside. Each route takes its part.
+import type { EventEmitter } from 'node:events';
 import type { KeyCheck } from '../access/keyring.ts';
 import type { KeptQueue } from '../evidence/kept-queue.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
@@ -14,6 +15,9 @@ import type { Metrics } from '../observability/metrics.ts';
 import type { Readiness } from '../observability/readiness.ts';
 import type { SpanTracer } from '../observability/tracing-spans.ts';
 import type { EventFinder } from '../search/event-finder.ts';
+import type { SetupEditor } from '../setup/editor.ts';
+import type { Surroundings } from '../setup/entry-rules.ts';
+import type { SetupStore } from '../setup/stored-entry.ts';
 import type { Source } from '../sources/source-file.ts';
 import type { SourceWatch } from '../sources/source-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
@@ -51,6 +55,19 @@ export type SubscriptionDeps = {
   readonly pushMark: string | null;
 };
 
+export type SetupDeps = Pick<Surroundings, 'known' | 'inFile'> & {
+  readonly editor: SetupEditor;
+  readonly store: Pick<SetupStore, 'history'>;
+  /** Emits `change` when other entries may be in force. */
+  readonly changes: EventEmitter;
+  /** Whether the store can have entries at all. */
+  readonly isOn: () => boolean;
+  readonly whyNoKey: () => string;
+  readonly problems: () => readonly string[];
+  /** Who can connect. `container`: only its host, whose requests come from a gateway. */
+  readonly reach: 'machine' | 'container' | 'network';
+};
+
 export type AppDeps = OpsDeps &
   StatusDeps & {
     readonly metrics: Metrics;
@@ -78,6 +95,7 @@ export type AppDeps = OpsDeps &
     readonly sources: { get(name: string): Source | undefined };
     /** Null turns subscriptions off. */
     readonly subscriptions: SubscriptionDeps | null;
+    readonly setup: SetupDeps;
     readonly sourceWatch: SourceWatch;
     readonly evidence: { readonly recorder: Recorder; readonly store: EvidenceStore };
     /** Rejected webhooks that can be accepted later. */

@@ -37,6 +37,8 @@ import { limitRate } from './limits/rate-limit.ts';
 import { requestIdOf } from './request/request-headers.ts';
 import { installRequestLog, recordRequest } from './server/request-log.ts';
 import { traceRequests } from './server/request-trace.ts';
+import { lookAgainForNames } from './setup/look-again.ts';
+import { setupRoutes } from './setup/setup-routes.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
 import { withoutPorts } from './access/trusted-proxy.ts';
 import { recordWrongMethods, unreadableWebhooks } from './webhooks/early-rejections.ts';
@@ -60,6 +62,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
 /** Builds the application for clients. Routes with their own body parsers are plugins, which keep these to themselves. */
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));
+  lookAgainForNames(app, deps);
   const addAllowedMethods = await prepareForClients(app, deps);
   saveRoute(app, deps);
   await app.register(batchRoute, deps);
@@ -72,6 +75,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   accessRoutes(app, deps);
   eventRoutes(app, deps);
   await subscriptionRoutes(app, deps);
+  setupRoutes(app, deps);
   documentRoutes(app);
   problemPages(app);
   consoleRoutes(app);

@@ -7,7 +7,7 @@ import type { Metrics } from './metrics.ts';
 
 /** One audited action. It never contains the content of an item or an API key. */
 export type AuditEvent = {
-  readonly event: 'save' | 'erase' | 'authentication' | 'subscription' | 'source';
+  readonly event: 'save' | 'erase' | 'authentication' | 'subscription' | 'source' | 'setup';
   readonly outcome: string;
   readonly requestId: string;
   /** The client address, taken from the proxy only if the proxy is trusted. */

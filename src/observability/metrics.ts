@@ -117,7 +117,7 @@ export function createMetrics(labels: MetricLabels) {
     fileInvalid: set.gauge(
       'file_invalid',
       '1 while a changed file (API keys, sources, subscriptions) is invalid and its previous version stays in use.',
-      { file: ['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE'] },
+      { file: ['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE', 'SETUP_KEY_FILE'] },
     ),
     auditLinesLost: set.counter(
       'audit_lines_lost_total',

@@ -12,7 +12,7 @@ import { type Config, ConfigError } from './config.ts';
 /** Polling also notices files that are replaced, mounted or linked. */
 const POLL_INTERVAL_MS = 1_000;
 
-type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE';
+type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE' | 'SETUP_KEY_FILE';
 export type FileReporting = {
   readonly metrics: Pick<Metrics, 'fileInvalid'>;
   readonly logger: Logger;
@@ -146,7 +146,7 @@ const IF_LOST = [
  * why the service must not start. Logs the others. Throws if the store does not respond.
  */
 export async function findLostFile(config: Config, { usedFiles }: OpenStore, logger: Logger): Promise<string | null> {
-  async function isLost(file: Setting): Promise<boolean> {
+  async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE'>): Promise<boolean> {
     const path = config[file];
     if (path === undefined || !existsSync(path)) return usedFiles.wasUsed(file);
     // A full Redis rejects this. The next start tries again.

@@ -2,21 +2,23 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../observability/logger.ts';
 import { type Metrics, SOURCE_OUTCOMES } from '../observability/metrics.ts';
+import { exposedSecretsOf, withForgeryGuard } from '../sources/response-secrets.ts';
 import { readSources, type Source } from '../sources/source-file.ts';
 import { SourceWatch } from '../sources/source-watch.ts';
+import { type BothOrigins, openBothOrigins } from './both-origins.ts';
 import { type Config, isLoopback } from './config.ts';
-import { type FileReporting, openEntries, type OpenEntries } from './open-file.ts';
+import type { FileReporting } from './open-file.ts';
 
-/** Watches the sources file, see `openEntries`. `areKeysRequired` returns whether requests need an API key. */
+/** Watches the sources file, see `openBothOrigins`. `areKeysRequired` returns whether requests need an API key. */
 export function openSources(
   { SOURCES_FILE, PUBLISH, HOST }: Config,
   areKeysRequired: () => boolean,
   reporting: FileReporting & { readonly metrics: Metrics; readonly sourceWatch?: SourceWatch },
-): OpenEntries<Source> {
+): BothOrigins<Source> {
   const { metrics, logger, sourceWatch } = reporting;
   const { sourceWebhooks, sourceKeysMissing, sourceRepeats, sourceLastWebhook, sourceExpected } = metrics;
-  return openEntries(
-    'SOURCES_FILE',
+  return openBothOrigins(
+    'sources',
     SOURCES_FILE,
     (path, readFile) => readSources(path, !isLoopback(PUBLISH ?? HOST) && !areKeysRequired(), readFile),
     (next, previous) => {
@@ -34,8 +36,12 @@ export function openSources(
         if (!previous.has(source)) sourceLastWebhook.set({ source }, Date.now() / 1_000);
         if (expectEveryMs === null) sourceExpected.remove({ source });
         else sourceExpected.set({ source }, expectEveryMs / 1_000);
-        for (const warning of warnings) logger.warn({ source }, warning);
+        if (warnings !== previous.get(source)?.warnings)
+          for (const warning of warnings) logger.warn({ source }, warning);
       }
+      // Sources of different origins can share a secret, too.
+      const exposed = exposedSecretsOf([...next.values()]);
+      return new Map([...next].map(([name, source]) => [name, withForgeryGuard(source, exposed, () => {})]));
     },
     reporting,
   );

@@ -5,10 +5,11 @@ import type { Metrics } from '../observability/metrics.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { SubscriptionCounts } from '../status/report.ts';
 import type { Deliveries, SubscriptionState } from '../subscriptions/deliveries.ts';
-import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
+import { type Consumer, NO_ORDER_IN_CLUSTER, readSubscriptions } from '../subscriptions/subscription-file.ts';
 import { statusOf } from '../subscriptions/subscription-status.ts';
+import { type BothOrigins, openBothOrigins } from './both-origins.ts';
 import type { Config } from './config.ts';
-import { type FileReporting, openEntries, type OpenEntries } from './open-file.ts';
+import type { FileReporting } from './open-file.ts';
 
 const INTERVAL_MS = 10_000;
 const RETRY_MS = 1_000;
@@ -17,14 +18,14 @@ const OTHER_SPACE =
   'this subscription is not used, because its waiting and parked items belong to another space; choose another name, or delete it with a key of that space';
 
 /**
- * Watches the subscriptions file, see `openEntries`. Skips subscriptions whose name belongs to another space. Queries the store
+ * Watches the subscriptions file, see `openBothOrigins`. Skips subscriptions whose name belongs to another space. Queries the store
  * only while there are subscriptions. `counts` returns the last measurement.
  */
 export function openSubscriptions(
   { SUBSCRIPTIONS_FILE }: Config,
   deliveries: Deliveries,
   reporting: FileReporting & { readonly metrics: Metrics },
-): OpenEntries<Consumer> & { readonly counts: () => readonly SubscriptionCounts[] } {
+): BothOrigins<Consumer> & { readonly counts: () => readonly SubscriptionCounts[] } {
   const { metrics, logger } = reporting;
   const created = new WeakSet<Consumer>();
   const refused = new Set<Consumer>();
@@ -34,17 +35,18 @@ export function openSubscriptions(
     const consumers = readSubscriptions(readFile(path));
     const [ordered] = deliveries.supportsOrderKeys ? [] : consumers.values().filter(({ orderKey }) => orderKey);
     if (ordered === undefined) return consumers;
-    throw new FileError(
-      `subscriptions.${ordered.name}.orderKey: needs Redis with Sentinels, because each master of a Redis Cluster has its own clock`,
-    );
+    throw new FileError(`subscriptions.${ordered.name}.orderKey: ${NO_ORDER_IN_CLUSTER}`);
   };
   const changed = (): void => {
     refused.clear();
     void polls.now();
     reporting.changed?.();
   };
-  const replaced = (next: ReadonlyMap<string, Consumer>): void => deliveries.expect([...next.values()]);
-  const file = openEntries('SUBSCRIPTIONS_FILE', SUBSCRIPTIONS_FILE, read, replaced, { ...reporting, changed });
+  const replaced = (next: ReadonlyMap<string, Consumer>): ReadonlyMap<string, Consumer> => {
+    deliveries.expect([...next.values()]);
+    return next;
+  };
+  const file = openBothOrigins('subscriptions', SUBSCRIPTIONS_FILE, read, replaced, { ...reporting, changed });
   const entries = (): ReadonlyMap<string, Consumer> =>
     refused.size === 0 ? file.entries() : new Map([...file.entries()].filter(([, consumer]) => !refused.has(consumer)));
 
@@ -91,6 +93,7 @@ export function openSubscriptions(
     return INTERVAL_MS;
   }, INTERVAL_MS);
   return {
+    ...file,
     entries,
     counts: () => counts,
     stop() {

@@ -1,5 +1,6 @@
 // Composition root: opens what the service needs, wires it, and closes it in reverse order.
 import { randomUUID } from 'node:crypto';
+import { EventEmitter } from 'node:events';
 import { hostname } from 'node:os';
 import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
 import { ANONYMOUS } from '../access/key-file.ts';
@@ -22,10 +23,11 @@ import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
 import { openArchiveFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
-import { openHolding } from './open-holding.ts';
+import { openHolding, openHoldingFiles } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
 import { openKeys } from './open-keys.ts';
 import { openRecorder } from './open-recorder.ts';
+import { openSetup } from './open-setup.ts';
 import { openSources, watchSources } from './open-sources.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
 import { LOCK_OUTCOMES } from '../redis/save/content-locks.ts';
@@ -93,7 +95,12 @@ export async function start(
     if (shared.length > 0) logger.error({ names: shared.join(', ') }, SHARED_NAME);
     return lost;
   };
-  const reporting = { metrics, logger, changed: () => void checkFiles().catch(() => {}) };
+  const changes = new EventEmitter();
+  const changed = (): void => {
+    changes.emit('change');
+    checkFiles().catch(() => {});
+  };
+  const reporting = { metrics, logger, changed };
   const keys = openKeys(config, readiness, reporting);
   undo.defer(keys.stop);
   const sourceWatch = watchSources(metrics, logger);
@@ -112,6 +119,16 @@ export async function start(
   addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);
   undo.defer(subscriptions.stop);
+  const senders = (): string[] => [ANONYMOUS, ...keys.clients(), ...sourceNames()];
+  const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
+  undo.defer(() => files?.close());
+  const { definitions, deliveries } = store;
+  const setup = await openSetup(
+    config,
+    { store: definitions, deliveries, sources, subscriptions, files, changes, senders, clients: keys.clients },
+    reporting,
+  );
+  undo.defer(setup.stop);
   const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries);
   undo.defer(closeRecorder);
   const kept = openKept(store.kept, sources.entries);
@@ -142,6 +159,7 @@ export async function start(
         ...store.archiveProblems(),
         ...setupProblems().map(({ text }) => text),
         ...(holding?.state().problems ?? []),
+        ...setup.problems(),
         ...sourceWatch.problems,
       ],
     }),
@@ -188,7 +206,8 @@ export async function start(
     evidence: { recorder, store: store.evidence },
     kept,
     snapshot: latestSnapshots(status),
-    senders: () => [ANONYMOUS, ...keys.clients(), ...sourceNames()],
+    senders,
+    setup,
     auditLog,
     rateLimit: openRateLimit(config),
     // With API keys, the status page is only on the port for operators.
@@ -203,6 +222,7 @@ export async function start(
   await app.listen({ host: config.HOST, port: config.PORT, backlog: LISTEN_BACKLOG });
   await ops?.listen({ host: config.HOST, port: config.METRICS_PORT ?? 0 });
   const beforeReady = async (): Promise<string | null> => {
+    await setup.known.refresh();
     const lost = await checkFiles();
     await holding?.prepare();
     const options = { host: config.HOST, port: config.STREAM_PORT ?? 0, backlog: LISTEN_BACKLOG };

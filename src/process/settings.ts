@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
 import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
+import { isPushTarget } from '../setup/push-targets.ts';
 
 const integer = (min: number, max: number) =>
   z
@@ -208,6 +209,21 @@ export const settingsSchema = z.object({
   API_KEYS_FILE: nonEmpty.optional().describe('File of API keys, see `npm run key`. Unset: requests need no key.'),
   SOURCES_FILE: nonEmpty.optional().describe('File of webhook sources, see docs/webhooks.md.'),
   SUBSCRIPTIONS_FILE: nonEmpty.optional().describe('File of subscriptions, see docs/subscriptions.md.'),
+  SETUP_KEY_FILE: nonEmpty
+    .optional()
+    .describe(
+      'File of the keys that encrypt stored secrets, see docs/setup.md. The push workers need it, too. Unset: only files can set up.',
+    ),
+  PUSH_TARGETS: list(
+    z
+      .string()
+      .toLowerCase()
+      .refine(isPushTarget, 'must be like hooks.slack.com, *.shop.example, 10.2.0.0/16 or loopback'),
+  )
+    .optional()
+    .describe(
+      'Where a stored push may go: host names replace "all public HTTPS addresses", and ranges or `loopback` are added. Set it for the push workers, too.',
+    ),
   PUSH_KEY: z
     .string()
     .min(32, 'must have at least 32 characters')

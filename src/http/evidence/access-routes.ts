@@ -1,10 +1,11 @@
 // GET /v1/access: what an API key may do. GET /v1/status: the figures of the status page, for the key of an operator.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { type Scope, SCOPES } from '../../access/key-file.ts';
+import { ALL_SCOPES, type Scope, SETUP_SCOPE } from '../../access/key-file.ts';
 import { nameIn } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
+import { whyNotSetup } from '../setup/setup-access.ts';
 import { sendFresh } from './responses.ts';
 
 /** The console needs both routes to say that Redis is away. */
@@ -17,8 +18,8 @@ export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => c
 const mayWatch = (request: FastifyRequest): boolean =>
   hasScope(request, 'subscriptions:manage') && spaceIn(request) === '' && request.caller?.subscriptions === undefined;
 
-export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps): void {
-  app.get('/v1/access', { config: { ...config, scope: SCOPES } }, async (request, reply) => {
+export function accessRoutes(app: FastifyInstance, { keys, setup, snapshot }: AppDeps): void {
+  app.get('/v1/access', { config: { ...config, scope: ALL_SCOPES } }, async (request, reply) => {
     const { caller } = request;
     const has = (scope: Scope): boolean => hasScope(request, scope);
     return sendFresh(reply, {
@@ -26,7 +27,8 @@ export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps):
       client: caller && nameIn(caller.client),
       keyId: caller?.keyId ?? null,
       space: spaceIn(request) || null,
-      scopes: SCOPES.filter(has),
+      // Without a key, `may.setup` says whether it works from here.
+      scopes: ALL_SCOPES.filter((scope) => has(scope) && (caller !== null || scope !== SETUP_SCOPE)),
       subscriptions: caller?.subscriptions === undefined ? null : [...caller.subscriptions],
       may: {
         save: has('items:write'),
@@ -35,6 +37,7 @@ export function accessRoutes(app: FastifyInstance, { keys, snapshot }: AppDeps):
         deliver: has('items:deliver'),
         manage: has('subscriptions:manage'),
         watch: mayWatch(request),
+        setup: whyNotSetup(request, { keys, setup }) === null,
       },
     });
   });

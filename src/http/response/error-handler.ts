@@ -1,6 +1,7 @@
 // Converts every error into a problem, and decides its status.
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
+import { SetupRefusal } from '../../setup/refusal.ts';
 import type { Check } from '../server/checks.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { ProblemError, sendProblem } from './problems.ts';
@@ -37,6 +38,8 @@ export function toProblem(
 ): ProblemError {
   if (error instanceof ProblemError) return error;
   if (error instanceof ServiceFailure) return new ProblemError(error.code, failureDetail(error));
+  if (error instanceof SetupRefusal)
+    return new ProblemError(error.code, error.message, error.mistakes.length === 0 ? {} : { errors: error.mistakes });
   switch (error.code) {
     case 'FST_ERR_CTP_BODY_TOO_LARGE':
       return new ProblemError('payload-too-large', `the body must have at most ${MAX_BODY_BYTES} bytes`);

@@ -37,6 +37,16 @@ export const PROBLEMS = {
     'Subscription in use',
     'Remove the subscription from the subscriptions file, then delete it. Otherwise it would begin again at once.',
   ),
+  'read-only-entry': kindOf(
+    409,
+    'Read-only entry',
+    'A file has a source or subscription with this name. Change it there, or choose another name.',
+  ),
+  'setup-key-missing': kindOf(
+    409,
+    'Set-up key missing',
+    'The service lacks the key for stored secrets. Its operators must create or restore SETUP_KEY_FILE. If the key is lost, all secrets must be entered again.',
+  ),
   'content-expired': kindOf(
     410,
     'Content expired',
@@ -46,6 +56,11 @@ export const PROBLEMS = {
     410,
     'Cursor expired',
     'Contents have expired before this consumer of the feed received them. Continue with the `cursor` of this response, which skips them.',
+  ),
+  'precondition-failed': kindOf(
+    412,
+    'Precondition failed',
+    'Somebody has created, changed or deleted the entry since you read it. Read it again, and repeat your change.',
   ),
   'payload-too-large': kindOf(
     413,
@@ -96,6 +111,11 @@ export const PROBLEMS = {
     'Too many requests are waiting. This one was not started. Repeat it after Retry-After.',
   ),
   draining: kindOf(503, 'Draining', 'This instance is shutting down and did not start the request. Repeat it.'),
+  'secrets-locked': kindOf(
+    503,
+    'Secrets locked',
+    'The service cannot decrypt the secret of this source. Its operators must restore the set-up key, or enter all secrets again. Repeat the request later.',
+  ),
   'not-ready': kindOf(
     503,
     'Not ready',

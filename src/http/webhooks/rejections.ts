@@ -3,6 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { correctionsOf, whyUnusable } from '../../access/secret-file.ts';
 import { cut } from '../../evidence/store.ts';
 import { inSpace } from '../../items/space.ts';
+import { LOST_KEY } from '../../setup/open-entry.ts';
 import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
 import { isSignature, timesOf, type AuthScheme } from '../../sources/signing/auth-scheme.ts';
@@ -25,14 +26,23 @@ type Reason = { readonly reason: string; readonly detail: (source: Source) => st
 /** The response can be a 429, and says the same for a missing and a wrong signature. */
 const refusals = new WeakMap<Described, Reason>();
 
+const LACKS = {
+  missing: {
+    reason: 'secret-missing',
+    detail: () => 'the source has no secret yet; enter the one that the sender shows',
+  },
+  locked: { reason: 'secrets-locked', detail: () => `the secret of the source cannot be decrypted. ${LOST_KEY}` },
+};
+
 /** Call it before the problem is thrown. */
 export function noteRefusal(
   request: FastifyRequest,
-  refusal: Refusal,
+  refusal: Refusal | NonNullable<Source['lacksSecret']>,
   ways: readonly AuthScheme[],
   webhook: Webhook,
 ): void {
-  refusals.set(request, reasonFor(refusal, ways, webhook));
+  const lacksSecret = refusal === 'missing' || refusal === 'locked';
+  refusals.set(request, lacksSecret ? LACKS[refusal] : reasonFor(refusal, ways, webhook));
 }
 
 export function recordRejection(error: Error, source: Source, request: Described, { evidence }: AppDeps): void {

@@ -51,15 +51,22 @@ export function proofOf(webhook: Webhook, source: Source, request: FastifyReques
   const nowMs = Date.now();
   const result = verify(signer, webhook, nowMs);
   if (typeof result !== 'string') return result;
-  noteRefusal(request, result, signer.ways, webhook);
+  noteRefusal(request, source.lacksSecret ?? result, signer.ways, webhook);
   // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
   keepRejected(webhook, source, nowMs, deps);
+  if (source.lacksSecret === 'locked') throw new ProblemError('secrets-locked', REFUSALS.locked);
   // RFC 9110, section 11.3.
   const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
-  throw request.server.failedLogin(request, new ProblemError('unauthorized', REFUSALS[result], { headers }), name);
+  throw request.server.failedLogin(
+    request,
+    new ProblemError('unauthorized', REFUSALS[source.lacksSecret ?? result], { headers }),
+    name,
+  );
 }
 
-const REFUSALS: Readonly<Record<Refusal, string>> = {
+const REFUSALS: Readonly<Record<Refusal | 'missing' | 'locked', string>> = {
+  missing: 'this source has no secret yet, and accepts nothing until it gets one',
+  locked: 'the set-up key is missing or wrong; it must be restored, or all secrets must be entered again',
   wrong: 'the signature, password or token of this delivery is missing or wrong',
   stale: 'the signature of this delivery is right, but its time is missing or not recent; compare the clocks',
 };

@@ -1,0 +1,269 @@
+// Operations that create and change sources and subscriptions.
+import type { ZodOpenApiOperationObject, ZodOpenApiPathsObject } from 'zod-openapi';
+import { z } from 'zod';
+import { sealedQuery } from '../../src/http/setup/sealed-route.ts';
+import { changeQuery, historyQuery } from '../../src/http/setup/setup-routes.ts';
+import { newSecrets } from '../../src/setup/next-secrets.ts';
+import { ENTRY_PROBLEMS } from '../../src/setup/open-entry.ts';
+import { ACTIONS, type Kind, KINDS } from '../../src/setup/stored-entry.ts';
+import { jsonOf } from './examples.ts';
+import { headersOf } from './headers.ts';
+import { BODY_CODES } from './item-operations.ts';
+import { problemResponses } from './problem-responses.ts';
+import { count, header, ok, READ_CODES, time } from './subscription-operations.ts';
+
+const text = (description: string) => z.string().meta({ description });
+const tags = ['setup'];
+const WHO = 'Needs the scope `setup`. Without API keys, it works only at localhost.';
+const AT = '2026-01-12T08:00:00.000Z';
+const STORE_CODES = ['store-unavailable', 'not-replicated'] as const;
+const CHANGE_CODES = [
+  ...READ_CODES,
+  ...STORE_CODES,
+  'read-only-entry',
+  'setup-key-missing',
+  'precondition-failed',
+] as const;
+
+const definition = z.record(z.string(), z.unknown()).meta({
+  description:
+    'The entry as sources.json or subscriptions.json has it, without `allow` and the members that name files. At most 64 KiB.',
+});
+
+const members = {
+  kind: z.enum(KINDS),
+  name: z.string(),
+  origin: z.enum(['stored', 'file']).meta({ description: 'Entries of files are read-only.' }),
+  entry: definition,
+  etag: text('For If-Match; also in the header ETag. This and the next three are null for a file.').nullable(),
+  changedAt: time.nullable(),
+  changedBy: text('The client of the API key; `anonymous` without keys.').nullable(),
+  secrets: z
+    .strictObject({
+      count: count('The secrets that verify a source, or sign a push.'),
+      urlOrigin: text('The protocol and host of a secret address.').nullable(),
+      hasAuthorization: z.boolean(),
+      headerNames: z.array(z.string()),
+    })
+    .nullable(),
+  problem: z
+    .strictObject({ code: z.enum(ENTRY_PROBLEMS), detail: text('Why it does not work, and what to do.') })
+    .nullable(),
+};
+const entry = z.strictObject(members).meta({ id: 'SetupEntry' });
+const result = z
+  .strictObject({
+    ...members,
+    outcome: z.enum(['created', 'changed', 'unchanged', 'deleted']),
+    dryRun: z.boolean(),
+    warnings: z.array(z.string()).meta({ description: 'How the change could lose or double events.' }),
+    generatedSecret: text('A signing secret that the service has made. No later response has it.').nullable(),
+  })
+  .meta({ id: 'SetupResult' });
+
+const DEFINITIONS = {
+  sources: { verify: { scheme: 'stripe' } },
+  subscriptions: { sources: ['stripe'], push: { url: 'https://shop.example/hooks/stripe' } },
+};
+const exampleOf = (kind: Kind) => ({
+  kind,
+  name: kind === 'sources' ? 'stripe' : 'shop',
+  origin: 'stored',
+  entry: DEFINITIONS[kind],
+  etag: '"Zk3x9a1b7c2d4e5f"',
+  changedAt: AT,
+  changedBy: 'admin',
+  secrets: { count: 1, urlOrigin: null, hasAuthorization: false, headerNames: [] },
+  problem: null,
+});
+
+const path = z.object({ name: text('1 to 64 of a-z, 0-9, `_` and `-`. A source can also have a dot.') });
+const changeParams = {
+  path,
+  query: changeQuery,
+  header: header.extend({
+    'If-Match': text('The ETag that the entry must still have.').optional(),
+    'If-None-Match': text('With `*`, the entry must not exist.').optional(),
+    'Idempotency-Key': text('Lets a retry within ten minutes get the response of its first attempt.').optional(),
+  }),
+};
+
+const okWithEtag: typeof ok = (...described) => ({
+  ...ok(...described),
+  headers: headersOf(['Cache-Control'], ['ETag']),
+});
+
+function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPathsObject {
+  const one = noun.toLowerCase();
+  const changed = (description: string, outcome: string) =>
+    okWithEtag(description, result, {
+      ...exampleOf(kind),
+      outcome,
+      dryRun: false,
+      warnings: [],
+      generatedSecret: null,
+    });
+  const operation = (
+    operationId: string,
+    summary: string,
+    description: string,
+  ): Partial<ZodOpenApiOperationObject> => ({
+    operationId,
+    tags,
+    summary,
+    description: `${description} ${WHO}`,
+    requestParams: changeParams,
+  });
+  return {
+    [`/v1/setup/${kind}/{name}`]: {
+      get: {
+        ...operation(`get${noun}Setup`, `Read the entry of a ${one}`, 'Never with its secrets.'),
+        requestParams: { path, header },
+        responses: { 200: okWithEtag('The entry.', entry, exampleOf(kind)), ...problemResponses(...READ_CODES) },
+      },
+      put: {
+        ...operation(
+          `put${noun}Setup`,
+          `Create or change a ${one}`,
+          'It is confirmed like an item, and in force everywhere within two seconds. Its secrets stay, unless a warning says otherwise.',
+        ),
+        requestBody: { required: true, content: jsonOf(definition, { [one]: DEFINITIONS[kind] }) },
+        responses: {
+          200: changed('It is changed or was so already, or this is a dry run.', 'changed'),
+          201: changed('It is created.', 'created'),
+          ...problemResponses(...BODY_CODES, ...CHANGE_CODES),
+        },
+      },
+      delete: {
+        ...operation(`delete${noun}Setup`, `Delete a stored ${one}`, deletion),
+        responses: {
+          200: changed('It is deleted, or this is a dry run.', 'deleted'),
+          ...problemResponses(...CHANGE_CODES),
+        },
+      },
+    },
+    [`/v1/setup/${kind}/{name}/secrets`]: {
+      put: {
+        ...operation(
+          `put${noun}Secrets`,
+          `Set the secrets of a ${one}`,
+          'What is left out stays, and null removes it.',
+        ),
+        requestBody: {
+          required: true,
+          content: jsonOf(newSecrets, {
+            set: { secrets: ['whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'] },
+            endRotation: { keep: 1 },
+          }),
+        },
+        responses: {
+          200: changed('They are stored, or this is a dry run.', 'changed'),
+          ...problemResponses(...BODY_CODES, ...CHANGE_CODES),
+        },
+      },
+    },
+  };
+}
+
+const list = z.strictObject({
+  available: z.boolean(),
+  unavailable: z
+    .strictObject({ reason: z.enum(['no-key', 'not-local']), detail: text('Why, and what to do.') })
+    .nullable()
+    .meta({ description: 'With `not-local`, the lists are empty.' }),
+  problems: z.array(z.string()),
+  sources: z.array(entry),
+  subscriptions: z.array(entry),
+  senders: z.array(z.string()).meta({ description: 'The well-known senders that `verify.scheme` can name.' }),
+});
+
+const change = z.strictObject({
+  id: z.string(),
+  at: time,
+  by: z.string(),
+  keyId: z.string().nullable(),
+  kind: z.enum(KINDS),
+  name: z.string(),
+  action: z.enum(ACTIONS),
+  before: definition.nullable(),
+  after: definition.nullable(),
+});
+const CHANGE = { id: '1768204800000-0', at: AT, by: 'admin', keyId: 'k3x9a1b7c2d4', kind: 'sources', name: 'stripe' };
+
+export const setupOperations: ZodOpenApiPathsObject = {
+  '/v1/setup': {
+    get: {
+      operationId: 'listSetup',
+      tags,
+      summary: 'List all sources and subscriptions',
+      description: `Also those of files. ${WHO}`,
+      requestParams: { header },
+      responses: {
+        200: ok('The entries by name, and whether they can be changed from here.', list, {
+          available: true,
+          unavailable: null,
+          problems: [],
+          sources: [exampleOf('sources')],
+          subscriptions: [exampleOf('subscriptions')],
+          senders: ['github', 'stripe'],
+        }),
+        ...problemResponses('store-unavailable'),
+      },
+    },
+  },
+  ...operationsOf('sources', 'Source', 'Its items stay.'),
+  ...operationsOf('subscriptions', 'Subscription', 'Its position and its waiting and parked items go with it.'),
+  '/v1/setup/history': {
+    get: {
+      operationId: 'getSetupHistory',
+      tags,
+      summary: 'See who changed what',
+      description: `The last 2,000 changes, newest first. Of secrets it says only that they changed. ${WHO}`,
+      requestParams: { query: historyQuery, header },
+      responses: {
+        200: ok('One page.', z.strictObject({ changes: z.array(change), next: text('For `before`.').nullable() }), {
+          changes: [{ ...CHANGE, action: 'created', before: null, after: DEFINITIONS.sources }],
+          next: null,
+        }),
+        ...problemResponses('validation-failed', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/setup/rekey': {
+    post: {
+      operationId: 'rekeySetup',
+      tags,
+      summary: 'Encrypt all secrets with the newest key',
+      description: `That is the last line of SETUP_KEY_FILE. ${WHO}`,
+      requestParams: { header },
+      responses: {
+        200: ok(
+          'No secret needs an earlier key, except those of `locked`.',
+          z.strictObject({
+            rekeyed: count('The entries that had an earlier key.'),
+            locked: z.array(z.string()).meta({ description: 'Those that no key decrypts, like `sources/shop`.' }),
+          }),
+          { rekeyed: 2, locked: [] },
+        ),
+        ...problemResponses(...BODY_CODES, ...STORE_CODES, 'setup-key-missing'),
+      },
+    },
+  },
+  '/v1/setup/sealed': {
+    get: {
+      operationId: 'getSealedSetup',
+      tags,
+      summary: 'Follow the stored entries',
+      description: 'Only for the push workers of the service. The secrets are encrypted.',
+      requestParams: { query: sealedQuery, header },
+      responses: {
+        200: ok(
+          '`records` is null if nothing has changed within 15 s.',
+          z.strictObject({ version: z.string(), records: z.array(z.looseObject({})).nullable() }),
+          { version: '47DEQpj8HBSa-_TImW-5JCeuQeRkm5NMpJWZG3hSuFU', records: [] },
+        ),
+        ...problemResponses('validation-failed', 'store-unavailable'),
+      },
+    },
+  },
+};

@@ -1,0 +1,54 @@
+// GET /v1/setup/sealed: the stored entries for the push workers, which have no access to Redis. Their secrets stay encrypted.
+import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import type { FastifyInstance } from 'fastify';
+import { z } from 'zod';
+import { PUSH_CALLER } from '../../access/keyring.ts';
+import type { AppDeps, SetupDeps } from '../app-deps.ts';
+import { sendFresh } from '../evidence/responses.ts';
+import { parseQuery } from '../request/validation.ts';
+import { forbidden, whyNotSetup } from './setup-access.ts';
+
+/** Below the time that nginx waits. */
+const WAIT_MS = 15_000;
+
+export const sealedQuery = z.object({
+  known: z.string().max(64).optional().meta({ description: 'The last `version`. The response waits for another one.' }),
+});
+
+function sealedOf({ known, inFile }: SetupDeps) {
+  const records = known.entries
+    .map(({ record }) => record)
+    .filter(({ kind, name }) => !inFile(kind).has(name))
+    .toSorted((a, b) => Number(a.sealed > b.sealed) - Number(a.sealed < b.sealed));
+  return { version: hash('sha256', records.map(({ sealed }) => sealed).join(), 'base64url'), records };
+}
+
+export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
+  const { setup } = deps;
+  const waiting = new Set<AbortController>();
+  app.addHook('preClose', async () => {
+    for (const wait of waiting) wait.abort();
+  });
+  const config = { scope: 'items:deliver' as const, statusCodes: [200, 401, 403, 422, 429, 500, 503] };
+  app.get('/v1/setup/sealed', { config }, async (request, reply) => {
+    // Without PUSH_KEY and API keys, the push workers are clients like any other.
+    const isOpen = deps.subscriptions?.pushMark === null && request.caller === null;
+    if (request.caller !== PUSH_CALLER && !(isOpen && whyNotSetup(request, deps) === null))
+      throw forbidden('this is only for the push workers, which need the PUSH_KEY of the instances');
+    const { known } = parseQuery(sealedQuery, request.query);
+    // An instance that is behind must not take the workers back.
+    await setup.known.refresh();
+    if (sealedOf(setup).version === known && !deps.readiness.isDraining) {
+      const wait = new AbortController();
+      const timer = setTimeout(() => wait.abort(), WAIT_MS);
+      reply.raw.once('close', () => wait.abort());
+      waiting.add(wait);
+      await once(setup.changes, 'change', { signal: wait.signal }).catch(() => {});
+      waiting.delete(wait);
+      clearTimeout(timer);
+    }
+    const { version, records } = sealedOf(setup);
+    return sendFresh(reply, { version, records: version === known ? null : records });
+  });
+}

@@ -1,0 +1,47 @@
+// Decides who may set up: a key with the scope, or without API keys somebody at this machine.
+import type { FastifyRequest } from 'fastify';
+import { commandName } from '../../access/command-name.ts';
+import { SETUP_SCOPE } from '../../access/key-file.ts';
+import { trustedProxies } from '../access/trusted-proxy.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { ProblemError } from '../response/problems.ts';
+
+const LOCAL_HOST = /^(?:(?:[a-z\d-]+\.)*localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d{1,5})?$/i;
+/**
+ * A tunnel or proxy has forwarded the request, even if it has rewritten Host; or a push has sent it. nginx replaces
+ * X-Forwarded-For and X-Forwarded-Proto, and reports those that it got in X-Forwarded-Before.
+ */
+const OF_PROXY =
+  /^(?:forwarded|via|x-forwarded-(?!for$|proto$).*|x-original-.*|(?:.*-)?(?:real|client|connecting)-ip|(?:cf|ngrok|tailscale)-.*|item-integration-push)$/;
+
+const isLoopback = trustedProxies(['loopback']);
+/** Docker forwards a published port from its gateway. */
+const isLoopbackOrGateway = trustedProxies(['loopback', 'private']);
+
+const CURE = `create an API key for it: ${commandName('key')} create --client NAME --scopes ${SETUP_SCOPE},items:read,subscriptions:manage`;
+
+/** Why this request may not read or change the set-up, and what to do; or null. */
+export function whyNotSetup(request: FastifyRequest, { setup, keys }: Pick<AppDeps, 'setup' | 'keys'>): string | null {
+  const { caller, headers, socket } = request;
+  if (caller !== null || keys?.areRequired() === true)
+    return caller?.scopes.has(SETUP_SCOPE) === true ? null : `This API key does not have the scope ${SETUP_SCOPE}.`;
+  if (setup.reach === 'network')
+    return `Other machines can reach this service, so set-up needs a key. To use it, ${CURE}`;
+  const { origin, host = '', 'sec-fetch-site': site = 'none' } = headers;
+  const isOwnPage =
+    ['none', 'same-origin'].includes(site) && (origin === undefined || URL.parse(origin)?.host === host);
+  if (!isOwnPage) return `Without API keys, no other website may use the set-up. Use the console, or ${CURE}`;
+  const hops = [
+    socket.remoteAddress,
+    ...String(headers['x-forwarded-for'] ?? '')
+      .split(/[\s,]+/)
+      .filter(Boolean),
+  ];
+  // At most our own nginx and its client.
+  const isNear = hops.length <= 2 && hops.every(setup.reach === 'container' ? isLoopbackOrGateway : isLoopback);
+  if (isNear && LOCAL_HOST.test(host) && !Object.keys(headers).some((name) => OF_PROXY.test(name))) return null;
+  return `Without API keys, set-up works only at localhost, and not through a tunnel or proxy. Open http://localhost with the port of the service, or ${CURE}`;
+}
+
+export const forbidden = (detail: string): ProblemError =>
+  new ProblemError('forbidden', detail, { headers: { 'www-authenticate': 'Bearer realm="items"' } });

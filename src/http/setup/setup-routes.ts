@@ -1,0 +1,214 @@
+// /v1/setup: creates, reads, changes and deletes the sources and subscriptions that the service stores.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import { FileError, jsonIn } from '../../access/json-file.ts';
+import { SETUP_SCOPE } from '../../access/key-file.ts';
+import { requestToken } from '../../items/request-token.ts';
+import { objectIn } from '../../setup/definition.ts';
+import { type Author, type ChangeRequest, type ChangeResult, noEntry } from '../../setup/editor.ts';
+import { newSecrets } from '../../setup/next-secrets.ts';
+import { invalid } from '../../setup/refusal.ts';
+import { type Definition, type Kind, KINDS } from '../../setup/stored-entry.ts';
+import { type EntryView, fileView, storedView } from '../../setup/view.ts';
+import { SENDER_NAMES } from '../../sources/known-entries.ts';
+import { audit } from '../access/audit.ts';
+import { sourceOf } from '../access/authentication.ts';
+import type { AppDeps, SetupDeps } from '../app-deps.ts';
+import { sendFresh, withTime } from '../evidence/responses.ts';
+import { attemptIdOf, idempotencyKeyOf } from '../request/request-headers.ts';
+import { parseBody, parseQuery } from '../request/validation.ts';
+import { ProblemError } from '../response/problems.ts';
+import { nameIn } from '../subscriptions/subscription-access.ts';
+import { lookAgain } from './look-again.ts';
+import { sealedRoute } from './sealed-route.ts';
+import { forbidden, whyNotSetup } from './setup-access.ts';
+
+/** Every instance keeps all entries in memory, and the history has each version twice. */
+const MAX_BODY_BYTES = 65_536;
+const MAX_BODY_LEVELS = 64;
+const HISTORY_PAGE = 100;
+
+const config = {
+  scope: SETUP_SCOPE,
+  statusCodes: [200, 201, 400, 401, 403, 404, 409, 412, 413, 415, 422, 429, 500, 503],
+};
+
+export const changeQuery = z.object({
+  dryRun: z.enum(['true', 'false'], 'must be true or false').default('false').meta({
+    description: 'Checks the change and returns its warnings, but stores nothing.',
+  }),
+});
+
+export const historyQuery = z.object({
+  kind: z.enum(KINDS, 'must be sources or subscriptions').optional(),
+  name: z.string().max(64).optional(),
+  before: z
+    .string()
+    .regex(/^[1-9]\d{0,14}-\d{1,15}$/, 'must be the `next` of a page')
+    .optional(),
+  limit: z.coerce.number('must be a number from 1 to 100').int().min(1).max(HISTORY_PAGE).default(50),
+});
+
+export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { setup } = deps;
+  const { editor } = setup;
+  const onRequest = async (request: FastifyRequest): Promise<void> => {
+    const refusal = whyNotSetup(request, deps);
+    if (refusal !== null) throw forbidden(refusal);
+  };
+  const options = { config, onRequest };
+
+  app.get('/v1/setup', { config: { ...config, worksWithoutStore: true } }, async (request, reply) => {
+    const refusal = whyNotSetup(request, deps);
+    const nothing = { available: false, problems: [], sources: [], subscriptions: [], senders: SENDER_NAMES };
+    if (refusal !== null)
+      return sendFresh(reply, { ...nothing, unavailable: { reason: 'not-local', detail: refusal } });
+    await newest(setup);
+    const available = setup.known.keys.length > 0;
+    return sendFresh(reply, {
+      ...nothing,
+      available,
+      unavailable: available ? null : { reason: 'no-key', detail: setup.whyNoKey() },
+      problems: setup.problems(),
+      ...Object.fromEntries(KINDS.map((kind) => [kind, viewsOf(kind, setup)])),
+    });
+  });
+
+  app.get('/v1/setup/history', options, async (request, reply) =>
+    sendFresh(reply, await historyOf(parseQuery(historyQuery, request.query), setup)),
+  );
+
+  app.post('/v1/setup/rekey', options, async (request, reply) => {
+    audit(deps.auditLog, request, { event: 'setup', outcome: 'rekey' });
+    return sendFresh(reply, await editor.rekey(authorOf(request)));
+  });
+
+  sealedRoute(app, deps);
+
+  for (const kind of KINDS) {
+    const path = `/v1/setup/${kind}/:name`;
+    const changing =
+      (outcome: string, change: (asked: ChangeRequest, body: unknown) => Promise<ChangeResult>) =>
+      async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+        const asked = changeRequestOf(kind, request, deps);
+        const subject = { [kind === 'sources' ? 'source' : 'subscription']: asked.name.slice(0, 64) };
+        // Before the change, which can have an effect even if it fails.
+        if (!asked.isDryRun) audit(deps.auditLog, request, { event: 'setup', outcome, ...subject });
+        const result = await change(asked, request.body);
+        return sendEntry(reply.code(result.outcome === 'created' && !result.dryRun ? 201 : 200), result);
+      };
+
+    app.get(path, options, async (request, reply) => {
+      await newest(setup);
+      const view = viewsOf(kind, setup).find(({ name }) => name === nameIn(request));
+      if (view === undefined) throw noEntry(kind);
+      return sendEntry(reply, view);
+    });
+    app.put(
+      path,
+      options,
+      changing('put', (asked, body) => editor.put(asked, definitionIn(body))),
+    );
+    app.delete(
+      path,
+      options,
+      changing('delete', (asked) => editor.delete(asked)),
+    );
+    app.put(
+      `${path}/secrets`,
+      options,
+      changing('secrets', (asked, body) => editor.setSecrets(asked, parseBody(newSecrets, secretsIn(body)))),
+    );
+  }
+}
+
+/** Without the store, what this instance knows is shown, unless that is nothing. */
+async function newest(setup: SetupDeps): Promise<void> {
+  const { known } = setup;
+  if (!(await lookAgain(setup)) && known.storeStamp === null && known.snapshot.stamp === '')
+    throw new ProblemError('store-unavailable', 'this instance has not read the set-up yet; repeat the request');
+}
+
+const sendEntry = (reply: FastifyReply, view: EntryView): FastifyReply =>
+  sendFresh(view.etag === null ? reply : reply.header('etag', view.etag), view);
+
+/** By name, and the entry of a file first. */
+function viewsOf(kind: Kind, { known, inFile }: SetupDeps): EntryView[] {
+  const written = inFile(kind);
+  const stored = known.entries.filter(({ record }) => record.kind === kind);
+  return [
+    ...[...written].map(([name, entry]) => fileView(kind, name, entry)),
+    ...stored.map((opened) => storedView(opened, written.has(opened.record.name))),
+  ].toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+}
+
+async function historyOf({ kind, name, before, limit }: z.output<typeof historyQuery>, { store }: SetupDeps) {
+  const found = [];
+  for (let last = before ?? null, isOver = false; !isOver && found.length <= limit;) {
+    const page = await store.history(last, HISTORY_PAGE);
+    found.push(...page.filter((one) => one.kind === (kind ?? one.kind) && one.name === (name ?? one.name)));
+    [last, isOver] = [page.at(-1)?.id ?? null, page.length < HISTORY_PAGE];
+  }
+  const changes = found.slice(0, limit);
+  return { changes: changes.map(withTime), next: found.length > limit ? changes.at(-1)?.id : null };
+}
+
+const authorOf = ({ caller }: FastifyRequest): Author => ({ by: sourceOf(caller), keyId: caller?.keyId ?? null });
+
+function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }: AppDeps): ChangeRequest {
+  const { headers, socket, query } = request;
+  // Unlike other unknown parameters, a misspelling of this one would make the change.
+  const misspelled = Object.keys(query as object).find((name) => /^dry.?run$/i.test(name) && name !== 'dryRun');
+  if (misspelled !== undefined) throw new ProblemError('bad-request', 'the parameter must be written dryRun');
+  const attemptId = isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
+  const author = authorOf(request);
+  const { 'if-match': wanted, 'if-none-match': unwanted } = headers;
+  return {
+    kind,
+    name: nameIn(request),
+    ...author,
+    token: requestToken({ source: author.by, idempotencyKey: idempotencyKeyOf(headers), attemptId }).token,
+    isDryRun: parseQuery(changeQuery, query).dryRun === 'true',
+    accepts: (etag) =>
+      (wanted === undefined || names(wanted, etag)) && (unwanted === undefined || !names(unwanted, etag)),
+  };
+}
+
+/** nginx marks the ETag of a response as weak when it compresses it. People leave out the quotes. */
+const names = (header: string, etag: string | null): boolean =>
+  etag !== null &&
+  header.split(',').some((one) => ['*', etag, etag.slice(1, -1)].includes(one.trim().replace(/^W\//, '')));
+
+function textOf(body: unknown): string {
+  if (!Buffer.isBuffer(body) || body.length === 0) throw new ProblemError('malformed-json', 'the body is missing');
+  if (body.length > MAX_BODY_BYTES)
+    throw new ProblemError('payload-too-large', `the body must have at most ${MAX_BODY_BYTES} bytes`);
+  const text = body.toString();
+  let levels = 0;
+  for (const [sign] of text.matchAll(/"(?:[^"\\]|\\.)*"?|[[\]{}]/g)) {
+    levels += sign === '[' || sign === '{' ? 1 : sign === ']' || sign === '}' ? -1 : 0;
+    if (levels > MAX_BODY_LEVELS) throw invalid('', `the body can have at most ${MAX_BODY_LEVELS} levels`);
+  }
+  return text;
+}
+
+/** As a file is read, so that long numbers keep their digits. */
+function definitionIn(body: unknown): Definition {
+  try {
+    const entry = objectIn(JSON.parse(JSON.stringify(jsonIn(textOf(body)))));
+    if (entry === null) throw invalid('', 'the entry must be an object in { }');
+    return entry;
+  } catch (error) {
+    throw error instanceof FileError ? new ProblemError('malformed-json', error.message.slice(0, 1_000)) : error;
+  }
+}
+
+function secretsIn(body: unknown): unknown {
+  const text = textOf(body);
+  try {
+    return JSON.parse(text);
+  } catch {
+    // The message of the parser would quote a secret.
+    throw new ProblemError('malformed-json', 'the body is not valid JSON');
+  }
+}

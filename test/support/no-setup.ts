@@ -1,0 +1,35 @@
+// The set-up of a test application: no key, and nothing stored.
+import { EventEmitter } from 'node:events';
+import type { SetupDeps } from '../../src/http/app-deps.ts';
+import { SetupEditor } from '../../src/setup/editor.ts';
+import { KnownSetup } from '../../src/setup/known-setup.ts';
+import type { SetupStore } from '../../src/setup/stored-entry.ts';
+import { MemoryDeliveries } from './memory-deliveries.ts';
+
+const store: SetupStore = {
+  read: async () => ({ stamp: '', records: {} }),
+  commit: () => Promise.reject(new Error('this test stores no set-up')),
+  history: async () => [],
+};
+const known = new KnownSetup({ store, supportsOrderKeys: true, changed: () => {} });
+const shared = { known, store, inFile: () => new Map(), whyNoKey: () => 'This test has no key.' };
+
+export const NO_SETUP: SetupDeps = {
+  ...shared,
+  editor: new SetupEditor({
+    ...shared,
+    sources: () => new Map(),
+    consumers: () => new Map(),
+    clients: () => new Set(),
+    senders: () => [],
+    deliveries: new MemoryDeliveries(),
+    pushTargets: [],
+    deadlineMs: 0,
+    spreadMs: 0,
+    stored: async () => {},
+  }),
+  changes: new EventEmitter(),
+  isOn: () => false,
+  problems: () => [],
+  reach: 'machine',
+};

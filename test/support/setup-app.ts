@@ -1,0 +1,97 @@
+// A test application that stores its set-up in memory, wired as in an instance.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { addSetupKey } from '../../src/access/setup-key.ts';
+import type { FileStore } from '../../src/archive/file-store.ts';
+import type { AppDeps } from '../../src/http/app-deps.ts';
+import { ServiceFailure } from '../../src/items/errors.ts';
+import { createLogger } from '../../src/observability/logger.ts';
+import { createMetrics } from '../../src/observability/metrics.ts';
+import { openSetup } from '../../src/process/open-setup.ts';
+import { openSources } from '../../src/process/open-sources.ts';
+import { openSubscriptions } from '../../src/process/open-subscriptions.ts';
+import type { Change, Commit, SetupSnapshot, SetupStore } from '../../src/setup/stored-entry.ts';
+import { atEnd } from './ending.ts';
+import { load, SENTINELS } from './load-config.ts';
+import { MemoryDeliveries } from './memory-deliveries.ts';
+import { temporaryFolder } from './temporary-folder.ts';
+import { createTestApp } from './test-app.ts';
+
+export class MemorySetupStore implements SetupStore {
+  snapshot: SetupSnapshot = { stamp: '', records: {} };
+  isAway = false;
+  /** So many of the next commits are stored, but not confirmed. */
+  unconfirmed = 0;
+  readonly #changes: (Change & { id: string })[] = [];
+
+  async read(knownStamp: string | null): Promise<SetupSnapshot | null> {
+    if (this.isAway) throw new ServiceFailure('store-unavailable', 'away');
+    return knownStamp === this.snapshot.stamp ? null : this.snapshot;
+  }
+
+  async commit({ base, stamp, records, removed, changes }: Commit): Promise<boolean> {
+    if (base !== this.snapshot.stamp) return false;
+    const all = Object.entries({ ...this.snapshot.records, ...records }).filter(([field]) => !removed.includes(field));
+    this.snapshot = { stamp, records: Object.fromEntries(all) };
+    for (const change of changes) this.#changes.unshift({ id: `${this.#changes.length + 1}-0`, ...change });
+    if (this.unconfirmed-- > 0) throw new ServiceFailure('not-replicated', 'not confirmed');
+    return true;
+  }
+
+  async history(before: string | null, limit: number): Promise<(Change & { id: string })[]> {
+    return this.#changes.filter(({ id }) => before === null || parseInt(id, 10) < parseInt(before, 10)).slice(0, limit);
+  }
+}
+
+export function newKeyFile(): string {
+  const path = join(temporaryFolder('setup'), 'setup.key');
+  addSetupKey(path);
+  return path;
+}
+
+type Options = {
+  readonly env?: Readonly<Record<string, string>>;
+  readonly store?: MemorySetupStore;
+  /** The entries of the sources file. */
+  readonly inFile?: object;
+  /** The holding place. */
+  readonly files?: FileStore;
+  readonly deps?: Partial<AppDeps>;
+};
+
+export async function openSetupApp({ env, store = new MemorySetupStore(), inFile = {}, files, deps }: Options = {}) {
+  const SOURCES_FILE = join(temporaryFolder('setup'), 'sources.json');
+  writeFileSync(SOURCES_FILE, JSON.stringify({ sources: inFile }));
+  const config = load({ ...SENTINELS, SOURCES_FILE, SETUP_KEY_FILE: newKeyFile(), ...env });
+  const labels = { connections: [], unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 };
+  const metrics = createMetrics({ ...labels, buildInfo: { version: '0', node: '0' } });
+  const reporting = { metrics, logger: createLogger('silent') };
+  const deliveries = new MemoryDeliveries();
+  const sources = openSources(config, () => true, reporting);
+  const subscriptions = openSubscriptions(config, deliveries, reporting);
+  const senders = (): string[] => [...sources.entries().keys()];
+  const clients = (): Set<string> => new Set(['admin']);
+  const setup = await openSetup(
+    config,
+    { store, deliveries, sources, subscriptions, files, senders, clients },
+    reporting,
+  );
+  for (const { stop } of [sources, subscriptions, setup]) atEnd(stop);
+  const service = await createTestApp({
+    setup,
+    senders,
+    sources: { get: (name) => sources.entries().get(name) },
+    subscriptions: { consumers: subscriptions.entries, deliveries, pushMark: 'mark' },
+    ...deps,
+  });
+  atEnd(() => service.app.close());
+  /** `path` follows /v1/setup. */
+  const send = async (method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string, body?: unknown, headers = {}) => {
+    const sent = body === undefined ? {} : { payload: JSON.stringify(body) };
+    const type = body === undefined ? {} : { 'content-type': 'application/json' };
+    const url = `/v1/setup${path}`;
+    const response = await service.app.inject({ method, url, headers: { ...type, ...headers }, ...sent });
+    return { status: response.statusCode, etag: response.headers.etag, body: response.json<Record<string, any>>() };
+  };
+  return { service, setup, store, deliveries, send, put: send.bind(null, 'PUT') };
+}
