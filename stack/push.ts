@@ -22,7 +22,7 @@ export const pushKeyOf = (secrets: string): string => join(secrets, 'push', 'key
 const NETWORK = /^(https_proxy|no_proxy|node_extra_ca_certs)$/i;
 
 export function createPush({ launcher, port, secrets, url, env }: PushOptions): Part {
-  const { SUBSCRIPTIONS_FILE = '', SOURCES_FILE = '' } = env;
+  const { SUBSCRIPTIONS_FILE = '', SOURCES_FILE = '', SETUP_KEY_FILE = '', PUSH_TARGETS = '' } = env;
   return new Part({
     launcher,
     command: {
@@ -36,6 +36,8 @@ export function createPush({ launcher, port, secrets, url, env }: PushOptions): 
         PUSH_KEY_FILE: pushKeyOf(secrets),
         SUBSCRIPTIONS_FILE,
         SOURCES_FILE,
+        SETUP_KEY_FILE,
+        PUSH_TARGETS,
         SHUTDOWN_GRACE_MS: '5000',
       },
       dir: ROOT,

@@ -19,6 +19,7 @@ import { type StackOptions, startClusterStack, startStack } from './stack.ts';
 import { takesDemo, whatIsNew, whatToKill, whatToTry } from './story.ts';
 import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
+import { setupSettings } from './up-setup.ts';
 
 /** How long after a promotion a majority may need to name the new master. */
 const AGREEMENT_MS = 8_000;
@@ -75,6 +76,7 @@ async function run(flags: UpFlags): Promise<void> {
       ...settings,
       ...settingsFor(files),
       ...archiveFolder(settings),
+      ...setupSettings(dir, folder, settings),
     };
     if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];

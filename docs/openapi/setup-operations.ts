@@ -93,6 +93,14 @@ const okWithEtag: typeof ok = (...described) => ({
   headers: headersOf(['Cache-Control'], ['ETag']),
 });
 
+const operation = (operationId: string, summary: string, description: string): Partial<ZodOpenApiOperationObject> => ({
+  operationId,
+  tags,
+  summary,
+  description: `${description} ${WHO}`,
+  requestParams: changeParams,
+});
+
 function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPathsObject {
   const one = noun.toLowerCase();
   const changed = (description: string, outcome: string) =>
@@ -103,17 +111,6 @@ function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPat
       warnings: [],
       generatedSecret: null,
     });
-  const operation = (
-    operationId: string,
-    summary: string,
-    description: string,
-  ): Partial<ZodOpenApiOperationObject> => ({
-    operationId,
-    tags,
-    summary,
-    description: `${description} ${WHO}`,
-    requestParams: changeParams,
-  });
   return {
     [`/v1/setup/${kind}/{name}`]: {
       get: {

@@ -49,17 +49,18 @@ export class SetupCopy {
 
   /** Writes the newest snapshot unless the place has it. One write follows the other. Never rejects. */
   keep(newest: () => SetupSnapshot): Promise<void> {
-    return (this.#writing = this.#writing.then(async () => {
-      const snapshot = newest();
-      if (snapshot.stamp === this.#stamp || performance.now() - (this.#failure?.atMs ?? -Infinity) < RETRY_MS) return;
-      try {
-        // In the folder of a volume that is not mounted, it would be hidden later.
-        if ((await readLabel(this.#files)) === null) throw new Error(`it has no ${LABEL}`);
-        await this.#files.write(SETUP_COPY, Buffer.from(`${JSON.stringify({ format: FORMAT, ...snapshot })}\n`));
-        [this.#stamp, this.#failure] = [snapshot.stamp, null];
-      } catch (error) {
-        this.#failure = { reason: reasonOf(error), atMs: performance.now() };
-      }
-    }));
+    return (this.#writing = this.#writing.then(() => this.#write(newest())));
+  }
+
+  async #write(snapshot: SetupSnapshot): Promise<void> {
+    if (snapshot.stamp === this.#stamp || performance.now() - (this.#failure?.atMs ?? -Infinity) < RETRY_MS) return;
+    try {
+      // In the folder of a volume that is not mounted, it would be hidden later.
+      if ((await readLabel(this.#files)) === null) throw new Error(`it has no ${LABEL}`);
+      await this.#files.write(SETUP_COPY, Buffer.from(`${JSON.stringify({ format: FORMAT, ...snapshot })}\n`));
+      [this.#stamp, this.#failure] = [snapshot.stamp, null];
+    } catch (error) {
+      this.#failure = { reason: reasonOf(error), atMs: performance.now() };
+    }
   }
 }

@@ -12,6 +12,8 @@ const pushSchema = settingsSchema
     SUBSCRIPTIONS_FILE: true,
     SOURCES_FILE: true,
     PUSH_KEY: true,
+    SETUP_KEY_FILE: true,
+    PUSH_TARGETS: true,
     SHUTDOWN_GRACE_MS: true,
   })
   .extend({

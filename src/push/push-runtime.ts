@@ -1,22 +1,19 @@
 // Composition root of the push workers: one for each subscription with a receiver.
 import { lookup } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReadFile } from '../access/json-file.ts';
 import { pushMarkOf } from '../access/keyring.ts';
 import { buildOpsApp, urlOf } from '../http/app.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Readiness } from '../observability/readiness.ts';
-import { isLoopback } from '../process/config.ts';
 import type { Running } from '../process/entry.ts';
-import { openEntries } from '../process/open-file.ts';
 import { curableStatuses } from './curable-statuses.ts';
+import { openReceivers } from './open-receivers.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics } from './push-metrics.ts';
 import { PushWorker } from './push-worker.ts';
-import { type Mistake, readReceivers, type Receiver } from './read-receivers.ts';
+import type { Mistake, Receiver } from './read-receivers.ts';
 import { ReceiverReports } from './receiver-reports.ts';
 import { ServiceChannels } from './service-channel.ts';
-import { readSigners, type Signers } from './signers.ts';
 
 /** Until the instances have noticed that the pulls of a replaced worker are over. An item for those would wait for its lease. */
 const HANDOVER_MS = 250;
@@ -24,7 +21,7 @@ const HANDOVER_MS = 250;
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(config: PushConfig, version: string, logger: Logger): Promise<Running> {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version, node: process.version } });
-  const { PUSH_KEY: key, ITEMS_URL: baseUrl, SUBSCRIPTIONS_FILE: path, SOURCES_FILE: sources } = config;
+  const { PUSH_KEY: key, ITEMS_URL: baseUrl } = config;
   const channels = new ServiceChannels(baseUrl, key);
   const { proxy } = config;
   if (proxy !== null) logger.info({ host: proxy.url?.host }, 'receivers with https:// are reached through HTTPS_PROXY');
@@ -62,14 +59,7 @@ export async function startPush(config: PushConfig, version: string, logger: Log
       logger.error({ subscription: name, reason: receiver.mistake }, 'nothing is pushed for this subscription');
     }
   };
-  // On a loopback address only this machine can reach it, as with `npm run up`.
-  const allowsLoopback = isLoopback(config.HOST);
-  let signers: Signers | null = null;
-  const read = (subscriptions: string, readFile: ReadFile): ReturnType<typeof readReceivers> => {
-    signers = readSigners(sources, readFile, signers);
-    return readReceivers({ subscriptions, sources, signers, allowsLoopback }, readFile);
-  };
-  const receivers = openEntries('SUBSCRIPTIONS_FILE', path, read, replaced, { metrics, logger });
+  const receivers = openReceivers(config, replaced, { metrics, logger });
   const readiness = new Readiness(Infinity);
   readiness.storeResponded(true);
   readiness.started();

@@ -105,16 +105,18 @@ export class KnownSetup {
   /** Resolves when all changes from before this call are in force. Concurrent calls share a read. Throws `ServiceFailure`. */
   refresh(): Promise<void> {
     if (this.#next !== null) return this.#next;
-    const next = this.#running.then(async () => {
-      this.#next = null;
-      const found = await this.#deps.store.read(this.#storeStamp);
-      if (found === null) return;
-      this.#storeStamp = found.stamp;
-      // A deletion leaves a stamp. Without one, Redis has lost its data, and senders must not get 404 for that.
-      if (found.stamp !== '') this.#use(found);
-    });
+    const next = this.#running.then(() => this.#read());
     this.#running = next.catch(() => {});
     return (this.#next = next);
+  }
+
+  async #read(): Promise<void> {
+    this.#next = null;
+    const found = await this.#deps.store.read(this.#storeStamp);
+    if (found === null) return;
+    this.#storeStamp = found.stamp;
+    // A deletion leaves a stamp. Without one, Redis has lost its data, and senders must not get 404 for that.
+    if (found.stamp !== '') this.#use(found);
   }
 
   #use(snapshot: SetupSnapshot): void {

@@ -119,11 +119,12 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
   ]);
 }
 
+const takes = (one: Consumer, source: string): boolean => one.sources?.includes(source) !== false;
+
 function receiverWarnings({ consumer, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
   const { push, space } = consumer;
   if (push === undefined || address === null) return [];
   const isNewAddress = address.href !== before?.address?.href;
-  const takes = (one: Consumer, source: string): boolean => one.sources?.includes(source) !== false;
   const twins = around.others.filter(
     (other) =>
       other.address?.href === address.href &&

@@ -49,6 +49,8 @@ export function newKeyFile(): string {
   return path;
 }
 
+const clients = (): Set<string> => new Set(['admin']);
+
 type Options = {
   readonly env?: Readonly<Record<string, string>>;
   readonly store?: MemorySetupStore;
@@ -70,7 +72,6 @@ export async function openSetupApp({ env, store = new MemorySetupStore(), inFile
   const sources = openSources(config, () => true, reporting);
   const subscriptions = openSubscriptions(config, deliveries, reporting);
   const senders = (): string[] => [...sources.entries().keys()];
-  const clients = (): Set<string> => new Set(['admin']);
   const setup = await openSetup(
     config,
     { store, deliveries, sources, subscriptions, files, senders, clients },
@@ -91,7 +92,7 @@ export async function openSetupApp({ env, store = new MemorySetupStore(), inFile
     const type = body === undefined ? {} : { 'content-type': 'application/json' };
     const url = `/v1/setup${path}`;
     const response = await service.app.inject({ method, url, headers: { ...type, ...headers }, ...sent });
-    return { status: response.statusCode, etag: response.headers.etag, body: response.json<Record<string, any>>() };
+    return { status: response.statusCode, etag: response.headers.etag, body: response.json<Record<string, unknown>>() };
   };
   return { service, setup, store, deliveries, send, put: send.bind(null, 'PUT') };
 }

@@ -1,5 +1,6 @@
 // Asks the store before a request is told that a name does not exist: another instance may have stored it just now.
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { callbackify } from 'node:util';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { waitAtMost } from '../../timeout.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -24,15 +25,18 @@ export function lookAgainForNames(app: FastifyInstance, { setup, sources, subscr
     if (name !== undefined) return url.startsWith('/v1/subscriptions/') && !subscriptions?.consumers().has(name);
     return url === '/v1/sources' || url === '/v1/subscriptions';
   };
+  const look = callbackify(async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
+    const isNewest = await lookAgain(setup);
+    const { source } = request.params as { readonly source?: string };
+    if (source === undefined || request.method === 'OPTIONS' || sources.get(source) !== undefined) return;
+    if (isNewest && setup.known.find('sources', source) === undefined) return;
+    // After a 404, senders give up.
+    void reply.header('x-request-id', request.id);
+    throw new ProblemError('store-unavailable', 'this instance does not know the source now; repeat the request');
+  });
+  // Not asynchronous, because nearly all requests need no look.
   app.addHook('onRequest', (request, reply, done) => {
-    if (!setup.isOn() || request.is404 || !needsLook(request)) return done();
-    void lookAgain(setup).then((isNewest) => {
-      const { source } = request.params as { readonly source?: string };
-      if (source === undefined || request.method === 'OPTIONS' || sources.get(source) !== undefined) return done();
-      // After a 404, senders give up.
-      if (isNewest && setup.known.find('sources', source) === undefined) return done();
-      void reply.header('x-request-id', request.id);
-      done(new ProblemError('store-unavailable', 'this instance does not know the source now; repeat the request'));
-    });
+    if (setup.isOn() && !request.is404 && needsLook(request)) look(request, reply, done);
+    else done();
   });
 }

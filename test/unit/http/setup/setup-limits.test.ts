@@ -169,7 +169,7 @@ describe('credentials', () => {
       await put('/subscriptions/plain', pushTo(url)),
       await put('/subscriptions/secret/secrets', { url }),
     ];
-    for (const { body } of changes) expect(/are discarded/.test(body['warnings'])).toBe(!('x-key' in headers));
+    for (const { body } of changes) expect(/are discarded/.test(String(body['warnings']))).toBe(!('x-key' in headers));
     const receivers = [...storedReceivers(setup.known.entries, RULES).values()];
     expect(receivers.map((one) => 'headers' in one && one.headers)).toEqual([headers, headers]);
   });

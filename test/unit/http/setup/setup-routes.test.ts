@@ -59,7 +59,7 @@ test('a mistake gets the message that it gets in a file, and its place', async (
   const entry = { leaseSeconds: 0, retryAftr: [] };
   const { status, body } = await put('/subscriptions/shop', entry);
   expect(status).toBe(422);
-  expect(() => readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } }))).toThrow(body['detail']);
+  expect(() => readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } }))).toThrow(String(body['detail']));
   expect(body['errors']).toContainEqual({ pointer: '/leaseSeconds', detail: 'must be at least 1' });
   for (const name of ['__proto__', 'Shop', 'anonymous', 'admin'])
     expect((await put(`/sources/${name}`, STRIPE)).status, name).toBe(422);
@@ -103,7 +103,7 @@ test('the history has each change, newest first and in pages', async () => {
     { action: 'deleted', by: 'anonymous', before: STRIPE, after: null },
     { action: 'secrets' },
   ]);
-  expect((await send('GET', `/history?before=${next}`)).body).toMatchObject({
+  expect((await send('GET', `/history?before=${String(next)}`)).body).toMatchObject({
     changes: [{ action: 'created', before: null, after: STRIPE }],
     next: null,
   });
@@ -137,8 +137,9 @@ test('a deleted subscription leaves no position', async () => {
   expect(await deliveries.state('shop')).toBeNull();
 });
 
+const types = (...choices: string[]) => ({ where: { '/type': choices } });
+
 describe('a warning explains', () => {
-  const types = (...choices: string[]) => ({ where: { '/type': choices } });
   test.each([
     ['sources', STRIPE, { ...STRIPE, dedupKey: 'body:/data/id' }, [/another dedupKey/]],
     ['sources', STRIPE, { ...STRIPE, space: 'acme' }, [/another space/]],

@@ -1,0 +1,91 @@
+// Keeps the receivers of the push workers up to date: those of the subscriptions file, and the stored ones.
+import type { ReadFile } from '../access/json-file.ts';
+import type { SetupKeys } from '../access/setup-key.ts';
+import { isLoopback } from '../process/config.ts';
+import { type FileReporting, openEntries } from '../process/open-file.ts';
+import { openSetupKeys } from '../process/open-setup-keys.ts';
+import { openEntry } from '../setup/open-entry.ts';
+import type { StoredEntry } from '../setup/stored-entry.ts';
+import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
+import type { PushConfig } from './push-config.ts';
+import { type Mistake, readReceivers, type Receiver, signersIn } from './read-receivers.ts';
+import { readSigners, type Signers } from './signers.ts';
+import { followStored, storedReceivers, storedSigners } from './stored-entries.ts';
+
+type Receivers = ReadonlyMap<string, Receiver | Mistake>;
+
+/** An instance that is ready answers much sooner. */
+const FIRST_ANSWER_MS = 3_000;
+
+/** Calls `use` with all receivers whenever one may have changed, until `stop`. Throws `ConfigError` for an invalid file. */
+export function openReceivers(config: PushConfig, use: (receivers: Receivers) => void, reporting: FileReporting) {
+  const {
+    SUBSCRIPTIONS_FILE: path,
+    SOURCES_FILE: sources,
+    SETUP_KEY_FILE: keyFile,
+    PUSH_TARGETS: targets = [],
+  } = config;
+  // On a loopback address only this machine can reach it, as with `npm run up`.
+  const allowsLoopback = isLoopback(config.HOST);
+  let fileSigners: Signers | null = sources === undefined ? new Map() : null;
+  let inFile: Receivers = new Map();
+  let consumers: ReadonlyMap<string, Consumer> = new Map();
+  let keys: SetupKeys = [];
+  /** Null until an instance has answered. */
+  let records: readonly StoredEntry[] | null = keyFile === undefined ? [] : null;
+
+  const join = (): void => {
+    const entries = (records ?? []).map((record) => openEntry(record, keys));
+    const stored = storedSigners(entries);
+    const signers = fileSigners && new Map([...stored, ...fileSigners]);
+    const receivers = storedReceivers(entries, { signers, targets, allowsLoopback });
+    for (const name of consumers.keys()) receivers.delete(name);
+    for (const [name, receiver] of inFile) {
+      if ('mistake' in receiver || receiver.as !== 'original') receivers.set(name, receiver);
+      // It would send the events of stored sources without their signatures.
+      else if (records !== null)
+        receivers.set(name, { ...receiver, signers: signersIn(consumers.get(name)?.space ?? '', signers) });
+    }
+    use(receivers);
+  };
+  const read = (file: string, readFile: ReadFile): Receivers => {
+    fileSigners = readSigners(sources, readFile, fileSigners);
+    if (path === undefined) return new Map();
+    const receivers = readReceivers({ subscriptions: file, sources, signers: fileSigners, allowsLoopback }, readFile);
+    consumers = readSubscriptions(readFile(file));
+    return receivers;
+  };
+  const useFile = (next: Receivers): void => {
+    inFile = next;
+    join();
+  };
+  const file = openEntries(
+    path === undefined ? 'SOURCES_FILE' : 'SUBSCRIPTIONS_FILE',
+    path ?? sources,
+    read,
+    useFile,
+    reporting,
+  );
+  const useKeys = (next: SetupKeys): void => {
+    keys = next;
+    join();
+  };
+  const keysFile = openSetupKeys(keyFile, useKeys, reporting);
+  const useRecords = (next: readonly StoredEntry[]): void => {
+    records = next;
+    join();
+  };
+  const end = new AbortController();
+  const service = { baseUrl: config.ITEMS_URL, key: config.PUSH_KEY, logger: reporting.logger };
+  if (keyFile !== undefined) void followStored(service, useRecords, end.signal);
+  // Instances of version 0.4.0 never answer.
+  const timer = setTimeout(() => records ?? useRecords([]), FIRST_ANSWER_MS).unref();
+  return {
+    stop(): void {
+      clearTimeout(timer);
+      end.abort();
+      file.stop();
+      keysFile.stop();
+    },
+  };
+}

@@ -1,0 +1,83 @@
+// Follows the stored sources and subscriptions at the instances, and makes receivers of them.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { FileError } from '../access/json-file.ts';
+import { inSpace } from '../items/space.ts';
+import type { Logger } from '../observability/logger.ts';
+import { addressOf, filesOf } from '../setup/definition.ts';
+import type { OpenEntry } from '../setup/open-entry.ts';
+import { rulesFor, whyNotAllowed } from '../setup/push-targets.ts';
+import type { StoredEntry } from '../setup/stored-entry.ts';
+import { type Mistake, type Receiver, receiverOf } from './read-receivers.ts';
+import type { Signers } from './signers.ts';
+
+/** Longer than an instance waits for a change. */
+const TIMEOUT_MS = 25_000;
+const RETRY_MS = 500;
+
+type Service = { readonly baseUrl: string; readonly key: string | undefined; readonly logger: Logger };
+
+/** Calls `use` with the records whenever they have changed, until the signal. While no instance responds, the last ones stay. */
+export async function followStored(
+  { baseUrl, key, logger }: Service,
+  use: (records: readonly StoredEntry[]) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
+  const ask = async (known: string) => {
+    const url = `${baseUrl.replace(/\/+$/, '')}/v1/setup/sealed?known=${known}`;
+    const response = await fetch(url, { headers, signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) });
+    const text = await response.text();
+    // Instances of version 0.4.0 respond with 404.
+    if (response.status !== 200) throw new Error(`status ${response.status}`);
+    return JSON.parse(text) as { readonly version: string; readonly records: readonly StoredEntry[] | null };
+  };
+  for (let known = '', lastReason = ''; !signal.aborted;) {
+    const answer = await ask(known).catch((error: Error) => error);
+    if (signal.aborted) return;
+    if (answer instanceof Error) {
+      if (answer.message !== lastReason) logger.warn({ reason: answer.message }, 'stored entries cannot be read');
+      lastReason = answer.message;
+      await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+      continue;
+    }
+    [known, lastReason] = [answer.version, ''];
+    if (answer.records !== null) use(answer.records);
+  }
+}
+
+export const storedSigners = (entries: readonly OpenEntry[]): Signers =>
+  new Map(
+    entries.flatMap(({ source, problem }) =>
+      source?.signer && problem === null
+        ? [[inSpace(source.space, source.name), { ways: source.signer.ways, secrets: source.signer.secrets }]]
+        : [],
+    ),
+  );
+
+type Rules = {
+  readonly signers: Signers | null;
+  readonly targets: readonly string[];
+  readonly allowsLoopback: boolean;
+};
+
+/** The receivers by subscription. */
+export function storedReceivers(entries: readonly OpenEntry[], rules: Rules): Map<string, Receiver | Mistake> {
+  const pushes = entries.filter(({ record }) => record.kind === 'subscriptions' && 'push' in record.entry);
+  return new Map(pushes.map((entry) => [entry.record.name, storedReceiver(entry, rules)]));
+}
+
+function storedReceiver({ record, consumer, secrets, problem }: OpenEntry, rules: Rules): Receiver | Mistake {
+  const address = secrets && addressOf(record.entry, secrets);
+  if (!consumer?.push || !address) return { mistake: problem?.detail ?? 'It has no receiver.' };
+  const { signers, targets, allowsLoopback } = rules;
+  const refusal = whyNotAllowed(address, targets);
+  if (refusal !== null) return { mistake: `Its address ${refusal}.` };
+  try {
+    const files = { subscriptions: '', sources: undefined, signers, allowsLoopback };
+    const receiver = receiverOf(consumer, consumer.push, files, filesOf(secrets));
+    return { ...receiver, ...rulesFor(address, targets, allowsLoopback) };
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    return { mistake: error.message };
+  }
+}

@@ -1,0 +1,14 @@
+// Lets `npm run up` store sources and subscriptions from its first start.
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { addSetupKey, SETUP_KEY_NAME } from '../src/access/setup-key.ts';
+
+/** The key is yours, or one that is made beside the data in `dir`. `folder` has your files. */
+export function setupSettings(dir: string, folder: string, given: Readonly<Record<string, string>>) {
+  const [made, own] = [resolve(dir, SETUP_KEY_NAME), join(folder, SETUP_KEY_NAME)];
+  // The one beside the data comes first, because it has encrypted them.
+  const found = given['SETUP_KEY_FILE'] ?? [made, own].find((path) => existsSync(path));
+  if (found === undefined) addSetupKey(made);
+  const targets = [...(given['PUSH_TARGETS']?.split(',') ?? []), 'loopback'];
+  return { SETUP_KEY_FILE: resolve(found ?? made), PUSH_TARGETS: targets.join() };
+}
