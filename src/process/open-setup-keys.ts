@@ -22,7 +22,7 @@ export function openSetupKeys(path: string | undefined, use: (keys: SetupKeys) =
     } catch (error) {
       if (!(error instanceof FileError) || mistake === null) throw error;
       mistake = `SETUP_KEY_FILE: ${error.message}`;
-      reporting.logger.warn(whyNoKey());
+      reporting.logger.info(whyNoKey());
       return [];
     }
   };

@@ -11,6 +11,8 @@ import type { Consumer } from '../subscriptions/subscription-file.ts';
 /** A start this recent is the way to include the first event of a new source. */
 const RECENT_MS = 3_600_000;
 
+const COULD_BE_SECRET = /[^/]{16}/;
+
 const sentences = (texts: readonly (string | false)[]): string[] => texts.filter((text) => text !== false);
 const asSentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
@@ -149,7 +151,7 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
       `The same address gets the events of ${twins.map((twin) => twin.consumer.name).join(', ')}, so it can get an event twice.`,
     isNewAddress &&
       push.url !== undefined &&
-      /\/[^/]*\d[^/]*$/.test(address.pathname) &&
+      COULD_BE_SECRET.test(address.pathname) &&
       !shownAddress(address).includes(address.pathname) &&
       'The url is stored and shown in the clear. If it contains a secret, leave it out and set it among the secrets.',
     push.as === 'original' &&

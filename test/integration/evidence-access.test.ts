@@ -109,7 +109,7 @@ test('a key learns what it is and may do', async () => {
     space: 'acme',
     scopes: ['items:read', 'subscriptions:manage'],
     subscriptions: null,
-    may: { save: false, read: true, erase: false, deliver: false, manage: true, watch: false },
+    may: { save: false, read: true, erase: false, deliver: false, manage: true, watch: false, setup: false },
   });
   expect(await as('narrow').access()).toMatchObject({ subscriptions: ['reports'], may: { watch: false } });
   await expect(new ItemsClient({ baseUrl: url }).access()).rejects.toMatchObject({

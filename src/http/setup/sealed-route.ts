@@ -49,6 +49,10 @@ export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
       clearTimeout(timer);
     }
     const { version, records } = sealedOf(setup);
-    return sendFresh(reply, { version, records: version === known ? null : records });
+    if (version === known) return sendFresh(reply, { version, records: null });
+    // The first report of a push worker would be lost on a subscription that the store has not begun yet.
+    const pushed = [...(deps.subscriptions?.consumers().values() ?? [])].filter(({ push }) => push !== undefined);
+    await Promise.all(pushed.map(async (consumer) => deps.subscriptions?.deliveries.create(consumer)));
+    return sendFresh(reply, { version, records });
   });
 }

@@ -25,6 +25,7 @@ import { readSeries } from '../../support/metrics-text.ts';
 import { identityOfContent, newItem } from '../../support/new-item.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 import { recordedReporting } from '../../support/reporting.ts';
+import { MemorySetupStore } from '../../support/setup-app.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { MemoryItems } from '../../support/test-app.ts';
 import { settle } from '../../support/virtual-clock.ts';
@@ -52,6 +53,7 @@ function memoryStore() {
     tally: { add() {} },
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),
+    definitions: new MemorySetupStore(),
     evidence: { ...NO_EVIDENCE, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
     reports: aggregatorDeps('unused'),
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },

@@ -5,14 +5,23 @@ import type { Shards } from '../../../../src/redis/data/shards.ts';
 
 const LAYOUT = { partitions: 2, buckets: 8 };
 
+const RECORD = { kind: 'sources', entry: {}, sealed: '', secrets: { headerNames: [] } };
+
 /** Data of the first release. `sources` are those of the items in its last partition. */
-function dataWith({ format = '5', isCluster = false, sources = [] as string[] }): Shards {
+function dataWith({
+  format = '5',
+  isCluster = false,
+  sources = [] as string[],
+  stored = {} as Record<string, string>,
+}): Shards {
   const entries = sources.map((source, n) => [
     Buffer.from(`${n + 1}-0`),
     ['c', `item ${n}`, 'm', `s ${source} token`].map((field) => Buffer.from(field)),
   ]);
   const redis = {
     hgetall: async () => ({ version: format }),
+    hkeys: async () => Object.keys(stored),
+    hmget: async () => Object.values(stored).map((action) => JSON.stringify({ ...RECORD, action })),
     async xrangeBuffer(log: string, first: string, _last: string, _word: string, count: number) {
       const skipped = first === '-' ? 0 : Number.parseInt(first.slice(1), 10);
       return log === 'items:{1}' ? entries.slice(skipped, skipped + count) : [];
@@ -30,6 +39,12 @@ test.each([
   ['0.10.0', 0],
 ])('the reasons against returning to %s with compressed contents are %i', async (version, reasons) => {
   expect(await obstaclesFor(version, dataWith({ format: '7' }))).toHaveLength(reasons);
+});
+
+test('stored entries keep 0.4.0 away, but deleted ones do not', async () => {
+  const stored = { 'sources/old': 'deleted', 'sources/stripe': 'created' };
+  expect(await obstaclesFor('0.4.0', dataWith({ stored }))).toEqual([expect.stringContaining(': sources/stripe. ')]);
+  expect(await obstaclesFor('0.5.0', dataWith({ stored }))).toEqual([]);
 });
 
 test.each([49, 50, 100, 170])('an item in a space is found after %i others', async (count) => {
