@@ -2,6 +2,7 @@
 import type { Attempt } from '../journal/attempt.ts';
 import type { DeliveryJournal } from '../journal/delivery-journal.ts';
 import type { Erasures, Read } from '../journal/journal.ts';
+import type { VersionJournal } from '../journal/version-journal.ts';
 import { checkAnswers, collectAnswers } from './check-answers.ts';
 import { checkErasures, checkFiles, checkReads, forgetErased } from './check-archive.ts';
 import { checkBodies, checkDelivered } from './check-bodies.ts';
@@ -9,6 +10,7 @@ import { compareCopies, compareListing } from './check-copies.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { checkHolding, type Holding } from './check-held.ts';
 import { checkIndexes } from './check-index.ts';
+import { checkVersions } from './check-versions.ts';
 import { FactBook } from './content-facts.ts';
 import type { Copy, Listing, NamedListing } from './copy.ts';
 import { FindingList, type Findings } from './findings.ts';
@@ -33,6 +35,7 @@ export type History = Stored & {
   readonly attempts: Iterable<Attempt>;
   /** What consumers saw. By default, there were none. */
   readonly deliveries?: DeliveryJournal;
+  readonly versions?: VersionJournal | undefined;
   readonly erased?: Erasures;
   readonly reads?: readonly Read[];
   readonly holding?: Holding | undefined;
@@ -82,6 +85,7 @@ export function check(history: History): Findings {
     checkDeliveries(deliveries, savedIds(attempts, entries), present, found);
     checkDelivered(deliveries, entries, found);
   }
+  if (history.versions !== undefined) checkVersions(history.versions, found);
   const stored = Object.fromEntries(places.map(({ name, items }) => [name, items.length]));
   return {
     clean: found.clean,

@@ -20,6 +20,8 @@ export const FINDING_KINDS = {
   undelivered: 'acknowledged, and never finished by a subscription',
   redelivered: 'delivered again after its acknowledgement was confirmed',
   disordered: 'delivered before an earlier one with the same order key was done',
+  steppedBack: 'an older version without a mark after a newer one was confirmed, or written last',
+  suppressed: 'skipped or marked as outdated, although no higher version was confirmed',
   vanished: 'delivered, and absent',
 } as const;
 

@@ -16,12 +16,14 @@ export const CONTROLS = [
   'archive-no-sync',
   'hold-answer-first',
   'hold-delete-first',
+  'versions-not-raised',
+  'versions-unconfirmed',
 ] as const;
 
 /** The removed part. */
 export type Control = (typeof CONTROLS)[number];
 
-/** Those that change the instances: the acknowledgement or the save script. See `instance.ts`. */
+/** Those that change the instances: the acknowledgement, the save script or the versions. See `instance.ts`. */
 export const OF_INSTANCES: readonly Control[] = [
   'acks-0',
   'acks-1',
@@ -30,6 +32,8 @@ export const OF_INSTANCES: readonly Control[] = [
   'no-replay',
   'acks-0-deliveries',
   'acks-1-managed',
+  'versions-not-raised',
+  'versions-unconfirmed',
 ];
 
 /** Those whose protection works differently on a Redis Cluster, and those of the archive. */

@@ -3,13 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../journal/attempt.ts';
 import { type DeliveryJournal, LATE, type Seen, seenOf } from '../journal/delivery-journal.ts';
 import { type ItemJson, itemsShownIn, type ShownItem } from '../journal/shown-items.ts';
+import { askService } from './ask-service.ts';
 import { drain } from './drain.ts';
 import { seededRandom } from './random.ts';
 
 const WORKERS = 4;
 const LEASE_SECONDS = 2;
-/** Longer than all deadlines of the service. */
-const TIMEOUT_MS = 30_000;
 /** A worker that repeats a result gives up after this time, as a restarted one would. */
 const GIVE_UP_MS = 15_000;
 
@@ -66,7 +65,7 @@ export class Consumers {
   async #findFinished(): Promise<void> {
     for (const { name, id, seen } of this.#unconfirmed) {
       if (seen.doneAtMs < Infinity) continue;
-      const answer = await this.#ask<HistoryAnswer>(`items/${id}/deliveries`);
+      const answer = await askService<HistoryAnswer>(this.#url, `items/${id}/deliveries`);
       const isFinished = answer?.deliveries.some((one) => one.subscription === name && one.state === 'finished');
       if (isFinished === true) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
     }
@@ -76,7 +75,7 @@ export class Consumers {
     while (!this.#isStopping) {
       const askedAtMs = nowMs();
       const pull = { max: 1 + this.#below(50), waitSeconds: 1, leaseSeconds: LEASE_SECONDS };
-      const answer = await this.#ask<PullAnswer>(`subscriptions/${name}/pull`, pull);
+      const answer = await askService<PullAnswer>(this.#url, `subscriptions/${name}/pull`, pull);
       if (answer === null) {
         await sleep(50 + this.#below(150));
         continue;
@@ -109,7 +108,10 @@ export class Consumers {
         const seen = seenOf(items, id);
         seen.toldAtMs = Math.min(seen.toldAtMs, nowMs());
       }
-      answer = await this.#ask<SettleAnswer>(`subscriptions/${name}/settle`, { done: [...idOf.keys()], retry });
+      answer = await askService<SettleAnswer>(this.#url, `subscriptions/${name}/settle`, {
+        done: [...idOf.keys()],
+        retry,
+      });
       if (answer === null) await sleep(50 + this.#below(150));
     } while (answer === null && nowMs() < untilMs);
     if (answer === null) for (const id of idOf.values()) this.#unconfirmed.push({ name, id, seen: seenOf(items, id) });
@@ -118,21 +120,6 @@ export class Consumers {
       if (id === undefined || outcome !== 'settled') continue;
       const seen = seenOf(items, id);
       seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
-    }
-  }
-
-  /** Null unless the response is a success. */
-  async #ask<T>(path: string, body?: object): Promise<(T & { readonly text: string }) | null> {
-    try {
-      const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-      const answer = await fetch(`${this.#url}/v1/${path}`, {
-        ...(body === undefined ? {} : post),
-        signal: AbortSignal.timeout(TIMEOUT_MS),
-      });
-      const text = await answer.text();
-      return answer.ok ? { ...(JSON.parse(text) as T), text } : null;
-    } catch {
-      return null;
     }
   }
 

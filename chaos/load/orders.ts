@@ -44,22 +44,28 @@ export class Orders {
       const order = `run-${this.#seed}-order-${this.#next++}`;
       for (let n = 0; n < EVENTS && !this.#isStopping; n++) {
         const content = asJson(JSON.stringify({ event: n, order }));
-        const id = await this.#save(client, content, `${order}-event-${n}`);
+        const request = { client, content, idempotencyKey: `${order}-event-${n}` };
+        const id = await saveOnce(this.#client, this.#journal, request, () => this.#isStopping);
         if (id !== null) ids.push(id);
         await sleep(this.#pauseMs);
       }
     }
   }
+}
 
-  /** Repeats the request until the item is saved. Null if the load stops before. */
-  async #save(client: number, content: string, idempotencyKey: string): Promise<string | null> {
-    for (;;) {
-      const n = this.#journal.sent({ client, content, idempotencyKey, sentAtMs: nowMs() });
-      const outcome = await this.#client.postWithin(TIMEOUT_MS, content, idempotencyKey);
-      this.#journal.answered(n, outcome, nowMs());
-      if (outcome.kind === 'saved' || outcome.kind === 'duplicate') return outcome.id;
-      if (this.#isStopping) return null;
-      await sleep(100);
-    }
+/** Repeats the request until the item is saved, and returns its id. Null if the load stops before. */
+export async function saveOnce(
+  to: ItemClient,
+  journal: Journal,
+  request: { readonly client: number; readonly content: string; readonly idempotencyKey: string },
+  isStopping: () => boolean,
+): Promise<string | null> {
+  for (;;) {
+    const n = journal.sent({ ...request, sentAtMs: nowMs() });
+    const outcome = await to.postWithin(TIMEOUT_MS, request.content, request.idempotencyKey);
+    journal.answered(n, outcome, nowMs());
+    if (outcome.kind === 'saved' || outcome.kind === 'duplicate') return outcome.id;
+    if (isStopping()) return null;
+    await sleep(100);
   }
 }

@@ -17,6 +17,7 @@ import type { Scenario } from './scenario.ts';
 import { SENTINELS } from './sentinels.ts';
 import { SHARDS } from './shards.ts';
 import { STORES } from './stores.ts';
+import { VERSIONS } from './versions.ts';
 
 export const SCENARIOS: readonly Scenario[] = [
   ...INSTANCES,
@@ -30,6 +31,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...STORES,
   ...PUSHES,
   nemesis(isInNamespace()),
+  ...VERSIONS,
   ...ARCHIVERS,
   ...ARCHIVE_AND_REDIS,
   archiveNemesis(isInNamespace()),

@@ -23,6 +23,8 @@ export type Scenario = {
   readonly trims?: boolean;
   /** The instances hold webhooks there, and a sender that never repeats joins the load. */
   readonly holds?: PlaceKind;
+  /** Versions of objects are saved in random order, and two further subscriptions with `outdated` copy them. */
+  readonly shuffles?: boolean;
   /** No archiver runs. */
   readonly lacksArchive?: boolean;
   /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */
@@ -41,8 +43,9 @@ export const unconfirmed: Sign = { what: 'an unconfirmed commit', seen: (evidenc
 export const lostLock: Sign = { what: 'a lost lock', seen: ({ locksLost }) => locksLost > 0 };
 export const replay: Sign = { what: 'a replayed save', seen: ({ replayed }) => replayed > 0 };
 export const reconnect: Sign = { what: 'a reconnect', seen: ({ reconnects }) => reconnects > 0 };
-/** The trial records it. */
+/** The trial records these. */
 export const held: Sign = fact('a held webhook');
+export const outdated: Sign = fact('an item that came as outdated');
 
 /** Commits that were not confirmed for this reason, as the instances name it. */
 export function reason(name: string): Sign {

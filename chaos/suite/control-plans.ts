@@ -21,6 +21,13 @@ const quiet: Scenario = {
   run: (chaos) => chaos.rest(3_000),
 };
 
+const quietlyShuffled: Scenario = {
+  ...quiet,
+  needs: ['sentinels'],
+  shuffles: true,
+  run: (chaos) => chaos.savedMore(200),
+};
+
 /** The scenario that must fail. */
 export function planOf(control: Control): ControlPlan {
   switch (control) {
@@ -88,6 +95,16 @@ export function planOf(control: Control): ControlPlan {
       return { scenario: named('hold-writer-kill'), red: (result) => counted(result, 'lost', 'held webhooks lost') };
     case 'hold-delete-first':
       return { scenario: named('hand-in-kill'), red: (result) => counted(result, 'lost', 'held webhooks lost') };
+    case 'versions-not-raised':
+      return {
+        scenario: quietlyShuffled,
+        red: (result) => counted(result, 'steppedBack', 'steps back without a mark'),
+      };
+    case 'versions-unconfirmed':
+      return {
+        scenario: quietlyShuffled,
+        red: (result) => counted(result, 'suppressed', 'items outdated by no confirmed version'),
+      };
     case 'no-replay':
       return {
         scenario: named('reply-lost'),

@@ -23,7 +23,8 @@ import type { LoadStats } from '../load/load-stats.ts';
 import { Orders } from '../load/orders.ts';
 import { Reader } from '../load/reader.ts';
 import { Sender, type SenderStats } from '../load/sender.ts';
-import { held, missingSigns, type Scenario } from '../scenarios/scenario.ts';
+import { Versions } from '../load/versions.ts';
+import { held, missingSigns, outdated, type Scenario } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
@@ -98,6 +99,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   });
   const orders = new Orders(stack.url, journal, deliveries.orders, seed, rate);
   const consumers = new Consumers(stack.url, deliveries, seed);
+  const versions = scenario.shuffles === true ? new Versions(stack.url, journal, seed, rate) : null;
   const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
   let reader: Reader | null = null;
   const stopSaying = sayEverySecond(scenario, load, say);
@@ -146,7 +148,14 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     worse('dead', (error as Error).message);
   }
   stopSaying();
-  await Promise.all([load.stop(), orders.stop(), eraser?.stop(recoveryMs), reader?.stop(), sender?.stop()]);
+  await Promise.all([
+    load.stop(),
+    orders.stop(),
+    eraser?.stop(recoveryMs),
+    reader?.stop(),
+    sender?.stop(),
+    versions?.stop(),
+  ]);
   const { erased, erasedHeld, reads } = journal;
   if (holding !== null) await drain(async () => (await holding.files()).length, recoveryMs);
   // The check reports a listing that fails.
@@ -155,6 +164,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   await Promise.all([
     consumers.finish(savedIds(forgetErased(journal, erased, erasedHeld), listed), recoveryMs),
     finishPushes(stack.url, deliveries, recoveryMs),
+    versions?.finish(recoveryMs),
     ...stack.archivers.map((one) => one.ready(recoveryMs).catch((error: Error) => worse('dead', error.message))),
   ]);
   if (trims && files !== null) await awaitSweep(files, erased, recoveryMs);
@@ -170,7 +180,9 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     return null;
   });
   const left = holding === null ? undefined : { files: await holding.files(), erased: erasedHeld };
-  const findings = stored && check({ ...stored, attempts: journal, deliveries, erased, reads, holding: left });
+  const findings =
+    stored &&
+    check({ ...stored, attempts: journal, deliveries, erased, reads, holding: left, versions: versions?.journal });
   // Only now, so that a removed source is away during the whole hand-in.
   if (holding !== null) writeSources(dir);
   if (findings !== null && !findings.clean) worse('red', describe(findings));
@@ -181,6 +193,11 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   // The permissions of each role must be enough during faults.
   for (const refused of await stack.redis.refused()) worse('red', `refused by ${refused}`);
   if (sender !== null && sender.stats.held > 0) chaos.fact(held.what);
+  for (const [name, copy] of versions?.journal.copies ?? []) {
+    const marked = copy.deliveries.filter(({ freshness }) => freshness === 'outdated').length;
+    say(`${name}: ${copy.written.size} objects, ${copy.deliveries.length} deliveries, ${marked} marked as outdated`);
+    if (marked > 0) chaos.fact(outdated.what);
+  }
   const { evidence } = witness;
   for (const sign of missingSigns(scenario, evidence)) worse('void', `not seen: ${sign}`);
   // An id begins with the time of its save.

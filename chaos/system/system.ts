@@ -11,6 +11,7 @@ import { ORDERED, PLAIN, PUSHED, subscriptionsOf } from '../journal/delivery-jou
 import { writeSources } from '../journal/webhooks.ts';
 import { IS_ORDER } from '../load/orders.ts';
 import { Receiver, TIMEOUT_SECONDS } from '../load/receiver.ts';
+import { COPYING_SUBSCRIPTIONS } from '../load/versions.ts';
 import { ArchiveDisk } from './archiver/archive-disk.ts';
 import { holdingBucket, holdingFolder, type HoldingPlace, type PlaceKind } from './holding-place.ts';
 import { isInNamespace } from './namespace.ts';
@@ -27,6 +28,8 @@ export type SystemOptions = {
   readonly archivers?: 'usual' | 'trimming' | undefined;
   /** Where the instances hold webhooks. By default, they hold none. */
   readonly holds?: PlaceKind | undefined;
+  /** Adds the subscriptions with `outdated`. */
+  readonly shuffles?: boolean | undefined;
   /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
   readonly downAfterMs?: number;
   readonly say: (line: string) => void;
@@ -80,7 +83,7 @@ export class System implements AsyncDisposable {
     mkdirSync(clockDirOf(dir), { recursive: true });
     const receiver = cleanup.use(await Receiver.start());
     const trims = archivers === 'trimming';
-    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims), receiver);
+    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims), receiver, given.shuffles);
     const archive = archivers === undefined ? null : new ArchiveDisk(dir);
     // The faults of a provider need neither addresses nor disks.
     const isolated = isInNamespace() && plan === undefined;
@@ -146,7 +149,12 @@ async function openHolding(
   return folder;
 }
 
-function writeSubscriptions(dir: string, names: readonly string[], { url, secret }: Receiver): string {
+function writeSubscriptions(
+  dir: string,
+  names: readonly string[],
+  { url, secret }: Receiver,
+  shuffles = false,
+): string {
   const inOrder = names.includes(ORDERED) ? { orderKey: '/order' } : {};
   const pulled = names.map((name) => [name, { from: 'beginning', ...(name === PLAIN ? {} : inOrder) }]);
   writeFileSync(join(dir, 'pushed.secret'), secret.toString('base64'));
@@ -157,7 +165,7 @@ function writeSubscriptions(dir: string, names: readonly string[], { url, secret
     retryAfter: ['1s'],
     push: { url, secretFile: 'pushed.secret', allow: ['127.0.0.1'], timeoutSeconds: TIMEOUT_SECONDS },
   };
-  const subscriptions = [...pulled, [PUSHED, pushed]];
+  const subscriptions = [...pulled, [PUSHED, pushed], ...(shuffles ? COPYING_SUBSCRIPTIONS : [])];
   const path = join(dir, 'subscriptions.json');
   writeFileSync(path, JSON.stringify({ subscriptions: Object.fromEntries(subscriptions) }));
   return path;
