@@ -496,6 +496,41 @@ test('an event whose worker is silent says so, and for how long it has waited fo
 });
 
 // The last ones, because they change the files.
+test('an outdated event is counted, links to the newer one, and warns before it is sent', async () => {
+  const { subscriptions } = JSON.parse(readFileSync(files.subscriptions, 'utf8')) as { subscriptions: object };
+  const outdated: unknown = JSON.parse('{ "version": "/v", "then": "skip" }');
+  const entry = { from: 'beginning', where: { '/for': 'copy' }, orderKey: '/id', outdated };
+  writeFileSync(files.subscriptions, JSON.stringify({ subscriptions: { ...subscriptions, copy: entry } }));
+  const copy = client.subscription('copy');
+  await expect.poll(() => copy.state().catch(() => null)).not.toBeNull();
+  const ids: string[] = [];
+  for (const v of [2, 1, 3]) ids.push((await client.save({ for: 'copy', id: 'a', v })).item.id);
+  const stop = new AbortController();
+  await copy.work(({ item }) => item.id === ids[2] && stop.abort(), { signal: stop.signal });
+
+  const { page, seen } = await openPage(`${url}/console/subscriptions/copy`);
+  await expectText(cardOf(page, 'Set-up'), /An event is skipped if[^]*Compared by \/v\./);
+  await page.getByRole('link', { name: /^Outdated.*1 skipped, 0 marked/ }).click();
+  await rowsOf(page).getByRole('link').click();
+  const delivery = page.getByRole('group', { name: 'copy' });
+  await expectText(delivery, `Outdated by ${ids[0]}.`);
+  await buttonOf(delivery, 'Send again').click();
+  await expectText(page.getByRole('dialog'), 'overwrites newer data');
+  await buttonOf(page.getByRole('dialog'), 'Cancel').click();
+  await delivery.getByRole('link', { name: ids[0]! }).click();
+  await expectText(delivery, 'Delivered');
+  expect(seen.errors).toEqual([]);
+  writeFileSync(files.subscriptions, JSON.stringify({ subscriptions }));
+  await expect
+    .poll(() =>
+      copy.delete().then(
+        () => true,
+        () => false,
+      ),
+    )
+    .toBe(true);
+});
+
 test('an event says why its subscription delivers nothing, and a removed one is no problem and can be deleted', async () => {
   const failing = await failingItem({ order: 2 }, 'no such customer');
   const { subscriptions } = JSON.parse(readFileSync(files.subscriptions, 'utf8')) as { subscriptions: object };
