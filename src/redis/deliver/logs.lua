@@ -1,5 +1,5 @@
 -- The arguments, the budget and the logs. All Lua files of this folder but find-due.lua are one script, in the order of
--- delivery-script.ts. It gets ids and order keys, and never looks into a content.
+-- delivery-script.ts. It gets ids, order keys and versions, and never looks into a content.
 --
 -- ARGV:
 --   1 logs        for each partition of this master a line: its number, its lock (see keys.ts), the keys of its log and counts,
