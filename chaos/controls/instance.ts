@@ -3,14 +3,25 @@
 import { loadConfig } from '../../src/process/config.ts';
 import { runAsProcess } from '../../src/process/entry.ts';
 import { start } from '../../src/process/runtime.ts';
+import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
 import { SAVE_SCRIPT } from '../../src/redis/save/save-script.ts';
 import { controlledScript } from './script-control.ts';
-import { applyVersionControl } from './version-controls.ts';
+import { VERSION_CONTROLS } from './version-controls.ts';
 
 const control = process.env['CHAOS_CONTROL'];
 const acks = /^acks-(\d)/.exec(control ?? '')?.[1];
-const keepsScript = control === undefined || acks !== undefined || applyVersionControl(control);
+const changeSettle = VERSION_CONTROLS[control ?? ''];
+const keepsScript = control === undefined || acks !== undefined || changeSettle !== undefined;
 const saveScript = keepsScript ? undefined : controlledScript(control, SAVE_SCRIPT);
+
+if (changeSettle !== undefined) {
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+  const { run } = DeliveryScript.prototype;
+  DeliveryScript.prototype.run = function (shard, calls, at) {
+    const changed = calls.map((call) => (call.startsWith('{"kind":"settle"') ? changeSettle(call) : call));
+    return run.call(this, shard, changed, at);
+  };
+}
 
 await runAsProcess(loadConfig, (settings, version, logger, onFatal) => {
   const config = acks === undefined ? settings : { ...settings, ACKS: Number(acks) };

@@ -136,7 +136,7 @@ function send(source: string, [event, , more]: Sent): Promise<void> {
   }
   const { body, headers } = sentBy(source, event, address);
   const id = randomBytes(8).toString('hex');
-  return post(source, body, { ...(headers as Headers), 'x-github-delivery': id, 'x-shopify-webhook-id': id, ...more });
+  return post(source, body, { ...headers, 'x-github-delivery': id, 'x-shopify-webhook-id': id, ...more });
 }
 
 test('each recipe of the page has events here', () => {
