@@ -55,6 +55,7 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'POST /v1/subscriptions/{name}/seek': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/park': 'subscriptions:manage',
   'POST /v1/subscriptions/{name}/drop': 'subscriptions:manage',
+  'GET /v1/setup/sealed': 'items:deliver',
   'GET /v1/status': 'subscriptions:manage',
 };
 /** It tells each key what its scopes are. */
@@ -65,7 +66,7 @@ const OPERATIONS = Object.entries(openApiDocument('1.0.0').paths ?? {})
 
 test.each(OPERATIONS)('%s needs a valid key with its scope, before the body is read', async (operation) => {
   const [method, path] = operation.split(' ') as ['GET' | 'POST', string];
-  const scope = SCOPE_OF[operation] ?? 'items:read';
+  const scope = SCOPE_OF[operation] ?? (path.startsWith('/v1/setup') ? 'setup' : 'items:read');
   const url = path.replace('{id}', '1-0-0').replace('{name}', 'one');
   const send = (headers: Headers) =>
     service.app.inject({ method, url, headers: { 'content-type': 'application/json', ...headers }, payload: '{' });
