@@ -91,6 +91,9 @@ export type SetupHistory = { readonly changes: readonly SetupChange[]; readonly 
 /** `locked` names the entries that no key can decrypt, like `sources/shop`. */
 export type Rekeying = { readonly rekeyed: number; readonly locked: readonly string[] };
 
+/** `id` is that of the item; null if it is held until Redis is back. `type` is the type of the event. */
+export type TestEvent = { readonly id: string | null; readonly type: string };
+
 type Call = { readonly signal?: AbortSignal };
 export type SetupCall = Call & {
   /** Checks the change and returns its warnings, but stores nothing. */
@@ -147,6 +150,16 @@ export class Setup {
     const query = new URLSearchParams();
     for (const [name, value] of Object.entries(filter)) if (value !== undefined) query.set(name, `${value}`);
     return await read(this.#connection, `/v1/setup/history?${query.toString()}`, signal);
+  }
+
+  /**
+   * Signs a test event with the secret of a source, also of one from a file, and saves it. It becomes a real item, which
+   * subscriptions deliver. Rejects with `cannot-sign` if only the sender can sign.
+   */
+  async sendTestEvent(source: string, { signal }: Call = {}): Promise<TestEvent> {
+    const headers = { 'idempotency-key': randomKey() };
+    const asked = { method: 'POST', path: `${pathOf('sources', source)}/test`, headers, expected: [200, 201] } as const;
+    return (await exchange(this.#connection, asked, signal)).body as TestEvent;
   }
 
   /** Encrypts all secrets with the last key of the service's key file. */

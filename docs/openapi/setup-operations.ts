@@ -6,7 +6,8 @@ import { changeQuery, historyQuery } from '../../src/http/setup/setup-routes.ts'
 import { newSecrets } from '../../src/setup/next-secrets.ts';
 import { ENTRY_PROBLEMS } from '../../src/setup/open-entry.ts';
 import { ACTIONS, type Kind, KINDS } from '../../src/setup/stored-entry.ts';
-import { jsonOf } from './examples.ts';
+import { TEST_TYPE } from '../../src/sources/test-event.ts';
+import { ITEM, jsonOf } from './examples.ts';
 import { headersOf } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { problemResponses } from './problem-responses.ts';
@@ -60,6 +61,10 @@ const result = z
     generatedSecret: text('A signing secret that the service has made. No later response has it.').nullable(),
   })
   .meta({ id: 'SetupResult' });
+
+const testEvent = z
+  .strictObject({ id: text('Of the item.').nullable(), type: text('The type of the event.') })
+  .meta({ id: 'TestEvent' });
 
 const DEFINITIONS = {
   sources: { verify: { scheme: 'stripe' } },
@@ -223,6 +228,20 @@ export const setupOperations: ZodOpenApiPathsObject = {
           next: null,
         }),
         ...problemResponses('validation-failed', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/setup/sources/{name}/test': {
+    post: {
+      operationId: 'sendTestEvent',
+      tags,
+      summary: 'Send a signed test event',
+      description: `Signs an event with the secret of the source, and verifies and saves it like a webhook. It becomes a real item, which subscriptions deliver. The source can be of a file. ${WHO}`,
+      requestParams: { path: z.object({ name: z.string() }), header },
+      responses: {
+        200: ok('It is held until Redis is back.', testEvent, { id: null, type: TEST_TYPE }),
+        201: ok('It is saved.', testEvent, { id: ITEM.id, type: TEST_TYPE }),
+        ...problemResponses(...BODY_CODES, ...READ_CODES, 'cannot-sign', 'overloaded', 'storage-full'),
       },
     },
   },

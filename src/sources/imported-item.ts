@@ -34,7 +34,7 @@ function originalOf({ content, details: { dedupKey = '' } }: NewItem, source: So
 }
 
 /** The smallest body in which this path finds one element. */
-function envelopeOf(path: readonly string[]): [before: string, after: string] {
+export function envelopeOf(path: readonly string[]): [before: string, after: string] {
   const steps = path.includes('*') ? path : [...path, '*'];
   const opening = steps.map((name) => (name === '*' ? '[' : `{${JSON.stringify(name)}:`));
   const closing = steps.map((name) => (name === '*' ? ']' : '}'));

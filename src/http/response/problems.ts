@@ -47,6 +47,11 @@ export const PROBLEMS = {
     'Set-up key missing',
     'The service lacks the key for stored secrets. Its operators must create or restore SETUP_KEY_FILE. If the key is lost, all secrets must be entered again.',
   ),
+  'cannot-sign': kindOf(
+    409,
+    'Cannot sign',
+    'The service cannot make a test event that this source accepts; `detail` says why. Let the sender send one.',
+  ),
   'content-expired': kindOf(
     410,
     'Content expired',

@@ -22,6 +22,7 @@ import { nameIn } from '../subscriptions/subscription-access.ts';
 import { lookAgain } from './look-again.ts';
 import { sealedRoute } from './sealed-route.ts';
 import { forbidden, whyNotSetup } from './setup-access.ts';
+import { testEventRoute } from './test-event-route.ts';
 
 /** Every instance keeps all entries in memory, and the history has each version twice. */
 const MAX_BODY_BYTES = 65_536;
@@ -30,7 +31,7 @@ const HISTORY_PAGE = 100;
 
 const config = {
   scope: SETUP_SCOPE,
-  statusCodes: [200, 201, 400, 401, 403, 404, 409, 412, 413, 415, 422, 429, 500, 503],
+  statusCodes: [200, 201, 400, 401, 403, 404, 409, 412, 413, 415, 422, 429, 500, 503, 507],
 };
 
 export const changeQuery = z.object({
@@ -84,6 +85,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
   });
 
   sealedRoute(app, deps);
+  testEventRoute(app, options, deps);
 
   for (const kind of KINDS) {
     const path = `/v1/setup/${kind}/:name`;

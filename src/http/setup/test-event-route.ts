@@ -1,0 +1,34 @@
+// POST /v1/setup/sources/{name}/test: saves a signed test event. That forges one, so it needs the right to set up.
+import { hash, randomUUID } from 'node:crypto';
+import type { FastifyInstance, RouteShorthandOptions } from 'fastify';
+import { TEST_TYPE, testEventFor } from '../../sources/test-event.ts';
+import { itemsOf } from '../../sources/webhook-items.ts';
+import { audit } from '../access/audit.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { sendFresh } from '../evidence/responses.ts';
+import { idempotencyKeyOf } from '../request/request-headers.ts';
+import { ProblemError } from '../response/problems.ts';
+import { proxyAttemptOf } from '../save/save-request.ts';
+import { nameIn } from '../subscriptions/subscription-access.ts';
+import { noSource } from '../webhooks/webhook-access.ts';
+import { saveWebhook } from '../webhooks/webhook-save.ts';
+import { lookAgain } from './look-again.ts';
+
+/** `options` has the guard of the set-up. */
+export function testEventRoute(app: FastifyInstance, options: RouteShorthandOptions, deps: AppDeps): void {
+  app.post('/v1/setup/sources/:name/test', options, async (request, reply) => {
+    // Another instance may have stored its secret just now.
+    if (deps.setup.isOn()) await lookAgain(deps.setup);
+    const source = deps.sources.get(nameIn(request));
+    if (source === undefined) throw noSource();
+    // A retry of the client or the proxy then has the same deduplication key.
+    const attempt = idempotencyKeyOf(request.headers) ?? proxyAttemptOf(request, deps) ?? randomUUID();
+    const id = `test_${hash('sha256', attempt).slice(0, 24)}`;
+    const event = testEventFor(source, { id, origin: 'https://localhost', nowMs: Date.now() });
+    if (typeof event === 'string') throw new ProblemError('cannot-sign', event);
+    audit(deps.auditLog, request, { event: 'setup', outcome: 'test', source: source.name });
+    const stored = await saveWebhook(itemsOf(source, event.webhook, event.proof), source, request, deps);
+    const itemId = stored === 'held' ? null : (stored[0]?.item.id ?? null);
+    return sendFresh(reply.code(itemId === null ? 200 : 201), { id: itemId, type: TEST_TYPE });
+  });
+}
