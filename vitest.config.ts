@@ -23,7 +23,7 @@ const ALONE = [
 ].map((name) => `test/slow/${name}.test.ts`);
 
 /** Chromium aborts its requests when the network of the machine changes, as it does whenever Docker starts a container. */
-const IN_BROWSER = ['test/integration/{console,console-kept,console-keys}.test.ts'];
+const IN_BROWSER = ['test/integration/{console,console-kept,console-keys,console-setup}.test.ts'];
 
 const SEED_PROPERTIES = 'test/support/seed-properties.ts';
 

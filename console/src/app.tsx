@@ -19,6 +19,8 @@ import {
   storedKey,
   useSession,
 } from './session.ts';
+import { ConnectView, useFirstVisit } from './setup/connect-view.tsx';
+import { SetupView } from './setup/setup-view.tsx';
 import { SignIn } from './sign-in.tsx';
 import { SourcesView, SourceView } from './sources/sources-view.tsx';
 import { SubscriptionView } from './subscriptions/subscription-view.tsx';
@@ -92,6 +94,7 @@ export const StatusApp = () => (
 function View({ place }: { readonly place: Route }) {
   const { access } = useSession();
   const [failure] = useErrorBoundary();
+  useFirstVisit();
   const { section, name } = place;
   if (failure !== undefined)
     return <Notice tone="bad">This view has failed. {messageOf(failure)} Load the page again.</Notice>;
@@ -111,6 +114,10 @@ function View({ place }: { readonly place: Route }) {
       return name === null ? <SourcesView /> : <SourceView name={name} place={place} />;
     case 'overview':
       return isTopic(name) ? <DetailsView topic={name} place={place} /> : <OverviewView />;
+    case 'connect':
+      return <ConnectView name={name} />;
+    case 'setup':
+      return <SetupView place={place} />;
     default:
       return (
         <Nothing title="There is no such page">

@@ -29,6 +29,8 @@ const VIEWS: readonly (readonly [path: string, text: string, button?: string])[]
   ['/console/subscriptions/billing', 'would be delivered', 'Replay…'],
   ['/console/sources', 'Signature too old'],
   ['/console/sources/stripe', 'Signature too old'],
+  ['/console/sources/stripe', 'becomes a real event', 'Send a test event…'],
+  ['/console/connect', 'cannot be changed from here'],
   ['/console/overview', 'take traffic'],
   ['/console/overview/instances?figure=invalid', 'What the figures mean'],
   ['/console/overview/redis?figure=memory', 'What the figures mean'],

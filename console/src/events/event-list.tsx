@@ -2,8 +2,9 @@
 import { useRef, useState } from 'preact/hooks';
 import type { EventFilter, EventPage, EventSummary, ItemsClient } from '../../../client/index.ts';
 import { counted } from '../format.ts';
-import { eventsPath, pathTo } from '../router.ts';
+import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
+import { connectPath } from '../setup/use-setup.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty } from '../ui/parts.tsx';
@@ -134,8 +135,7 @@ function NoEvents({ page, filter, isFirst }: { readonly page: EventPage } & Omit
   return (
     <Empty title="No events yet">
       <p>
-        Give a sender the address of a <a href={pathTo('sources')}>source</a>, or post an event yourself. It appears
-        here at once.
+        <a href={connectPath()}>Connect a sender</a>, or post an event yourself. It appears here at once.
       </p>
       <pre class="command">
         {`curl ${location.origin}/v1/items${key} \\\n  -H 'content-type: application/json' -d '{"content":{"order":17}}'`}

@@ -7,6 +7,7 @@ import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
+import { connectPath, isOwn } from '../setup/use-setup.tsx';
 import { troublesOf } from '../sources/source-texts.ts';
 import { isSetUp } from '../subscriptions/backlog.tsx';
 import { Heading, Notice } from '../ui/parts.tsx';
@@ -21,9 +22,10 @@ const MAX_QUOTED = 60;
 const MAX_TROUBLED = 3;
 
 export function EventsView({ place: { query, searched } }: { readonly place: Route }) {
-  const { client } = useSession();
+  const { client, access } = useSession();
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
-  const sources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value ?? [];
+  const knownSources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value;
+  const sources = knownSources ?? [];
   const status = useStatus(SLOW_MS);
   // API clients are sources of events too, but no route lists them.
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
@@ -43,6 +45,11 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
         <Heading title={`Events with “${quoted}”`} parent={['All events', eventsPath()]} />
       ) : (
         <Heading title="Events">
+          {access.may.setup && knownSources?.some(isOwn) === false && (
+            <a class="button primary" href={connectPath()}>
+              Connect a sender
+            </a>
+          )}
           {cursor === undefined && (
             <button class="button live" aria-pressed={isLive} onClick={() => setLive(!isLive)}>
               Live

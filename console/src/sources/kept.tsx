@@ -82,7 +82,7 @@ function Verdict({ count, valid, mayAccept }: KeptWebhooks & { readonly mayAccep
   );
 }
 
-function messageFor({ valid, saved, duplicate, erased, checks }: Acceptance): Message {
+export function messageFor({ valid, saved, duplicate, erased, checks }: Acceptance): Message {
   if (valid === 0) return bad('None was accepted: no valid one is left.');
   const details = [
     [saved, 'saved'],

@@ -28,17 +28,20 @@ const REASONS: Readonly<Record<string, string>> = {
   'signature-missing': 'No signature',
   'signature-wrong': 'Wrong signature',
   'signature-stale': 'Signature too old',
+  'secret-missing': 'No secret yet',
   'not-replicated': 'Not confirmed in time',
   'store-unavailable': 'Redis did not respond',
 };
 /** A quiet source can reject all its webhooks, and none of them in the last hour. This covers a weekend. */
 const LAST_REJECTION_MS = 3 * 86_400_000;
 
+export const senderName = (scheme: string): string => SENDERS[scheme] ?? capitalised(scheme.replaceAll('-', ' '));
+
 export function checkText({ sender, asksFor, checks }: SourceState): string {
   if (asksFor === 'api-key') return 'Needs an API key';
   if (asksFor === 'nothing') return 'Accepts everybody';
   const proofs = [...new Set(checks.map((check) => PROOFS[check] ?? check))].join(' or ');
-  return sender ? `${SENDERS[sender] ?? capitalised(sender)}, checked by ${proofs}` : `Checks a ${proofs}`;
+  return sender ? `${senderName(sender)}, checked by ${proofs}` : `Checks a ${proofs}`;
 }
 
 export const reasonText = ({ reason }: Rejection): string =>

@@ -1,11 +1,15 @@
 // All sources, and one source.
 import type { SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
-import { eventsPath, pathTo, type Route } from '../router.ts';
+import { eventsPath, go, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
+import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
+import { TestEventButton } from '../setup/test-event.tsx';
+import { connectPath, entryIn, formPath, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
+import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Card, Empty, Figure, Heading } from '../ui/parts.tsx';
+import { Card, Empty, Figure, Heading, Notice } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
@@ -29,6 +33,7 @@ function useSources() {
 }
 
 export function SourcesView() {
+  const { access } = useSession();
   const data = useSources();
   const rejecting = (data.value ?? []).filter(({ lastHour }) => lastHour.rejected > 0).slice(0, MAX_WITH_REJECTIONS);
   return (
@@ -36,7 +41,19 @@ export function SourcesView() {
       <Heading
         title="Sources"
         about="Each one is an address for the webhooks of a sender. The counts are of the last hour."
-      />
+      >
+        {access.space === null && (
+          <>
+            <a class="button" href={HISTORY_PATH}>
+              History
+            </a>
+            <a class="button primary" href={connectPath()}>
+              <Icon name="plus" />
+              Connect a sender
+            </a>
+          </>
+        )}
+      </Heading>
       <Loaded data={data}>
         {(sources) => (
           <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
@@ -55,17 +72,21 @@ export function SourcesView() {
 const NoSources = () => (
   <Empty title="No sources yet">
     <p>
-      To receive webhooks, add a source to <code>keys/sources.json</code>. Its address then appears here.
+      To receive webhooks, <a href={connectPath()}>connect a sender</a>. Its address then appears here.
     </p>
-    <pre class="command">
-      {'{ "sources": { "stripe": { "verify": { "scheme": "stripe", "secretFile": "stripe.secret" } } } }'}
-    </pre>
   </Empty>
 );
 
 export function SourceView({ name, place }: { readonly name: string; readonly place: Route }) {
   const { client } = useSession();
   const data = useSources();
+  const list = useSetup().value;
+  const setup = { kind: 'sources', name, list } as const;
+  const isTaken = list?.subscriptions
+    .filter(isOwn)
+    .some(({ entry }) => entry['space'] === undefined && [entry['sources'] ?? name].flat().includes(name));
+  const { origin, entry: definition } = entryIn(list, 'sources', name) ?? {};
+  const isUnfinished = origin === 'stored' && definition?.['space'] === undefined && !isTaken;
   const source = data.value?.find((one) => one.name === name);
   const about = source && (
     <span class="row wide">
@@ -79,19 +100,39 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
         <a class="button" href={eventsPath({ source: name })}>
           View events
         </a>
+        {source && list && list.unavailable?.reason !== 'not-local' && (
+          <TestEventButton source={name} onSent={(id) => id !== null && go(pathTo('events', id))} />
+        )}
+        {source && list?.available && (
+          <a class="button" href={`${formPath('subscriptions')}?source=${name}`}>
+            <Icon name="plus" />
+            Add a subscription
+          </a>
+        )}
       </Heading>
+      <EntryProblem {...setup} />
+      {isUnfinished && (
+        <Notice tone="info">
+          No subscription of yours takes its events yet. <a href={connectPath(name)}>Connect your handler</a>
+        </Notice>
+      )}
       <Loaded data={data}>
         {() =>
           source === undefined ? (
-            <div class="card">
-              <Empty icon="search" title="No source has this name">
-                <p>It may have been removed, or belong to another space than your key.</p>
-              </Empty>
-            </div>
+            entryIn(list, 'sources', name) ? (
+              <EntryCard {...setup} />
+            ) : (
+              <div class="card">
+                <Empty icon="search" title="No source has this name">
+                  <p>It may have been removed, or belong to another space than your key.</p>
+                </Empty>
+              </div>
+            )
           ) : (
             <>
               {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Kept webhooks" />}
               <Figures {...source} />
+              <EntryCard {...setup} />
               <TrafficCard
                 title="Webhooks"
                 query={place.query}
@@ -100,6 +141,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
               />
               <Rejections name={name} title="Rejected requests" limit={Infinity} />
               <Checks name={name} />
+              <EntryHistory {...setup} />
             </>
           )
         }

@@ -4,6 +4,8 @@ import type { SubscriptionState } from '../../../client/index.ts';
 import { counted, number } from '../format.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
+import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
+import { useSetup } from '../setup/use-setup.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -15,7 +17,7 @@ import { aboutText, backlogOf, behindText, countText, isSetUp, StateBadge } from
 import { ErrorGroupsCard } from './error-groups.tsx';
 import { RemovedNotice } from './removed-notice.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
-import { SetupCard } from './setup-card.tsx';
+import { setupRows } from './setup-rows.tsx';
 
 const CURVES = [
   ['delivered', 'Delivered', 'plot-good'],
@@ -28,6 +30,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
   const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);
   const [isReplaying, setReplaying] = useState(false);
   const state = data.value;
+  const entry = { kind: 'subscriptions', name, list: useSetup().value } as const;
   return (
     <>
       <Heading
@@ -49,19 +52,21 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
           </button>
         )}
       </Heading>
+      <EntryProblem {...entry} />
       <Loaded data={data}>
         {(loaded) => (
           <>
             {isSetUp(loaded) ? <Notices {...loaded} /> : <RemovedNotice {...loaded} />}
             <Figures {...loaded} />
             <ErrorGroupsCard state={loaded} title="Errors" />
-            {loaded.setup && <SetupCard setup={loaded.setup} />}
+            <EntryCard {...entry} rows={loaded.setup ? setupRows(loaded.setup) : undefined} />
             <TrafficCard
               title="Attempts"
               query={place.query}
               curves={CURVES}
               load={(range, signal) => subscription.traffic(range, { signal })}
             />
+            <EntryHistory {...entry} />
             {isReplaying && <ReplayDialog state={loaded} onClose={() => setReplaying(false)} />}
           </>
         )}

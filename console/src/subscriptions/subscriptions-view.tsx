@@ -1,5 +1,7 @@
 // All subscriptions, and their errors.
 import { useSession } from '../session.ts';
+import { formPath, HISTORY_PATH } from '../setup/use-setup.tsx';
+import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading } from '../ui/parts.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
@@ -10,7 +12,7 @@ import { ErrorGroupsCard } from './error-groups.tsx';
 const MAX_WITH_ERRORS = 4;
 
 export function SubscriptionsView() {
-  const { client } = useSession();
+  const { client, access } = useSession();
   const data = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
   const failing = (data.value ?? [])
     .filter(isSetUp)
@@ -21,7 +23,19 @@ export function SubscriptionsView() {
       <Heading
         title="Subscriptions"
         about="Each one delivers events to one of your systems, and remembers which are done."
-      />
+      >
+        {access.space === null && (
+          <>
+            <a class="button" href={HISTORY_PATH}>
+              History
+            </a>
+            <a class="button primary" href={formPath('subscriptions')}>
+              <Icon name="plus" />
+              Add a subscription
+            </a>
+          </>
+        )}
+      </Heading>
       <Loaded data={data}>
         {(states) => (
           <div class="card">
@@ -39,8 +53,8 @@ export function SubscriptionsView() {
 const NoSubscriptions = () => (
   <Empty title="No subscriptions yet">
     <p>
-      Events are saved, but none of your systems gets them. Add a subscription to <code>keys/subscriptions.json</code>:
+      Events are saved, but none of your systems gets them. <a href={formPath('subscriptions')}>Add one</a> to change
+      that.
     </p>
-    <pre class="command">{'{ "subscriptions": { "billing": { "from": "beginning" } } }'}</pre>
   </Empty>
 );

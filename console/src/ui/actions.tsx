@@ -13,6 +13,8 @@ const SHOWN_MS = 6_000;
 export const good = (text: string): Message => ({ text, isGood: true });
 export const bad = (text: string): Message => ({ text, isGood: false });
 
+export const announce = (detail: Message): void => void dispatchEvent(new CustomEvent(MESSAGE, { detail }));
+
 /** Use it once. A failure stays until it is closed. */
 export function Messages() {
   const [message, setMessage] = useState<Message | null>(null);
@@ -52,8 +54,7 @@ export function Action({ run, icon, kind = 'plain', isDisabled = false, label, c
   async function act(): Promise<void> {
     if (isBusy || isDisabled) return;
     setBusy(true);
-    const detail = await run().catch((error: unknown) => bad(messageOf(error)));
-    dispatchEvent(new CustomEvent(MESSAGE, { detail }));
+    announce(await run().catch((error: unknown) => bad(messageOf(error))));
     setBusy(false);
     refreshAll();
   }

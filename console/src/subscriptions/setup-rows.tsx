@@ -1,9 +1,9 @@
 // Where a subscription delivers, what it wants, and what it does when that fails.
 import type { SubscriptionSetup } from '../../../client/index.ts';
 import { counted, exactDuration, number } from '../format.ts';
-import { Card } from '../ui/parts.tsx';
+import type { Rows } from '../setup/entry-card.tsx';
 
-export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
+export function setupRows(setup: SubscriptionSetup): Rows {
   const { push, filter, orderKey, whenParked, outdated, leaseSeconds } = setup;
   const conditions = filter.map((condition, index) => (
     <p key={condition}>
@@ -16,7 +16,7 @@ export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
     <code key="key">{orderKey}</code>,
     `. Later ones ${whenParked === 'wait' ? 'wait for' : 'pass'} a parked one.`,
   ];
-  const rows = [
+  return [
     ['Address', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
     ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
     ['Retries', retryText(setup)],
@@ -28,26 +28,14 @@ export function SetupCard({ setup }: { readonly setup: SubscriptionSetup }) {
         ? `A worker has ${exactDuration(leaseSeconds)} to confirm an event, unless it asks for another lease.`
         : limitsText(push),
     ],
-  ] as const;
-  return (
-    <Card title="Set-up" note="from the subscriptions file">
-      <dl class="meanings setup">
-        {rows.map(([name, value]) => (
-          <div key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
-      </dl>
-    </Card>
-  );
+  ];
 }
 
 type Push = NonNullable<SubscriptionSetup['push']>;
 
 const Address = ({ address, as }: Push) => (
   <>
-    {address === null ? ['It is in its ', <code key="file">urlFile</code>, ', and not shown.'] : <code>{address}</code>}
+    {address === null ? 'It is a secret, and not shown.' : <code>{address}</code>}
     <p class="muted">
       It gets {as === 'original' ? 'the request as the sender made it' : 'the event as JSON'}.
       {address?.includes('…') && ' The rest of the address could be a secret, and is not shown.'}

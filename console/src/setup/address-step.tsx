@@ -1,0 +1,95 @@
+// The address for the sender, and its secret.
+import { useState } from 'preact/hooks';
+import type { SetupEntry } from '../../../client/index.ts';
+import { capitalised } from '../format.ts';
+import { Action, announce, copy, Copyable, good } from '../ui/actions.tsx';
+import { Notice } from '../ui/parts.tsx';
+import { Cancel, guideFor, SecretForm } from './secrets.tsx';
+import { guideOf, isLocalHost } from './sender-guides.ts';
+import { needsSecret, schemeOf } from './source-fields.tsx';
+
+export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
+  !needsSecret(entry) || (problem === null && secrets?.count !== 0);
+
+/** `isConnected`: the sender itself has sent an event. */
+type Props = { readonly source: SetupEntry; readonly sender: string; readonly isConnected: boolean };
+
+export function AddressStep({ source, sender, isConnected }: Props) {
+  const [isReplacing, setReplacing] = useState(false);
+  const guide = guideFor(source);
+  const address = `${location.origin}/v1/sources/${source.name}${guide.query ? `?${guide.query}=SECRET` : ''}`;
+  const isLocal = isLocalHost(location.hostname);
+  const isStripe = schemeOf(source.entry) === 'stripe';
+  return (
+    <>
+      <div class="stack tight">
+        <div class="address">
+          <code>{address}</code>
+          <Action icon="copy" run={() => copy(address, 'the address')}>
+            Copy the address
+          </Action>
+        </div>
+        {!isConnected && !(isLocal && isStripe) && <p class="hint">{guide.address}</p>}
+      </div>
+      {!isConnected && isLocal && <LocalAddress address={address} sender={sender} isStripe={isStripe} />}
+      {!hasSecret(source) && <SourceSecret source={source} isConnected={isConnected} />}
+      {hasSecret(source) && isReplacing && (
+        <SourceSecret source={source} isConnected={isConnected} onEnd={() => setReplacing(false)} />
+      )}
+      {hasSecret(source) && !isReplacing && needsSecret(source.entry) && (
+        <p class="row">
+          The secret is stored, encrypted.
+          <button class="button" onClick={() => setReplacing(true)}>
+            Replace it
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+type SecretProps = Omit<Props, 'sender'> & { readonly label?: string; readonly onEnd?: () => void };
+
+export function SourceSecret({ source, isConnected, label = 'Secret', onEnd }: SecretProps) {
+  const { secret: hint, isOwnSecret } = guideFor(source);
+  return (
+    <SecretForm
+      stored={source}
+      label={label}
+      hint={hint}
+      verb="Save the secret"
+      isOwn={isOwnSecret}
+      isCorrection={hasSecret(source) && !isConnected}
+      secretsOf={(text) => ({ secrets: [text] })}
+      others={onEnd && <Cancel onClick={onEnd} />}
+      onSaved={() => {
+        if (hasSecret(source)) announce(good('Saved the secret.'));
+        onEnd?.();
+      }}
+    />
+  );
+}
+
+type LocalProps = { readonly address: string; readonly sender: string; readonly isStripe: boolean };
+
+const LocalAddress = ({ address, sender, isStripe }: LocalProps) => (
+  <Notice tone="info">
+    <div class="stack tight">
+      <p>
+        <strong>{capitalised(sender)} cannot reach this address from the internet.</strong>{' '}
+        {isStripe
+          ? 'Let the Stripe CLI forward its events. It prints the secret to paste below:'
+          : `Start a tunnel, and give ${sender} the tunnel’s host in place of ${location.host}:`}
+      </p>
+      <Copyable
+        text={isStripe ? `stripe listen --forward-to ${address}` : `cloudflared tunnel --url ${location.origin}`}
+        what="the command"
+      />
+      {isStripe && (
+        <p>
+          Or start a tunnel, and use its host in place of {location.host}. {guideOf('stripe').address}
+        </p>
+      )}
+    </div>
+  </Notice>
+);

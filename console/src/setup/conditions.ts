@@ -1,0 +1,90 @@
+// The member `where` as the rows of a form, and back.
+import type { EntryDefinition } from '../../../client/index.ts';
+import { isObject, listIn, oneOrListIn, parsed, textOf } from './draft.ts';
+
+/** `json` is for all that the others cannot express. */
+export const TESTS = {
+  is: 'is',
+  not: 'is not',
+  prefix: 'begins with',
+  exists: 'exists',
+  missing: 'is missing',
+  gt: 'is over',
+  gte: 'is at least',
+  lt: 'is under',
+  lte: 'is at most',
+  json: 'meets this JSON',
+};
+export type Test = keyof typeof TESTS;
+export type Row = { readonly place: string; readonly test: Test; readonly text: string };
+
+export const needsValue = ({ test }: Row): boolean => test !== 'exists' && test !== 'missing';
+
+/** Whether a text with commas gives exactly these values back. */
+const isPlain = (value: unknown): boolean =>
+  [value].flat().every((one) => typeof one !== 'object' && listIn(textOf(one))[0] === textOf(one));
+
+export function rowsOf(where: unknown): Row[] {
+  return Object.entries(isObject(where) ? where : {}).flatMap(([place, wanted]): Row[] => {
+    if (isPlain(wanted)) return [{ place, test: 'is', text: textOf(wanted) }];
+    const rows = Object.entries(isObject(wanted) ? wanted : {}).map(([test, value]): Row | null => {
+      if (test === 'exists' && typeof value === 'boolean') return { place, test: value ? test : 'missing', text: '' };
+      const isKnown = ['not', 'prefix', 'gt', 'gte', 'lt', 'lte'].includes(test) && isPlain(value);
+      return isKnown ? { place, test: test as Test, text: textOf(value) } : null;
+    });
+    const isExpressible = rows.length > 0 && rows.every((row) => row !== null);
+    return isExpressible ? rows : [{ place, test: 'json', text: JSON.stringify(wanted) }];
+  });
+}
+
+function wantedBy({ test, text }: Row): unknown {
+  if (test === 'json') return parsed(text);
+  if (test === 'is') return oneOrListIn(text);
+  if (test === 'exists' || test === 'missing') return { exists: test === 'exists' };
+  return { [test]: test === 'not' || test === 'prefix' ? oneOrListIn(text) : text.trim() };
+}
+
+/** `mistakes` has a sentence for each row that is left out, and an empty text for the others. */
+export function whereOf(rows: readonly Row[]): { where: EntryDefinition; mistakes: string[] } {
+  const where = new Map<string, unknown>();
+  const mistakes = rows.map((row) => {
+    const place = row.place.trim();
+    if (place === '' || (needsValue(row) && listIn(row.text).length === 0))
+      return 'Complete this condition, or remove it.';
+    let wanted: unknown;
+    try {
+      wanted = wantedBy(row);
+    } catch {
+      return 'This is not valid JSON.';
+    }
+    const earlier = where.get(place);
+    if (earlier === undefined) where.set(place, wanted);
+    else if (isObject(earlier) && isObject(wanted) && !Object.keys(wanted).some((name) => name in earlier))
+      where.set(place, { ...earlier, ...wanted });
+    else return `${place} has a condition already. Put all its values into one, with commas between them.`;
+    return '';
+  });
+  return { where: Object.fromEntries(where), mistakes };
+}
+
+const MAX_PLACES = 200;
+const MAX_DEPTH = 5;
+
+/** The places of an event that have a value, the upper ones first. */
+export function placesIn(content: unknown, headers: Readonly<Record<string, string>> = {}): string[] {
+  const places = new Set(Object.keys(headers).map((name) => `header:${name}`));
+  let level: (readonly [string, unknown])[] = [['', content]];
+  for (let depth = 0; depth <= MAX_DEPTH; depth++) {
+    level = level.slice(0, MAX_PLACES).flatMap(([place, value]): (readonly [string, unknown])[] => {
+      if (Array.isArray(value)) return value.length === 0 ? [] : [[`${place}/*`, value[0]]];
+      if (isObject(value))
+        return Object.entries(value).map(([name, inner]) => [
+          `${place}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`,
+          inner,
+        ]);
+      if (place !== '' && value !== null) places.add(place);
+      return [];
+    });
+  }
+  return [...places].slice(0, MAX_PLACES);
+}

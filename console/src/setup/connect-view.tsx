@@ -1,0 +1,160 @@
+// Leads from a sender to a handler. All that it shows is read from the service, so a reload continues at the same step.
+import { useEffect, useState } from 'preact/hooks';
+import type { EntryDefinition, ItemsClient, SetupEntry, SetupList } from '../../../client/index.ts';
+import { go, pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { senderName } from '../sources/source-texts.ts';
+import { Tiles } from '../ui/fields.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Empty, Heading, Notice } from '../ui/parts.tsx';
+import { useData } from '../use-data.ts';
+import { AddressStep, hasSecret } from './address-step.tsx';
+import { NameField } from './draft-fields.tsx';
+import { freeName } from './draft.ts';
+import { EventStep, isOfSender } from './event-step.tsx';
+import { HandlerStep } from './handler-step.tsx';
+import { WATCHED_MS } from './receiver-answer.tsx';
+import { GUIDES } from './sender-guides.ts';
+import { schemeOf, SenderFields, withScheme } from './source-fields.tsx';
+import { Step } from './step.tsx';
+import { type Apply, ChangeForm, isConflict, useChange } from './use-change.tsx';
+import { connectPath, entryIn, isOwn, WithSetup } from './use-setup.tsx';
+
+const TITLES = ['Choose the sender', 'Give it the address', 'Receive the first event', 'Connect your handler'] as const;
+const OTHER = 'other';
+const SHOWN_EVENTS = 3;
+
+/** The first page of a service without sources and events is this one. */
+export function useFirstVisit(): void {
+  const { client, access } = useSession();
+  async function isEmpty(signal: AbortSignal): Promise<boolean> {
+    if (location.pathname !== '/' || !access.may.setup) return false;
+    if ((await client.sources({ signal })).some(isOwn)) return false;
+    return (await client.events({ limit: 1, signal })).events.length === 0;
+  }
+  useEffect(() => {
+    const stop = new AbortController();
+    isEmpty(stop.signal).then(
+      (is) => is && location.pathname === '/' && go(connectPath(), 'replace'),
+      () => {},
+    );
+    return () => stop.abort();
+  }, []);
+}
+
+export function ConnectView({ name }: { readonly name: string | null }) {
+  return (
+    <div class="stack narrow centred">
+      <Heading
+        title="Connect a sender"
+        about="Its webhooks are verified, saved once, and delivered to your handler until it has accepted them."
+      />
+      <WithSetup>
+        {(list) => (name === null ? <FirstStep list={list} /> : <LaterSteps list={list} name={name} />)}
+      </WithSetup>
+    </div>
+  );
+}
+
+function FirstStep({ list }: { readonly list: SetupList }) {
+  const { client } = useSession();
+  const change = useChange();
+  const [tile, setTile] = useState('stripe');
+  const [entry, setEntry] = useState<EntryDefinition>(withScheme({}, tile));
+  const [typed, setTyped] = useState<string | null>(null);
+  const scheme = schemeOf(entry);
+  const name = typed ?? freeName(list.senders.includes(scheme) ? scheme : 'webhooks', list.sources);
+  function choose(chosen: string): void {
+    setTile(chosen);
+    setEntry(withScheme({}, chosen === OTHER ? 'standard-webhooks' : chosen));
+  }
+  async function create(apply: Apply): Promise<void> {
+    await apply((call) => client.setup.put('sources', name, entry, { ...call, ifNew: true }));
+    go(connectPath(name));
+  }
+  return (
+    <>
+      <Step number={1} title={TITLES[0]}>
+        <ChangeForm
+          change={change}
+          task={create}
+          verb="Continue"
+          failure={isConflict(change.error) && <Notice tone="bad">This name is taken. Choose another one.</Notice>}
+        >
+          <Tiles
+            label="Who sends the webhooks?"
+            options={[...Object.keys(GUIDES).map((one) => [one, senderName(one)] as const), [OTHER, 'Another one']]}
+            value={tile}
+            onChange={choose}
+          />
+          {tile === OTHER && <SenderFields entry={entry} onChange={setEntry} senders={list.senders} />}
+          <NameField
+            value={name}
+            onChange={setTyped}
+            hint="It is a part of the address, and cannot be changed later."
+          />
+        </ChangeForm>
+      </Step>
+      {TITLES.slice(1).map((title, index) => (
+        <Step key={title} number={index + 2} title={title} />
+      ))}
+    </>
+  );
+}
+
+/** By the clock of the service. A source that is older than the history counts from its last change. */
+async function creationOf(client: ItemsClient, { name, changedAt }: SetupEntry, signal: AbortSignal): Promise<string> {
+  const { changes } = await client.setup.history({ kind: 'sources', name, limit: 100, signal });
+  return changes.find(({ action }) => action === 'created')?.at ?? changedAt ?? '';
+}
+
+function LaterSteps({ list, name }: { readonly list: SetupList; readonly name: string }) {
+  const source = entryIn(list, 'sources', name);
+  if (source?.origin === 'stored') return <Steps list={list} source={source} />;
+  return (
+    <div class="card">
+      <Empty icon="search" title="No stored source has this name">
+        <a href={connectPath()}>Choose a sender</a>
+      </Empty>
+    </div>
+  );
+}
+
+function Steps({ list, source }: { readonly list: SetupList; readonly source: SetupEntry }) {
+  const { client } = useSession();
+  const { name } = source;
+  const created = useData(name, (signal) => creationOf(client, source, signal), null);
+  const since = created.value;
+  async function load(signal: AbortSignal) {
+    if (since === undefined) return undefined;
+    const [{ events }, sources] = await Promise.all([
+      client.events({ source: name, since, limit: SHOWN_EVENTS, signal }),
+      client.sources({ signal }),
+    ]);
+    return { since, events, state: sources.find((one) => one.name === name) };
+  }
+  const arrived = useData(`${name} ${since}`, load, WATCHED_MS);
+  const scheme = schemeOf(source.entry);
+  const isKnown = list.senders.includes(scheme) && scheme !== 'standard-webhooks';
+  const sender = isKnown ? senderName(scheme) : 'the sender';
+  return (
+    <Loaded data={{ value: arrived.value, error: created.error ?? arrived.error }}>
+      {(loaded) => (
+        <>
+          <Step number={1} title={TITLES[0]} isDone>
+            <p>
+              {isKnown ? sender : 'It'} posts to the source <a href={pathTo('sources', name)}>{name}</a>.
+            </p>
+          </Step>
+          <Step number={2} title={TITLES[1]} isDone={hasSecret(source)}>
+            <AddressStep source={source} sender={sender} isConnected={loaded.events.some(isOfSender)} />
+          </Step>
+          <Step number={3} title={TITLES[2]} isDone={loaded.events.length > 0}>
+            {hasSecret(source) && <EventStep source={source} {...loaded} />}
+          </Step>
+          <HandlerStep title={TITLES[3]} {...{ list, source, sender }} since={loaded.since} events={loaded.events} />
+        </>
+      )}
+    </Loaded>
+  );
+}

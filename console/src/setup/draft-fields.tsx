@@ -1,0 +1,37 @@
+// Fields that change one member of an entry.
+import { useState } from 'preact/hooks';
+import type { EntryDefinition } from '../../../client/index.ts';
+import { TextField } from '../ui/fields.tsx';
+import { textOf, valueAt, withValue } from './draft.ts';
+
+export type DraftProps = { readonly entry: EntryDefinition; readonly onChange: (entry: EntryDefinition) => void };
+
+type Props = DraftProps &
+  Omit<Parameters<typeof TextField>[0], 'value' | 'onChange'> & {
+    /** Like `push.url`. */
+    readonly path: string;
+    /** By default, the member is the text. */
+    readonly read?: (text: string) => unknown;
+  };
+
+/** It keeps what was typed, because the member lacks a comma at the end. */
+export function Member({ entry, onChange, path, read = (text) => text.trim(), ...rest }: Props) {
+  const [text, setText] = useState(() => textOf(valueAt(entry, path)));
+  function type(typed: string): void {
+    setText(typed);
+    onChange(withValue(entry, path, typed.trim() === '' ? undefined : read(typed)));
+  }
+  return <TextField {...rest} value={text} onChange={type} />;
+}
+
+type NameProps = { readonly value: string; readonly hint: string; readonly onChange: (name: string) => void };
+
+export const NameField = (props: NameProps) => (
+  <TextField
+    label="Name"
+    required
+    pattern="[a-z0-9][a-z0-9._\-]{0,63}"
+    title="Lower-case letters, digits and hyphens"
+    {...props}
+  />
+);

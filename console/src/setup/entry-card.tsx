@@ -1,0 +1,119 @@
+// The set-up of one source or subscription on its page: where it comes from, its secrets, and its buttons.
+import type { ComponentChildren } from 'preact';
+import type { SetupEntry, SetupKind, SetupList } from '../../../client/index.ts';
+import { sentence } from '../format.ts';
+import { go, pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { announce, good } from '../ui/actions.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Card, Notice } from '../ui/parts.tsx';
+import { Ago } from '../ui/time.tsx';
+import { formatted } from './draft.ts';
+import { HistoryCard } from './history.tsx';
+import { unlessChanged } from './push-address.ts';
+import { Secrets } from './secrets.tsx';
+import { needsSecret } from './source-fields.tsx';
+import { type Apply, Failure, useChange } from './use-change.tsx';
+import { formPath } from './use-setup.tsx';
+
+const SHOWN_CHANGES = 5;
+const DELETED = {
+  sources: 'Its address then rejects all webhooks, and its secret is deleted. Its events stay saved.',
+  subscriptions:
+    'Its position, its secrets and its list of waiting and parked events are deleted. The events stay saved.',
+};
+
+export type Rows = readonly (readonly [name: string, value: ComponentChildren])[];
+
+type Props = {
+  readonly kind: SetupKind;
+  readonly name: string;
+  /** Null or undefined while it is not known. */
+  readonly list: SetupList | null | undefined;
+  /** For people. Without them, it shows the JSON of the entry. */
+  readonly rows?: Rows | undefined;
+};
+
+const entriesOf = ({ kind, name, list }: Props): SetupEntry[] => list?.[kind].filter((one) => one.name === name) ?? [];
+
+export function EntryCard(props: Props) {
+  const { client } = useSession();
+  const change = useChange();
+  const { kind, name, list, rows } = props;
+  const [used, hidden] = entriesOf(props);
+  if (used === undefined && rows === undefined) return null;
+  const stored = list?.available && used?.origin === 'stored' ? used : undefined;
+  const deleting = (entry: SetupEntry, text: string) => (
+    <button class="button" onClick={() => change.run((apply) => remove(apply, entry))}>
+      <Icon name="trash" />
+      {text}…
+    </button>
+  );
+  async function remove(apply: Apply, entry: SetupEntry): Promise<void> {
+    const text = entry === used ? DELETED[kind] : 'The entry of the file stays in use.';
+    const question = { title: `Delete ${name}?`, verb: 'Delete', text };
+    await apply((call) => client.setup.delete(kind, name, { ...call, ...unlessChanged(entry.etag) }), question);
+    announce(good(`Deleted ${name}.`));
+    if (entry === used) go(pathTo(kind), 'replace');
+  }
+  const hasSecrets = stored && (kind === 'sources' ? needsSecret(stored.entry) : stored.entry['push'] !== undefined);
+  const all: Rows = [
+    ...(rows ?? [['Entry', <pre key="entry">{formatted(used?.entry)}</pre>]]),
+    ...(hasSecrets ? [['Secret', <Secrets key="secrets" stored={stored} />] as const] : []),
+  ];
+  const actions = stored && (
+    <>
+      <a class="button" href={formPath(kind, name)}>
+        <Icon name="edit" />
+        Change
+      </a>
+      {deleting(stored, 'Delete')}
+    </>
+  );
+  return (
+    <Card title="Set-up" note={noteOf(used, list)} actions={actions}>
+      <Failure error={change.error} />
+      {hidden?.problem && (
+        <Notice tone="warn">
+          <div class="stack tight">
+            <p>{sentence(hidden.problem.detail)}</p>
+            <div class="row">{deleting(hidden, 'Delete the stored entry')}</div>
+          </div>
+        </Notice>
+      )}
+      <dl class="meanings setup">
+        {all.map(([title, value]) => (
+          <div key={title}>
+            <dt>{title}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      {change.dialog}
+    </Card>
+  );
+}
+
+function noteOf(entry: SetupEntry | undefined, list: Props['list']): ComponentChildren {
+  if (list === null) return 'changing it needs a key with the scope setup';
+  if (entry?.origin === 'file') return `read-only: it comes from the ${entry.kind} file`;
+  if (list?.unavailable) return `read-only: ${list.unavailable.detail}`;
+  if (!entry?.changedAt) return null;
+  return [
+    'changed ',
+    <Ago key="at" at={entry.changedAt} />,
+    entry.changedBy !== 'anonymous' && ` by ${entry.changedBy}`,
+  ];
+}
+
+/** Why a stored entry does not work. */
+export function EntryProblem(props: Props) {
+  const problem = entriesOf(props)[0]?.problem;
+  return problem ? <Notice tone="bad">{sentence(problem.detail)}</Notice> : null;
+}
+
+export function EntryHistory(props: Props) {
+  const { kind, name } = props;
+  if (!entriesOf(props).some(({ origin }) => origin === 'stored')) return null;
+  return <HistoryCard title="History" filter={{ kind, name, limit: SHOWN_CHANGES }} />;
+}

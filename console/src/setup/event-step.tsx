@@ -1,0 +1,111 @@
+// Waits for the first event of a source, or shows why it was rejected.
+import { useEffect, useRef } from 'preact/hooks';
+import type { EventSummary, SetupEntry, SourceState } from '../../../client/index.ts';
+import { titleOf } from '../events/event-table.tsx';
+import { counted, sentence } from '../format.ts';
+import { pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { messageFor } from '../sources/kept.tsx';
+import { reasonText } from '../sources/source-texts.ts';
+import { Action } from '../ui/actions.tsx';
+import { Badge, Notice } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { SourceSecret } from './address-step.tsx';
+import { guideFor } from './secrets.tsx';
+import { needsSecret } from './source-fields.tsx';
+import { Waiting } from './step.tsx';
+import { TEST_TYPE, TestEventButton } from './test-event.tsx';
+
+type Props = {
+  readonly source: SetupEntry;
+  /** When the source was created. */
+  readonly since: string;
+  readonly events: readonly EventSummary[];
+  readonly state: SourceState | undefined;
+};
+
+/** A test event says nothing about the sender's address and secret. */
+export const isOfSender = ({ type }: EventSummary): boolean => type !== TEST_TYPE;
+
+export function EventStep({ source, since, events, state }: Props) {
+  const { client, access } = useSession();
+  const place = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    place.current?.closest('section')?.scrollIntoView({ block: 'nearest' });
+  }, []);
+  const { count: kept = 0, valid = 0 } = state?.kept ?? {};
+  const last = state?.lastRejection;
+  const newest = events.find(isOfSender);
+  const rejection = last && last.at >= (newest?.createdAt ?? since) && !valid ? last : null;
+  const isOfOldSecret = rejection !== null && rejection.at < (source.changedAt ?? '');
+  const needsOtherSecret = isOfOldSecret ? kept > 0 && valid === 0 : rejection?.reason === 'signature-wrong';
+  const isRejected = rejection !== null && (!isOfOldSecret || needsOtherSecret);
+  return (
+    <>
+      <div ref={place} class="stack" role="status">
+        {events.map((event) => (
+          <Arrived key={event.id} {...event} />
+        ))}
+        {events.length === 0 && !isRejected && !valid && (
+          <div>
+            <Waiting>Waiting for the first event</Waiting>
+            <p class="hint">{guideFor(source).trigger}</p>
+          </div>
+        )}
+        {isRejected && (
+          <Notice tone="warn">
+            <strong>
+              A request came at <Clock at={rejection.at} />, and was rejected: {reasonText(rejection)}.
+            </strong>
+            <p>{isOfOldSecret ? 'It does not fit the present secret either.' : sentence(rejection.detail)}</p>
+            {needsOtherSecret && kept > 0 && <p>It is kept. Correct the secret, and you can accept it here.</p>}
+          </Notice>
+        )}
+        {valid !== null && valid > 0 && (
+          <Notice tone="good">
+            <div class="stack tight">
+              <strong>
+                The secret is right: it fits {counted(valid, 'webhook')} that {valid === 1 ? 'was' : 'were'} rejected
+                before.
+              </strong>
+              {access.may.manage ? (
+                <div class="row">
+                  <Action
+                    icon="check"
+                    kind="primary"
+                    run={async () => messageFor(await client.source(source.name).acceptKept())}
+                  >
+                    Accept {counted(valid, 'webhook')}
+                  </Action>
+                </div>
+              ) : (
+                <p>Accepting needs a key with the scope subscriptions:manage.</p>
+              )}
+            </div>
+          </Notice>
+        )}
+      </div>
+      {needsOtherSecret && needsSecret(source.entry) && (
+        <SourceSecret source={source} isConnected={newest !== undefined} label="Correct secret" />
+      )}
+      <div class="row">
+        <TestEventButton source={source.name} />
+      </div>
+    </>
+  );
+}
+
+const Arrived = (event: EventSummary) => (
+  <div class="arrived">
+    <p class="row">
+      <Badge tone="good" icon="check">
+        Saved
+      </Badge>
+      <a href={pathTo('events', event.id)}>{titleOf(event)}</a>
+      <span class="muted">
+        <Clock at={event.createdAt} />
+      </span>
+    </p>
+    <p class="muted small">{event.preview}</p>
+  </div>
+);

@@ -1,0 +1,181 @@
+// Builds a filter, and shows which recent events it would take.
+import { useEffect, useId, useState } from 'preact/hooks';
+import type { EntryDefinition, EventSummary, FilterCall, FilterMatches } from '../../../client/index.ts';
+import { titleOf } from '../events/event-table.tsx';
+import { counted, number } from '../format.ts';
+import { messageOf, useSession } from '../session.ts';
+import { VERBATIM } from '../ui/fields.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Badge, Notice } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { useData } from '../use-data.ts';
+import { needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
+import type { DraftProps } from './draft-fields.tsx';
+import { withValue } from './draft.ts';
+
+/** Each try reads recent events, so it waits for a pause in the typing. */
+const TYPING_MS = 300;
+const SHOWN_EVENTS = 5;
+
+/** The places of the newest event of these sources, as suggestions. */
+export function usePlaces(sources: unknown): readonly string[] {
+  const { client } = useSession();
+  async function load(signal: AbortSignal): Promise<string[]> {
+    const [newest] = (await client.tryFilter({ sources: sources as string[], limit: 1, signal })).taken;
+    const item = newest && (await client.get(newest.id, { signal }));
+    return item ? placesIn(item.content, item.headers) : [];
+  }
+  return useData(JSON.stringify(sources ?? null), load, null).value ?? [];
+}
+
+/** `places` is the id of a list of suggestions. */
+export function Conditions({ entry, onChange, places, trial }: DraftProps & { places: string; trial: Trial | null }) {
+  const id = useId();
+  const [rows, setRows] = useState(() => rowsOf(entry['where']));
+  const { mistakes } = whereOf(rows);
+  function replace(next: Row[], focused?: string): void {
+    const { where } = whereOf(next);
+    setRows(next);
+    onChange(withValue(entry, 'where', Object.keys(where).length === 0 ? undefined : where));
+    if (focused !== undefined) setTimeout(() => document.getElementById(`${id}-${focused}`)?.focus());
+  }
+  return (
+    <fieldset class="stack tight">
+      <legend>Filter</legend>
+      <p class="hint">
+        {rows.length === 0
+          ? 'Without a condition, it takes every event of its sources.'
+          : 'An event must meet all conditions. Of several values with commas between them, one is enough.'}
+      </p>
+      {rows.map((row, index) => {
+        const set = (part: Partial<Row>): void => replace(rows.with(index, { ...row, ...part }));
+        const label = (what: string): string => `${what} of condition ${index + 1}`;
+        return (
+          <div class="condition" key={index}>
+            <input
+              {...VERBATIM}
+              id={`${id}-${index}`}
+              ref={(field) => field?.setCustomValidity(mistakes[index] ?? '')}
+              aria-label={label('Place')}
+              placeholder="/type"
+              list={places}
+              value={row.place}
+              onInput={(event) => set({ place: event.currentTarget.value })}
+            />
+            <select
+              class="field"
+              aria-label={label('Test')}
+              value={row.test}
+              onChange={(event) => set({ test: event.currentTarget.value as Test })}
+            >
+              {Object.entries(TESTS).map(([test, text]) => (
+                <option key={test} value={test}>
+                  {text}
+                </option>
+              ))}
+            </select>
+            {needsValue(row) && (
+              <input
+                {...VERBATIM}
+                aria-label={label('Value')}
+                value={row.text}
+                onInput={(event) => set({ text: event.currentTarget.value })}
+              />
+            )}
+            <button
+              type="button"
+              class="quiet"
+              aria-label={`Remove condition ${index + 1}`}
+              onClick={() => replace(rows.toSpliced(index, 1), 'add')}
+            >
+              <Icon name="cross" />
+            </button>
+          </div>
+        );
+      })}
+      <div class="row">
+        <button
+          type="button"
+          class="button"
+          id={`${id}-add`}
+          onClick={() => replace([...rows, { place: '', test: 'is', text: '' }], String(rows.length))}
+        >
+          <Icon name="plus" />
+          Add a condition
+        </button>
+        {trial?.matches && <span class="hint">{verdictOf(trial.matches)}</span>}
+      </div>
+    </fieldset>
+  );
+}
+
+export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown };
+
+/** Null for a subscription in a space, whose events this key cannot read. */
+export function useTrial({ sources, where, orderKey, space }: EntryDefinition, isWanted: boolean): Trial | null {
+  const { client } = useSession();
+  const typed = JSON.stringify({ sources, where, orderKey });
+  const [result, setResult] = useState<Trial>({});
+  useEffect(() => {
+    if (space !== undefined || !isWanted) return;
+    const stop = new AbortController();
+    const timer = setTimeout(() => {
+      client.tryFilter({ ...(JSON.parse(typed) as FilterCall), limit: SHOWN_EVENTS, signal: stop.signal }).then(
+        (matches) => setResult({ matches }),
+        (error: unknown) => stop.signal.aborted || setResult({ error }),
+      );
+    }, TYPING_MS);
+    return () => {
+      clearTimeout(timer);
+      stop.abort();
+    };
+  }, [typed, space]);
+  return space === undefined ? result : null;
+}
+
+export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
+  if (trial === null) return <p class="padded muted">A filter cannot be tried on the events of a space.</p>;
+  const { matches, error } = trial;
+  if (error !== undefined) return <Notice tone="warn">{messageOf(error)}</Notice>;
+  return (
+    <div class="padded">
+      <p role="status">
+        <b>{matches === undefined ? 'Looking…' : verdictOf(matches)}</b>
+      </p>
+      {matches?.warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}.
+        </Notice>
+      ))}
+      {matches && matches.examined > 0 && (
+        <ul class="tried">
+          {matches.taken.map((event) => rowOf(event, true))}
+          {matches.leftOut.map((event) => rowOf(event, false))}
+        </ul>
+      )}
+    </div>
+  );
+}
+
+const verdictOf = ({ examined, matching }: FilterMatches): string =>
+  examined === 0
+    ? 'Its sources have no recent events.'
+    : `It would take ${number(matching)} of ${counted(examined, 'recent event')}.`;
+
+/** No link, because leaving the page would lose the draft. */
+const rowOf = (event: EventSummary, isTaken: boolean) => (
+  <li key={event.id}>
+    <Badge tone={isTaken ? 'good' : 'plain'} icon={isTaken ? 'check' : 'minus'}>
+      {isTaken ? 'Taken' : 'Left out'}
+    </Badge>
+    <div>
+      <p>
+        <b>{titleOf(event)}</b>{' '}
+        <span class="muted">
+          {event.source}, <Clock at={event.createdAt} />
+        </span>
+      </p>
+      <p class="muted small">{event.preview}</p>
+    </div>
+  </li>
+);

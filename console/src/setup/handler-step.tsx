@@ -1,0 +1,163 @@
+// The address of the handler, and its answer to the event that has arrived.
+import { useState } from 'preact/hooks';
+import type { EventDelivery, EventSummary, SetupEntry, SetupList } from '../../../client/index.ts';
+import { titleOf } from '../events/event-table.tsx';
+import { eventsPath, pathTo } from '../router.ts';
+import { useSession } from '../session.ts';
+import { Copyable } from '../ui/actions.tsx';
+import { TextField, Tiles } from '../ui/fields.tsx';
+import { hasSecret } from './address-step.tsx';
+import { freeName, textOf, valueAt, withValue } from './draft.ts';
+import { mayHaveSecret, saveSubscription, withProtocol } from './push-address.ts';
+import { ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
+import { Cancel } from './secrets.tsx';
+import { Step } from './step.tsx';
+import { PULL, waysFor } from './subscription-fields.tsx';
+import { type Apply, ChangeForm, useChange } from './use-change.tsx';
+import { formPath } from './use-setup.tsx';
+
+type Props = {
+  readonly title: string;
+  readonly list: SetupList;
+  readonly source: SetupEntry;
+  readonly sender: string;
+  /** When the source was created. The subscription begins there, so that it gets the events that came before it. */
+  readonly since: string;
+  /** Newest first. */
+  readonly events: readonly EventSummary[];
+};
+
+const addressOf = ({ entry, secrets }: SetupEntry): string =>
+  textOf(valueAt(entry, 'push.url')) || (secrets?.urlOrigin ? `${secrets.urlOrigin}/…` : '');
+
+function adviceFor(status: number | null, isOriginal: boolean): string {
+  if (status === null) return 'Check that it runs, and that the service can reach its address.';
+  if (status === 404 || status === 405) return 'Check the path of its address.';
+  if (status < 400) return 'Redirects are not followed, so enter the final address.';
+  if (![400, 401, 403].includes(status)) return 'Its log should say why.';
+  return `Check that it verifies with ${isOriginal ? 'the secret of step 2' : 'the secret that was shown once'}.`;
+}
+
+export function HandlerStep(props: Props) {
+  const { title, list, source, events } = props;
+  const [isEditing, setEditing] = useState(false);
+  const own = list.subscriptions.filter(
+    ({ origin, entry }) => origin === 'stored' && textOf(entry['sources']) === source.name,
+  );
+  const handler = own.find(({ entry }) => entry['push'] !== undefined) ?? own[0];
+  const passesOver = ({ subscription, outcome }: EventDelivery): boolean =>
+    subscription === handler?.name && outcome !== null && outcome !== 'done';
+  const event = events.find(({ deliveries }) => !deliveries.some(passesOver));
+  const attempt = useAttempt(handler?.name, event?.id);
+  const isDelivered = attempt?.result === 'delivered';
+  const isPulled = handler?.entry['push'] === undefined;
+  if (!hasSecret(source)) return <Step number={4} title={title} />;
+  if (handler === undefined || handler.problem !== null || isEditing) {
+    return (
+      <Step number={4} title={title}>
+        <HandlerForm {...props} handler={handler} onEditing={setEditing} />
+      </Step>
+    );
+  }
+  const link = <a href={pathTo('subscriptions', handler.name)}>{handler.name}</a>;
+  const isOriginal = valueAt(handler.entry, 'push.as') === 'original';
+  return (
+    <>
+      <Step number={4} title={title} isDone={isDelivered || isPulled}>
+        <div class="row">
+          <p class="wraps">
+            {isPulled
+              ? ['Your workers pull from the subscription ', link, '.']
+              : ['The subscription ', link, ' pushes to ']}
+            {!isPulled && <code>{addressOf(handler)}</code>}
+          </p>
+          <button class="button" onClick={() => setEditing(true)}>
+            Change it
+          </button>
+        </div>
+        {isPulled && <PullCommand name={handler.name} />}
+        <div class="stack" role="status">
+          {!isPulled && event === undefined && <p class="hint">Its answer to the next event appears here.</p>}
+          {!isPulled && event !== undefined && (
+            <ReceiverAnswer
+              subscription={handler.name}
+              attempt={attempt}
+              receiver="Your handler"
+              event={titleOf(event)}
+              adviceFor={(status) => adviceFor(status, isOriginal)}
+            />
+          )}
+        </div>
+      </Step>
+      {(isDelivered || isPulled) && (
+        <nav class="row" aria-label="Next steps">
+          <a class="button primary" href={eventsPath()}>
+            Go to the events
+          </a>
+          <a class="button" href={formPath('subscriptions', handler.name)}>
+            Add a filter
+          </a>
+        </nav>
+      )}
+    </>
+  );
+}
+
+function PullCommand({ name }: { readonly name: string }) {
+  const key = useSession().access.needsKey ? ' -H "authorization: Bearer $ITEMS_API_KEY"' : '';
+  const command = `curl ${location.origin}/v1/subscriptions/${name}/pull${key} -H 'content-type: application/json' -d '{}'`;
+  return (
+    <p class="command">
+      <Copyable text={command} what="the command" />
+    </p>
+  );
+}
+
+type FormProps = Props & { readonly handler: SetupEntry | undefined; readonly onEditing: (is: boolean) => void };
+
+function HandlerForm({ list, source, sender, since, handler, onEditing }: FormProps) {
+  const { client } = useSession();
+  const change = useChange();
+  const present = handler?.entry ?? { sources: [source.name], from: since, push: { as: 'original' } };
+  const [typed, setTyped] = useState(textOf(valueAt(present, 'push.url')));
+  const [way, setWay] = useState(present['push'] === undefined ? PULL : textOf(valueAt(present, 'push.as')) || 'item');
+  async function save(apply: Apply): Promise<void> {
+    // The form must stay while a secret is shown, although the subscription exists by then.
+    onEditing(true);
+    const name =
+      handler?.name ?? freeName(`${source.name.replaceAll('.', '-').slice(0, 50)}-handler`, list.subscriptions);
+    const address = way === PULL ? '' : withProtocol(typed);
+    const pushing = withValue(withValue(present, 'push.as', way), 'push.url', address);
+    const entry = way === PULL ? withValue(present, 'push', undefined) : pushing;
+    const secretAddress = mayHaveSecret(address) ? address : null;
+    await saveSubscription(client, apply, { name, entry, stored: handler ?? null, secretAddress });
+    // What failed at the former address need not wait for its next attempt. That attempt comes anyway.
+    if (handler !== undefined)
+      await client
+        .subscription(name)
+        .resendWaiting()
+        .catch(() => {});
+    onEditing(false);
+  }
+  return (
+    <ChangeForm
+      change={change}
+      task={save}
+      verb={handler === undefined ? 'Connect' : 'Save'}
+      others={handler?.problem === null && <Cancel onClick={() => onEditing(false)} />}
+    >
+      {way !== PULL && (
+        <TextField
+          label="Address of your handler"
+          placeholder="https://shop.example/webhooks"
+          hint="It gets every event of this source, also those that have arrived already."
+          inputMode="url"
+          required
+          value={typed}
+          onChange={setTyped}
+        />
+      )}
+      <Tiles label="Events are" options={waysFor(sender)} value={way} onChange={setWay} />
+    </ChangeForm>
+  );
+}

@@ -1,0 +1,50 @@
+// Saves a subscription together with the address of its push. An address with a secret in it is stored as a secret.
+import type { EntryDefinition, ItemsClient, SetupCall, SetupEntry, SetupResult } from '../../../client/index.ts';
+import { withValue } from './draft.ts';
+import type { Apply } from './use-change.tsx';
+
+/** A password or a query. Only its owner can tell a secret in the path. */
+export function mayHaveSecret(address: string): boolean {
+  const url = URL.parse(address);
+  return url !== null && url.username + url.password + url.search !== '';
+}
+
+/** People leave out the protocol. */
+export function withProtocol(typed: string): string {
+  const address = typed.trim();
+  if (address === '' || address.includes('://')) return address;
+  return `${/^(?:localhost|[\d.]+|\[::1\])(?:[:/]|$)/.test(address) ? 'http' : 'https'}://${address}`;
+}
+
+type SubscriptionDraft = {
+  readonly name: string;
+  readonly entry: EntryDefinition;
+  /** Null for a new one. */
+  readonly stored: SetupEntry | null;
+  /** Replaces `push.url`. */
+  readonly secretAddress: string | null;
+};
+
+/** `onStored` learns of each of its two changes, because the second can fail. */
+export async function saveSubscription(
+  { setup }: ItemsClient,
+  apply: Apply,
+  { name, entry, stored, secretAddress: url }: SubscriptionDraft,
+  onStored: (result: SetupResult) => void = () => {},
+): Promise<void> {
+  const put = (one: EntryDefinition, call: SetupCall) =>
+    setup.put('subscriptions', name, one, { ...call, ...unlessChanged(stored?.etag ?? null) });
+  if (url === null) return onStored(await apply((call) => put(entry, call)));
+
+  const bare = withValue(entry, 'push.url', undefined);
+  // Between the two changes, it has no address unless it had a secret one. So the host is tried before the first.
+  const losesAddress = !stored?.secrets?.urlOrigin;
+  const tried = losesAddress ? withValue(entry, 'push.url', URL.parse(url)?.origin ?? url) : bare;
+  const first = await apply((call) => put(call.dryRun ? tried : bare, call));
+  onStored(first);
+  const setAddress = (call: SetupCall) =>
+    setup.setSecrets('subscriptions', name, { url }, { ...call, ...unlessChanged(first.etag) });
+  onStored(await (losesAddress ? setAddress({}) : apply(setAddress)));
+}
+
+export const unlessChanged = (etag: string | null) => (etag === null ? { ifNew: true } : { ifMatch: etag });

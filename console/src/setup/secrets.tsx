@@ -1,0 +1,205 @@
+// Enters and rolls secrets. One is in the page only until it is saved.
+import type { ComponentChildren } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import type { NewSecrets, SetupEntry } from '../../../client/index.ts';
+import { useSession } from '../session.ts';
+import { Action, announce, copy, Dialog, good } from '../ui/actions.tsx';
+import { Checkbox, Field } from '../ui/fields.tsx';
+import { textOf, valueAt } from './draft.ts';
+import { unlessChanged } from './push-address.ts';
+import { guideOf } from './sender-guides.ts';
+import { schemeOf } from './source-fields.tsx';
+import { type Apply, ChangeForm, Failure, useChange } from './use-change.tsx';
+
+type Entry = { readonly stored: SetupEntry };
+
+export const guideFor = ({ entry }: SetupEntry) => guideOf(schemeOf(entry), textOf(valueAt(entry, 'verify.in')));
+
+const randomSecret = (): string =>
+  Array.from(crypto.getRandomValues(new Uint8Array(24)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+
+function useSecrets({ kind, name, etag }: SetupEntry) {
+  const { setup } = useSession().client;
+  return (secrets: NewSecrets): Parameters<Apply>[0] =>
+    (call) =>
+      setup.setSecrets(kind, name, secrets, { ...call, ...unlessChanged(etag) });
+}
+
+type FormProps = Entry & {
+  readonly label: string;
+  readonly hint: string;
+  readonly verb: string;
+  readonly secretsOf: (text: string) => NewSecrets;
+  /** Offers to make one up. */
+  readonly isOwn?: boolean | undefined;
+  /** It replaces one that has never verified a webhook, so a warning about its removal would only be in the way. */
+  readonly isCorrection?: boolean;
+  readonly others?: ComponentChildren;
+  readonly children?: ComponentChildren;
+  readonly onSaved: () => void;
+};
+
+/** The text is only in its field, and in no state of the page. */
+export function SecretForm(props: FormProps) {
+  const { stored, label, hint, verb, secretsOf, isOwn, isCorrection, others, children, onSaved } = props;
+  const change = useChange();
+  const setting = useSecrets(stored);
+  const field = useRef<HTMLInputElement>(null);
+  async function save(apply: Apply): Promise<void> {
+    const input = field.current!;
+    const send = setting(secretsOf(input.value.trim()));
+    await (isCorrection ? send({}) : apply(send));
+    input.value = '';
+    onSaved();
+  }
+  const makeOne = () =>
+    copy((field.current!.value = randomSecret()), 'a new secret. Give it to the sender, and save it');
+  return (
+    <ChangeForm
+      change={change}
+      task={save}
+      verb={verb}
+      others={
+        <>
+          {isOwn && (
+            <Action icon="copy" run={makeOne}>
+              Make one up and copy it
+            </Action>
+          )}
+          {others}
+        </>
+      }
+    >
+      <Field label={label} hint={hint}>
+        {(ids) => <input {...ids} ref={field} class="field" type="password" autocomplete="new-password" required />}
+      </Field>
+      {children}
+    </ChangeForm>
+  );
+}
+
+export const Cancel = ({ onClick }: { readonly onClick: () => void }) => (
+  <button type="button" class="button" onClick={onClick}>
+    Cancel
+  </button>
+);
+
+type DialogProps = Entry & { readonly onClose: () => void };
+
+function SourceSecretDialog({ stored, onClose }: DialogProps) {
+  // Without one that can be read, there is nothing to keep.
+  const hasSecret = stored.problem === null && stored.secrets?.count !== 0;
+  const [keepsOld, setKeepsOld] = useState(hasSecret);
+  const { secret: hint, isOwnSecret } = guideFor(stored);
+  return (
+    <Dialog title={`${hasSecret ? 'Roll' : 'Enter'} the secret of ${stored.name}`} onClose={onClose}>
+      <SecretForm
+        stored={stored}
+        label="New secret"
+        hint={hint}
+        verb="Save the secret"
+        isOwn={isOwnSecret}
+        secretsOf={(text) => ({ secrets: [text], ...(keepsOld && { keep: 1 }) })}
+        others={<Cancel onClick={onClose} />}
+        onSaved={() => {
+          announce(good('Saved the secret.'));
+          onClose();
+        }}
+      >
+        {hasSecret && (
+          <Checkbox
+            label="Accept the present secret too, until the sender has changed over"
+            value={keepsOld}
+            onChange={setKeepsOld}
+          />
+        )}
+      </SecretForm>
+    </Dialog>
+  );
+}
+
+const AuthorizationDialog = ({ stored, onClose }: DialogProps) => (
+  <Dialog title={`Authorization of ${stored.name}`} onClose={onClose}>
+    <SecretForm
+      stored={stored}
+      label="Text of the header"
+      hint="Such as Bearer and a token. It is sent with each push, and discarded if the address gets another host."
+      verb="Save the header"
+      secretsOf={(authorization) => ({ authorization })}
+      others={<Cancel onClick={onClose} />}
+      onSaved={() => {
+        announce(good('Saved the header.'));
+        onClose();
+      }}
+    />
+  </Dialog>
+);
+
+const REMOVE_OLD = {
+  title: 'Remove the old secret?',
+  verb: 'Remove it',
+  text: 'Only the newest one stays. Do this when the other side has changed over.',
+};
+const ROLL = {
+  title: 'Make a new signing secret?',
+  verb: 'Make it',
+  text: 'Until you remove the old one, each push has a signature of both. So your handler can change over at any time.',
+};
+const UNLOCK = {
+  title: 'Give up the stored secrets?',
+  verb: 'Give them up',
+  text: 'Do this only if the set-up key is lost. Check the address first: an entry that was changed in Redis looks the same.',
+};
+const REMOVE_HEADER = { title: 'Remove the header?', verb: 'Remove it', text: 'Pushes are then sent without it.' };
+
+const button = (text: string, onClick: () => void) => (
+  <button class="button" onClick={onClick}>
+    {text}…
+  </button>
+);
+
+/** Which secrets there are, and the buttons that change them. */
+export function Secrets({ stored }: Entry) {
+  const change = useChange();
+  const setting = useSecrets(stored);
+  // As it was when the dialog opened, so that another's change is noticed.
+  const [edited, setEdited] = useState<SetupEntry | null>(null);
+  const { count = 0, hasAuthorization = false, headerNames = [] } = stored.secrets ?? {};
+  const isSource = stored.kind === 'sources';
+  const signsItself = !isSource && count > 0;
+  const asking = (text: string, secrets: NewSecrets, question: typeof ROLL) =>
+    button(text, () => change.run((apply) => apply(setting(secrets), question)));
+  if (!isSource && stored.problem?.code === 'secrets-locked') {
+    return (
+      <div class="stack tight">
+        <p>They cannot be decrypted.</p>
+        <div class="row">{asking('Begin without them', {}, UNLOCK)}</div>
+        <Failure error={change.error} />
+        {change.dialog}
+      </div>
+    );
+  }
+  const headers = [...(hasAuthorization ? ['Authorization'] : []), ...headerNames];
+  const Editor = isSource ? SourceSecretDialog : AuthorizationDialog;
+  return (
+    <div class="stack tight">
+      <p>
+        {count === 0 && (isSource ? 'None yet.' : 'It has no signing secret of its own.')}
+        {count === 1 && 'One is stored, and cannot be shown.'}
+        {count > 1 && `${count} are valid. Remove the old one when it is no longer used.`}
+        {headers.length > 0 && ` Secret headers: ${headers.join(', ')}.`}
+      </p>
+      <div class="row">
+        {isSource &&
+          button(count === 0 || stored.problem ? 'Enter the secret' : 'Roll the secret', () => setEdited(stored))}
+        {signsItself && asking('Roll the secret', { generate: true, keep: 1 }, ROLL)}
+        {count > 1 && asking('Remove the old secret', { keep: 1 }, REMOVE_OLD)}
+        {!isSource && button('Set Authorization', () => setEdited(stored))}
+        {hasAuthorization && asking('Remove Authorization', { authorization: null }, REMOVE_HEADER)}
+      </div>
+      <Failure error={change.error} />
+      {change.dialog}
+      {edited && <Editor stored={edited} onClose={() => setEdited(null)} />}
+    </div>
+  );
+}

@@ -1,0 +1,10 @@
+// Chooses the page below /console/setup.
+import type { Route } from '../router.ts';
+import { EntryFormView } from './entry-form.tsx';
+import { HistoryView } from './history.tsx';
+
+export function SetupView({ place: { name, query } }: { readonly place: Route }) {
+  if (name === 'sources' || name === 'subscriptions')
+    return <EntryFormView key={query.toString()} kind={name} query={query} />;
+  return <HistoryView query={query} />;
+}

@@ -1,0 +1,88 @@
+// The common members of a source.
+import type { EntryDefinition } from '../../../client/index.ts';
+import { senderName } from '../sources/source-texts.ts';
+import { type Options, SelectField } from '../ui/fields.tsx';
+import { Notice } from '../ui/parts.tsx';
+import { type DraftProps, Member } from './draft-fields.tsx';
+import { oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
+
+const API_KEY = 'api-key';
+const OTHERS: Options = [
+  ['hmac', 'Not listed: it signs with an HMAC'],
+  ['token', 'Not listed: it sends a token'],
+  ['basic', 'Not listed: it sends a user and a password'],
+  [API_KEY, 'Not listed: it sends an API key of this service'],
+  ['none', 'Not listed: accept everybody'],
+];
+const VERIFY: Readonly<Record<string, unknown>> = {
+  hmac: { scheme: 'hmac', encoding: 'hex' },
+  token: { scheme: 'token', in: 'query:token' },
+  none: 'none',
+  [API_KEY]: undefined,
+};
+const plain = (...values: string[]): Options => values.map((value) => [value, value]);
+
+export const schemeOf = (entry: EntryDefinition): string =>
+  entry['verify'] === 'none' ? 'none' : textOf(valueAt(entry, 'verify.scheme')) || API_KEY;
+
+export const needsSecret = (entry: EntryDefinition): boolean => !['none', API_KEY].includes(schemeOf(entry));
+
+export const withScheme = (entry: EntryDefinition, scheme: string): EntryDefinition =>
+  withValue(entry, 'verify', Object.hasOwn(VERIFY, scheme) ? VERIFY[scheme] : { scheme });
+
+type Props = DraftProps & { readonly senders: readonly string[] };
+
+export function SenderFields({ senders, ...draft }: Props) {
+  const { entry, onChange } = draft;
+  const scheme = schemeOf(entry);
+  const known: Options = [...senders.map((name) => [name, senderName(name)] as const), ...OTHERS];
+  const choice = (label: string, path: string, options: Options) => (
+    <SelectField
+      label={label}
+      options={options}
+      value={textOf(valueAt(entry, path)) || (options[0]?.[0] ?? '')}
+      onChange={(value) => onChange(withValue(entry, path, value))}
+    />
+  );
+  return (
+    <>
+      <SelectField
+        label="Sender"
+        options={known.some(([name]) => name === scheme) ? known : [...known, ...plain(scheme)]}
+        value={scheme}
+        onChange={(chosen) => onChange(withScheme(entry, chosen))}
+      />
+      {scheme === 'hmac' && (
+        <div class="halves">
+          <Member {...draft} path="verify.header" label="Header with the signature" placeholder="x-signature" />
+          <Member {...draft} path="verify.prefix" label="Text before the signature" hint="If any, such as sha256=" />
+          {choice('Hash', 'verify.algorithm', plain('sha256', 'sha1', 'sha512'))}
+          {choice('Encoding', 'verify.encoding', plain('hex', 'base64'))}
+        </div>
+      )}
+      {scheme === 'token' && (
+        <Member {...draft} path="verify.in" label="Place of the token" hint="Such as query:token or header:x-token" />
+      )}
+      {scheme === 'none' && <Notice tone="warn">Everybody who knows the address can then post events.</Notice>}
+    </>
+  );
+}
+
+export const SourceFields = ({ senders, ...draft }: Props) => (
+  <>
+    <SenderFields {...draft} senders={senders} />
+    <Member
+      {...draft}
+      path="dedupKey"
+      read={oneOrListIn}
+      label="Recognise repeats by"
+      hint="Such as body:/id or header:x-request-id. If empty, the id of a listed sender decides, or else the content."
+    />
+    <Member
+      {...draft}
+      path="expectEvery"
+      label="Longest normal pause"
+      hint="Such as 1h or 2d. After a longer silence, the source is reported as quiet."
+    />
+  </>
+);

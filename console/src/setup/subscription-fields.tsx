@@ -1,0 +1,200 @@
+// The common members of a subscription.
+import { useId } from 'preact/hooks';
+import type { EntryDefinition, SetupEntry } from '../../../client/index.ts';
+import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
+import { Notice } from '../ui/parts.tsx';
+import { type DraftProps, Member } from './draft-fields.tsx';
+import { listIn, numberIn, oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
+import { Conditions, type Trial, usePlaces } from './filter-builder.tsx';
+import { withProtocol } from './push-address.ts';
+
+export const PULL = 'pull';
+
+/** `sender` is like `Stripe`, or `the sender`. */
+export const waysFor = (sender: string): Options => [
+  [
+    'original',
+    sender === 'the sender' ? 'Pushed as they came' : `Pushed as ${sender} sent them`,
+    'Signed anew with the secret of the source, so an existing handler works unchanged.',
+  ],
+  ['item', 'Pushed as JSON', 'One form for all sources, signed by this service with a new secret.'],
+  [PULL, 'Pulled by my workers', 'Your program asks for events, and needs no address.'],
+];
+
+const wayOf = (entry: EntryDefinition): string =>
+  entry['push'] === undefined ? PULL : textOf(valueAt(entry, 'push.as')) || 'item';
+
+type Props = DraftProps & {
+  /** Null for a new one. */
+  readonly stored: SetupEntry | null;
+  readonly trial: Trial | null;
+  readonly sourceNames: readonly string[];
+  readonly isSecretAddress: boolean;
+  readonly onSecretAddress: (isSecret: boolean) => void;
+};
+
+export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress, onSecretAddress, ...draft }: Props) {
+  const { entry, onChange } = draft;
+  const places = useId();
+  const suggested = usePlaces(entry['sources']);
+  const way = wayOf(entry);
+  const ways = waysFor('the sender');
+  const secretOrigin = stored?.secrets?.urlOrigin ?? null;
+  return (
+    <>
+      <Sources {...draft} names={sourceNames} />
+      <Conditions {...draft} places={places} trial={trial} />
+      <datalist id={places}>
+        {suggested.map((place) => (
+          <option key={place} value={place} />
+        ))}
+      </datalist>
+      <Tiles
+        label="Events are"
+        options={ways.some(([one]) => one === way) ? ways : [...ways, [way, `Pushed as ${way}`]]}
+        value={way}
+        onChange={(to) => onChange(to === PULL ? withValue(entry, 'push', undefined) : withValue(entry, 'push.as', to))}
+      />
+      {way !== PULL && (
+        <div class="stack tight">
+          <Member
+            {...draft}
+            path="push.url"
+            read={withProtocol}
+            label="Address of your handler"
+            inputMode="url"
+            required={secretOrigin === null}
+            placeholder={secretOrigin === null ? 'https://shop.example/webhooks' : `${secretOrigin}/…`}
+            hint={secretOrigin !== null && 'It is stored as a secret. Leave this empty to keep it.'}
+          />
+          <Checkbox
+            label="The address has a secret in it: encrypt it, and never show it again"
+            value={isSecretAddress}
+            onChange={onSecretAddress}
+          />
+        </div>
+      )}
+      {stored === null && <Start {...draft} />}
+      <Order {...draft} places={places} />
+      <details>
+        <summary>Retries and limits</summary>
+        <div class="halves">
+          <Member
+            {...draft}
+            path="retryAfter"
+            read={listIn}
+            label="Pauses between attempts"
+            placeholder="5s, 5m, 30m, 2h, 5h, 10h"
+            hint="The last one repeats."
+          />
+          <Member
+            {...draft}
+            path="parkAfter"
+            read={numberIn}
+            label="Park a failing event after"
+            placeholder="8d"
+            hint="A time, or a number of attempts."
+          />
+          {way !== PULL && (
+            <>
+              <Member {...draft} path="push.concurrency" read={numberIn} label="Requests at a time" placeholder="10" />
+              <Member
+                {...draft}
+                path="push.timeoutSeconds"
+                read={numberIn}
+                label="Seconds to answer"
+                placeholder="15"
+              />
+            </>
+          )}
+        </div>
+      </details>
+    </>
+  );
+}
+
+function Sources({ entry, onChange, names }: DraftProps & { readonly names: readonly string[] }) {
+  const chosen = listIn(textOf(entry['sources']));
+  function choose(name: string, isChosen: boolean): void {
+    const next = isChosen ? [...chosen, name] : chosen.filter((one) => one !== name);
+    onChange(withValue(entry, 'sources', next.length === 0 ? undefined : next));
+  }
+  return (
+    <fieldset class="stack tight">
+      <legend>Sources</legend>
+      <div class="checks">
+        {[...new Set([...names, ...chosen])].map((name) => (
+          <Checkbox key={name} label={name} value={chosen.includes(name)} onChange={(is) => choose(name, is)} />
+        ))}
+      </div>
+      {chosen.length === 0 && (
+        <p class="hint">None is chosen, so it takes the events of all sources and API clients.</p>
+      )}
+    </fieldset>
+  );
+}
+
+function Start({ entry, onChange }: DraftProps) {
+  const from = textOf(entry['from']) || 'now';
+  const usual: Options = [
+    ['now', 'the next event'],
+    ['beginning', 'the first event that was ever saved'],
+  ];
+  return (
+    <SelectField
+      label="Begin with"
+      options={usual.some(([one]) => one === from) ? usual : [...usual, [from, from]]}
+      value={from}
+      onChange={(value) => onChange(withValue(entry, 'from', value))}
+    />
+  );
+}
+
+const OUTDATED: Options = [
+  ['', 'Deliver it like any other'],
+  ['mark', 'Deliver it, marked as outdated'],
+  ['skip', 'Skip it'],
+];
+
+function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
+  const { entry, onChange } = draft;
+  const then = entry['outdated'] === undefined ? '' : textOf(valueAt(entry, 'outdated.then')) || 'mark';
+  return (
+    <>
+      <Member
+        {...draft}
+        path="orderKey"
+        label="Keep the order for each"
+        list={places}
+        hint="A place such as /data/object/id. Events with the same value there come one after the other. If empty, none waits for another."
+      />
+      {(entry['orderKey'] !== undefined || then !== '') && (
+        <div class="halves">
+          <SelectField
+            label="If an event is older than one that was delivered"
+            options={OUTDATED}
+            value={then}
+            onChange={(to) => onChange(withValue(entry, to === '' ? 'outdated' : 'outdated.then', to))}
+          />
+          {then !== '' && (
+            <Member
+              {...draft}
+              path="outdated.version"
+              read={oneOrListIn}
+              label="Place of its version"
+              list={places}
+              required={valueAt(entry, 'outdated.steps') === undefined}
+              hint="A whole number or a time, such as /created for Stripe."
+            />
+          )}
+        </div>
+      )}
+      {then === 'skip' && (
+        <Notice tone="warn">
+          Skip only if your handler just copies the state of objects. An overtaken event can still be a fact: a skipped{' '}
+          <code>invoice.paid</code> would never be booked. If in doubt, mark it.
+        </Notice>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,305 @@
+// From an empty service to a handler without a file, with the steps of docs/tutorial.md; and the changes afterwards.
+import { execFile, spawn } from 'node:child_process';
+import { createHmac, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import type { Page } from 'playwright-core';
+import { Webhook } from 'standardwebhooks';
+import { beforeEach, expect, test } from 'vitest';
+import { Workshop } from '../../bench/workshop.ts';
+import { ItemsClient } from '../../client/index.ts';
+import { addSetupKey } from '../../src/access/setup-key.ts';
+import { ROOT } from '../../stack/root.ts';
+import { buttonOf, cardOf, clipboardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
+import { atEnd, opened } from '../support/ending.ts';
+import { RedisServer } from '../support/redis-server.ts';
+import { ServiceProcess } from '../support/service-process.ts';
+
+beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
+
+const SECRET = readFileSync(join(ROOT, 'examples/keys/stripe.secret'), 'utf8').trim();
+const PHONE = { viewport: { width: 360, height: 760 }, colorScheme: 'dark' } as const;
+const workshop = await opened(Workshop.open());
+const settings = {
+  HOST: '127.0.0.1',
+  PUSH_KEY: randomBytes(32).toString('hex'),
+  PUSH_TARGETS: 'loopback',
+  SETUP_KEY_FILE: join(workshop.dir, 'setup.key'),
+  SOURCES_FILE: join(workshop.dir, 'sources.json'),
+  SUBSCRIPTIONS_FILE: join(workshop.dir, 'subscriptions.json'),
+};
+addSetupKey(settings.SETUP_KEY_FILE);
+// As with `npm run up`.
+writeFileSync(settings.SOURCES_FILE, '{"sources":{"demo":{"verify":"none"}}}');
+writeFileSync(settings.SUBSCRIPTIONS_FILE, '{"subscriptions":{"demo":{"from":"beginning"}}}');
+const url = await new ServiceProcess({ ...settings, REDIS_URL: (await RedisServer.started()).url }).ready();
+await new ServiceProcess({ ...settings, ITEMS_URL: url }, undefined, [join(ROOT, 'src/push/main.ts')]).ready();
+const client = new ItemsClient({ baseUrl: url });
+
+/** It knows only the path /hooks and those below it. */
+const received: { path: string; headers: Record<string, string>; body: string }[] = [];
+const receiver = createServer((request, response) => {
+  void text(request).then((body) => {
+    const { url: path = '', headers } = request;
+    received.push({ path, headers: headers as Record<string, string>, body });
+    return path.startsWith('/hooks') ? response.end('thank you') : response.writeHead(404).end('no such page');
+  });
+}).listen(0, '127.0.0.1');
+await once(receiver, 'listening');
+atEnd(() => receiver.close().closeAllConnections());
+const receivedAt = (path: string) => received.filter((one) => one.path === path);
+const receiverUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+
+const playStripe = (...args: string[]) =>
+  promisify(execFile)(process.execPath, ['examples/send-stripe-event.mjs', ...args], {
+    cwd: ROOT,
+    env: { ...process.env, ITEMS_URL: url },
+  });
+
+async function postAsGitHub(source: string, secret: string, body = '{"zen":"Keep it simple"}'): Promise<number> {
+  const signature = `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
+  const headers = {
+    'x-github-delivery': crypto.randomUUID(),
+    'x-github-event': 'ping',
+    'x-hub-signature-256': signature,
+  };
+  return (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body })).status;
+}
+
+/** All that the tab still has. */
+const tracesIn = (page: Page): Promise<string> =>
+  page.evaluate<string>(`JSON.stringify([document.documentElement.outerHTML, location.href, history.state,
+    localStorage, sessionStorage, [...document.querySelectorAll('input, textarea')].map(({ value }) => value)])`);
+
+const fieldOf = (page: Page, label: string) => page.getByLabel(label, { exact: true });
+const dialogOf = (page: Page) => page.getByRole('dialog');
+const entryOf = async (name: string) => (await client.setup.get('subscriptions', name)).entry;
+async function expectNoFlaws(page: Page): Promise<void> {
+  await expect.poll(() => page.locator('.loading').count()).toBe(0);
+  expect(await flawsOf(page)).toEqual([]);
+}
+
+test('the tutorial has the secret of the examples', () => {
+  expect(readFileSync(join(ROOT, 'docs/tutorial.md'), 'utf8')).toContain(`\n${SECRET}\n`);
+});
+
+test('an empty service leads from Stripe to an unchanged handler, with the keyboard', async () => {
+  const { page, seen } = await openPage(url);
+  await fieldOf(page, 'Name').fill('payments');
+  await expectNoFlaws(page);
+  await page.keyboard.press('Enter');
+  await buttonOf(page, 'Copy the address').click();
+  await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/payments`);
+  await expectText(cardOf(page, 'Give it the address'), `stripe listen --forward-to ${url}/v1/sources/payments`);
+  await fieldOf(page, 'Secret').fill(` ${SECRET} `);
+  await expectNoFlaws(page);
+  await page.keyboard.press('Enter');
+  const arrival = cardOf(page, 'Receive the first event');
+  await expectText(arrival, 'Waiting for the first event');
+  expect(await tracesIn(page)).not.toContain(SECRET);
+  await expectNoFlaws(page);
+  await playStripe('evt_1', '4711');
+  await expectText(arrival, /Saved\s+charge\.succeeded/);
+
+  const port = await workshop.ports.get('handler');
+  const handler = spawn(process.execPath, ['examples/stripe-handler.mjs'], { cwd: ROOT, env: { PORT: `${port}` } });
+  let printed = '';
+  handler.stdout.on('data', (part: Buffer) => (printed += part.toString()));
+  const ended = once(handler, 'close');
+  atEnd(async () => void (handler.kill('SIGKILL'), await ended));
+  await expect.poll(() => fetch(`http://127.0.0.1:${port}`).then(Boolean, () => false)).toBe(true);
+  await page.reload();
+  await fieldOf(page, 'Address of your handler').fill(`http://127.0.0.1:${port}`);
+  await page.keyboard.press('Enter');
+  await expectText(cardOf(page, 'Connect your handler'), /has accepted charge\.succeeded[^]*HTTP 200/);
+  await expect.poll(() => printed).toBe('evt_1: charge.succeeded for order 4711\n');
+  await expectNoFlaws(page);
+
+  await buttonOf(page, 'Send a test event…').click();
+  await expectText(dialogOf(page), 'It becomes a real event');
+  await buttonOf(page, 'Send it').click();
+  await expectText(cardOf(page, 'Connect your handler'), 'has accepted item_integration.test');
+  expect(seen.urls.join()).not.toContain(SECRET);
+  expect(seen.errors).toEqual([]);
+  await page.goto(url);
+  await page.getByRole('heading', { name: 'Events' }).waitFor();
+});
+
+test('a form builds a filter, and shows which events it would take', async () => {
+  await client.save({ type: 'not of this source' });
+  const { page, seen } = await openPage(`${url}/console/sources/payments`);
+  await page.getByRole('link', { name: 'Add a subscription' }).click();
+  await fieldOf(page, 'Name').fill('billing');
+  await expectText(cardOf(page, 'Recent events'), 'It would take 2 of 2 recent events');
+  await buttonOf(page, 'Add a condition').click();
+  await fieldOf(page, 'Place of condition 1').fill('/tpye');
+  await fieldOf(page, 'Value of condition 1').fill('charge.succeeded');
+  await expectText(cardOf(page, 'Recent events'), /take 0 of 2[^]*"\/tpye": none of the newest/);
+  await fieldOf(page, 'Place of condition 1').fill('/type');
+  await expectText(cardOf(page, 'Recent events'), /1 of 2[^]*Taken\s+charge.succeeded[^]*Left out\s+item_integration/);
+  await page.getByLabel('Pulled by my workers').check();
+  await fieldOf(page, 'Begin with').selectOption('beginning');
+  await fieldOf(page, 'Keep the order for each').fill('/data/object/id');
+  await page.getByLabel('If an event is older').selectOption('skip');
+  await fieldOf(page, 'Place of its version').fill('/created');
+  await expectText(page.locator('form.stack'), 'would never be booked');
+  await expectNoFlaws(page);
+  await buttonOf(page, 'Create the subscription').click();
+  await expectText(dialogOf(page), 'gets them a second time');
+  await buttonOf(page, 'Save anyway').click();
+  await expectText(cardOf(page, 'Set-up'), '/type is "charge.succeeded"');
+  expect(await entryOf('billing')).toEqual({
+    sources: ['payments'],
+    where: { '/type': 'charge.succeeded' },
+    from: 'beginning',
+    orderKey: '/data/object/id',
+    outdated: JSON.parse('{"then":"skip","version":"/created"}') as object,
+  });
+  expect(seen.errors).toEqual([]);
+});
+
+test('on a phone, a wrong secret and a wrong address are explained and corrected, and nothing is lost', async () => {
+  const [right, wrong] = [randomBytes(16).toString('hex'), randomBytes(16).toString('hex')];
+  const { page } = await openPage(`${url}/console/connect`, PHONE);
+  await page.getByLabel('GitHub').check();
+  await expectNoFlaws(page);
+  await buttonOf(page, 'Continue').click();
+  await fieldOf(page, 'Secret').fill(wrong);
+  await buttonOf(page, 'Save the secret').click();
+  const arrival = cardOf(page, 'Receive the first event');
+  await expectText(arrival, 'Waiting for the first event');
+  await expect.poll(() => postAsGitHub('github', right)).toBe(401);
+  await expectText(arrival, /was rejected: Wrong signature[^]*It is kept/);
+  await expectNoFlaws(page);
+  await fieldOf(page, 'Correct secret').fill(right);
+  await buttonOf(arrival, 'Save the secret').click();
+  await buttonOf(arrival, 'Accept 1 webhook').click();
+  await expectText(arrival, /Saved\s+ping/);
+  expect(await tracesIn(page)).not.toMatch(new RegExp(`${right}|${wrong}`));
+
+  const step = cardOf(page, 'Connect your handler');
+  await fieldOf(page, 'Address of your handler').fill('http://shop.example/hooks?token=1');
+  await buttonOf(page, 'Connect').click();
+  await expectText(step.getByRole('alert'), 'PUSH_TARGETS');
+  await expect(entryOf('github-handler')).rejects.toMatchObject({ status: 404 });
+  await expectNoFlaws(page);
+  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/typo`);
+  await buttonOf(page, 'Connect').click();
+  await expectText(step, /has not accepted ping[^]*Check the path[^]*HTTP 404\s+no such page/);
+  await expectNoFlaws(page);
+  await buttonOf(step, 'Change it').click();
+  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks?token=${wrong}`);
+  await buttonOf(step, 'Save').click();
+  await buttonOf(page, 'Save anyway').click();
+  await expectText(step, /has accepted ping[^]*thank you/);
+  expect(received.at(-1)).toMatchObject({ path: `/hooks?token=${wrong}`, body: '{"zen":"Keep it simple"}' });
+  expect(await tracesIn(page)).not.toContain(wrong);
+});
+
+test('a secret is rolled without a rejected webhook, and a source is deleted after a warning', async () => {
+  const [old, next] = [randomBytes(16).toString('hex'), randomBytes(16).toString('hex')];
+  await client.setup.put('sources', 'code', { verify: { scheme: 'github' } });
+  await client.setup.setSecrets('sources', 'code', { secrets: [old] });
+  const { page, seen } = await openPage(`${url}/console/sources/code`);
+  await buttonOf(page, 'Roll the secret…').click();
+  await fieldOf(page, 'New secret').fill(next);
+  await expectNoFlaws(page);
+  await buttonOf(page, 'Save the secret').click();
+  await expectText(cardOf(page, 'Set-up'), '2 are valid');
+  await expectNoFlaws(page);
+  expect([await postAsGitHub('code', old), await postAsGitHub('code', next)]).toEqual([201, 201]);
+  await buttonOf(page, 'Remove the old secret…').click();
+  await buttonOf(page, 'Remove it').click();
+  await expectText(cardOf(page, 'Set-up'), 'One is stored');
+  expect([await postAsGitHub('code', old), await postAsGitHub('code', next)]).toEqual([401, 201]);
+  expect(await tracesIn(page)).not.toContain(next);
+
+  await buttonOf(page, 'Delete…').click();
+  await expectText(dialogOf(page), 'what the sender posts there is lost');
+  await buttonOf(dialogOf(page), 'Delete').click();
+  await page.getByRole('heading', { name: 'Sources' }).waitFor();
+  await page.getByRole('link', { name: 'History' }).click();
+  await expectText(cardOf(page, 'Changes'), /deleted the source code[^]*changed the secrets of the source code/);
+  await expectNoFlaws(page);
+  expect(await postAsGitHub('code', next)).toBe(404);
+  expect(seen.errors).toEqual([]);
+});
+
+test('a change keeps the members that the form lacks, and does not overwrite that of another', async () => {
+  const entry = { sources: ['demo'], leaseSeconds: 77, where: { '/a': [1, { prefix: 'x' }] } };
+  await client.setup.put('subscriptions', 'crm', entry);
+  const { page } = await openPage(`${url}/console/subscriptions/crm`, PHONE);
+  await page.getByRole('link', { name: 'Change' }).click();
+  await page.getByText('Retries and limits').click();
+  await fieldOf(page, 'Park a failing event after').fill('3');
+  await client.setup.put('subscriptions', 'crm', { ...entry, leaseSeconds: 88 });
+  await buttonOf(page, 'Save').click();
+  await expectText(page.getByRole('alert'), /Somebody has changed it meanwhile[^]*leaseSeconds: 77 → 88/);
+  await expectNoFlaws(page);
+  expect(await entryOf('crm')).toEqual({ ...entry, leaseSeconds: 88 });
+
+  await buttonOf(page, 'Begin again from their version').click();
+  await page.getByText('Retries and limits').click();
+  await fieldOf(page, 'Park a failing event after').fill('3');
+  await buttonOf(page, 'JSON').click();
+  const json = await fieldOf(page, 'Entry').inputValue();
+  expect(JSON.parse(json)).toEqual({ ...entry, leaseSeconds: 88, parkAfter: 3 });
+  await fieldOf(page, 'Entry').fill(json.replace('leaseSeconds', 'leaseSecond'));
+  await buttonOf(page, 'Save').click();
+  await expectText(page.getByRole('alert'), 'leaseSecond');
+  await expectNoFlaws(page);
+  await fieldOf(page, 'Entry').fill(json.replace('"demo"', '"payments"'));
+  await buttonOf(page, 'Save').click();
+  await expectText(dialogOf(page), 'The filter becomes narrower');
+  await page.keyboard.press('Escape');
+  await fieldOf(page, 'Entry').fill(json);
+  await buttonOf(page, 'Save').click();
+  await expectText(cardOf(page, 'History'), 'parkAfter: 3');
+  expect(await entryOf('crm')).toEqual({ ...entry, leaseSeconds: 88, parkAfter: 3 });
+});
+
+test('a signing secret is shown once, and a paused push sends nothing until it is resumed', async () => {
+  const { page } = await openPage(`${url}/console/setup/subscriptions`);
+  await fieldOf(page, 'Name').fill('warehouse');
+  await fieldOf(page, 'demo').check();
+  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks/warehouse`);
+  await buttonOf(page, 'Create the subscription').click();
+  const secret = await dialogOf(page).locator('code').innerText();
+  await expectNoFlaws(page);
+  await buttonOf(page, 'I have copied it').click();
+  await buttonOf(page, 'Pause').click();
+  await expectText(page.locator('main'), /Paused since/);
+  expect(await tracesIn(page)).not.toContain(secret);
+  await fetch(`${url}/v1/sources/demo`, { method: 'POST', body: 'a parcel' });
+  await expect.poll(() => client.subscription('warehouse').state()).toMatchObject({ state: 'paused', unread: 1 });
+  await expectNoFlaws(page);
+  expect(receivedAt('/hooks/warehouse')).toEqual([]);
+  await buttonOf(page, 'Resume').click();
+  await expect.poll(() => receivedAt('/hooks/warehouse')).toHaveLength(1);
+  const { body, headers } = receivedAt('/hooks/warehouse')[0]!;
+  expect(new Webhook(secret).verify(body, headers)).toMatchObject({ content: 'a parcel' });
+});
+
+test('an entry of a file is read-only, but can be paused', async () => {
+  const { page } = await openPage(`${url}/console/subscriptions/demo`);
+  await expectText(cardOf(page, 'Set-up'), 'read-only: it comes from the subscriptions file');
+  expect(await cardOf(page, 'Set-up').locator('a, button').count()).toBe(0);
+  await buttonOf(page, 'Pause').click();
+  await buttonOf(page, 'Resume').waitFor();
+  expect(await client.subscription('demo').state()).toMatchObject({ state: 'paused', problem: null });
+  await page.goto(`${url}/console/setup/subscriptions?name=demo`);
+  await page.getByText('This entry is read-only').waitFor();
+});
+
+test('through a tunnel, the console says why it cannot set up, and the cure', async () => {
+  const { page } = await openPage(`${url}/console/connect`, {
+    extraHTTPHeaders: { 'cf-connecting-ip': '203.0.113.7' },
+  });
+  await expectText(page.locator('.empty'), /cannot[^]*--scopes setup/);
+  await expectNoFlaws(page);
+});

@@ -1,0 +1,61 @@
+// The rows of the filter builder mean the same as the filter that they come from.
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { placesIn, type Row, rowsOf, whereOf } from '../../../console/src/setup/conditions.ts';
+import { meets, where } from '../../../src/subscriptions/item-filter.ts';
+
+const value = fc.constantFrom('a', 'a.b', 'a,b', ' a', '', '17', 17, 2.5, true);
+const oneOrMore = <T>(one: fc.Arbitrary<T>) => fc.oneof(one, fc.array(one, { minLength: 1, maxLength: 3 }));
+const prefix = oneOrMore(fc.constantFrom('a', 'a,'));
+const operators = fc
+  .record(
+    {
+      prefix,
+      not: oneOrMore(fc.oneof(value, fc.record({ prefix }))),
+      exists: fc.boolean(),
+      gt: fc.constantFrom(2, '16'),
+      lte: fc.constantFrom(17, 3),
+    },
+    { requiredKeys: [] },
+  )
+  .filter((one) => Object.keys(one).length > 0);
+const filter = fc.dictionary(fc.constantFrom('/x', '/y'), oneOrMore(fc.oneof(value, operators)));
+const content = fc.record({ x: value, y: oneOrMore(value) }, { requiredKeys: [] });
+
+test('a filter takes the same events after it has been in the form', () => {
+  fc.assert(
+    fc.property(filter, fc.array(content, { minLength: 10 }), (given, contents) => {
+      const { where: written, mistakes } = whereOf(rowsOf(given));
+      expect(mistakes.join('')).toBe('');
+      const items = contents.map(
+        (one) => ({ content: { kind: 'json', text: JSON.stringify(one) }, details: {} }) as const,
+      );
+      const takenBy = (one: unknown) => items.map((item) => meets(where.parse(one), item));
+      expect(takenBy(written)).toEqual(takenBy(given));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test('two rows about one place are joined, or else the second is a mistake', () => {
+  const rows: Row[] = [
+    { place: '/total', test: 'gte', text: '100' },
+    { place: '/total', test: 'lt', text: '1000' },
+    { place: '/type', test: 'is', text: 'paid, voided' },
+    { place: '/type', test: 'is', text: 'created' },
+    { place: '/id', test: 'json', text: '[820982911946154502' },
+    { place: '/note', test: 'is', text: ' ' },
+  ];
+  expect(whereOf(rows)).toEqual({
+    where: { '/total': { gte: '100', lt: '1000' }, '/type': ['paid', 'voided'] },
+    mistakes: ['', '', '', ...['already', 'JSON', 'Complete'].map((text): unknown => expect.stringContaining(text))],
+  });
+});
+
+test('suggests the places of an event that have a value', () => {
+  expect(placesIn({ data: { lines: [{ 'a/b': 1 }], none: null }, type: 'paid' }, { 'x-topic': 'orders' })).toEqual([
+    'header:x-topic',
+    '/type',
+    '/data/lines/*/a~1b',
+  ]);
+});

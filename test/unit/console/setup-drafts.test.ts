@@ -1,0 +1,34 @@
+// What the forms of the set-up make of the texts that people type.
+import { expect, test } from 'vitest';
+import { differences, parsed, withValue } from '../../../console/src/setup/draft.ts';
+import { guideOf, isLocalHost } from '../../../console/src/setup/sender-guides.ts';
+import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
+import { senderSources } from '../../support/senders.ts';
+
+test('a field changes only its member, and an empty one removes it', () => {
+  const entry = { leaseSeconds: 5, push: { url: 'https://a.example', accept: [404] } };
+  expect(withValue(entry, 'push.as', 'item')).toEqual({ ...entry, push: { ...entry.push, as: 'item' } });
+  expect(withValue(entry, 'push.url', '')).toEqual({ leaseSeconds: 5, push: { accept: [404] } });
+});
+
+test('a long number in typed JSON keeps its digits', () => {
+  expect(parsed('[820982911946154502, 17, 2.5]')).toEqual(['820982911946154502', 17, 2.5]);
+});
+
+test('the history shows each member that differs', () => {
+  expect(differences({ from: 'now', push: { as: 'item' } }, { sources: ['a'], push: { as: 'original' } })).toEqual([
+    { path: 'from', before: '"now"', after: null },
+    { path: 'push.as', before: '"item"', after: '"original"' },
+    { path: 'sources', before: null, after: '["a"]' },
+  ]);
+});
+
+test('the address has a place for the secret of exactly those senders that send it there', () => {
+  const sources = senderSources();
+  for (const name of SENDER_NAMES) expect(guideOf(name).query ?? null, name).toBe(sources.get(name)?.secretParameter);
+});
+
+test('only hosts that the internet cannot reach get the advice of a tunnel', () => {
+  const local = ['localhost', '127.0.0.1', '[::1]', '192.168.1.5', 'items.internal', 'laptop'];
+  expect([...local, 'hooks.example.com', '10.example.com', '203.0.113.7'].filter(isLocalHost)).toEqual(local);
+});
