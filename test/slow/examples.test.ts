@@ -1,4 +1,4 @@
-// The programs in examples/, with the steps of docs/tutorial.md.
+// The programs in examples/, with the worker's steps of docs/tutorial.md. console-setup.test.ts has those in the browser.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
