@@ -131,3 +131,16 @@ test('the gauges show the backlog of each subscription, until it leaves the file
   // Checking the file is real I/O, and advancing fake timers does not wait for it.
   await expect.poll(() => vi.advanceTimersByTimeAsync(1_000).then(gauges)).toEqual({});
 });
+
+test('the gauges count outdated items only for a subscription that compares versions', async () => {
+  const deliveries = new MemoryDeliveries();
+  const state = deliveries.state.bind(deliveries);
+  const versions = { skipped: 2, marked: 3, tied: 7, unversioned: 1, objects: 9, forgottenEarly: 0 };
+  deliveries.state = (name) => state(name).then((known) => known && { ...known, versions });
+  const { gauges } = open({ plain: {}, copy: { orderKey: '/id', outdated: { version: '/v' } } }, deliveries);
+  await expect.poll(gauges).toMatchObject({
+    'subscription_items{subscription="copy",state="outdated"}': 5,
+    'subscription_items{subscription="copy",state="unversioned"}': 1,
+  });
+  expect(Object.keys(await gauges())).not.toContain('subscription_items{subscription="plain",state="outdated"}');
+});
