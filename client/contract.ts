@@ -1,4 +1,5 @@
 // The types of requests and responses. The OpenAPI document has the rules.
+import type { OpenProblem } from './evidence-types.ts';
 
 /**
  * Anything that `JSON.stringify` turns into a JSON value. A string is identified by its exact bytes, other values by
@@ -174,6 +175,7 @@ export type SubscriptionState = {
   readonly pausedBy?: string | null;
   /** Filters, keys and sources that seem never to match. */
   readonly warnings?: readonly string[];
+  readonly problems?: readonly OpenProblem[];
   /** `push` or `pull`. Null if it is not in the subscriptions file. */
   readonly kind?: string | null;
   /** The only sources that it takes; null for all. */

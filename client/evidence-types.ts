@@ -19,9 +19,27 @@ export type Access = {
   };
 };
 
+/** Something that needs a person. `kind` and `name` stay the same while it lasts. */
+export type OpenProblem = {
+  /** Such as `items-parked` or `source-rejected`. Later versions can add kinds. */
+  readonly kind: string;
+  /** Of the source, subscription, node, instance or setting. */
+  readonly name: string | null;
+  /** What is wrong. `text` adds the cure. */
+  readonly summary: string;
+  readonly text: string;
+  /** Its page in the console. */
+  readonly path: string;
+};
+
+/** The id of its item, and the subscriptions that get it. */
+export type TestNotice = { readonly id: string; readonly subscriptions: readonly string[] };
+
 /** The state of the whole service. Its other members are for the console, and may change. */
 export type ServiceStatus = {
-  /** What needs a person, one sentence each. */
+  /** Version 0.4.0 lacks it. */
+  readonly openProblems?: readonly OpenProblem[];
+  /** Some of those, with the kinds of version 0.4.0. */
   readonly problems: readonly {
     /** `setup`, `source`, `subscription` or `parked`. */
     readonly kind: string;
@@ -185,6 +203,7 @@ export type SourceState = {
   readonly savedPerMinute: Readonly<Record<'now' | 'peak', number>>;
   readonly lastRejection: Rejection | null;
   readonly kept: KeptWebhooks;
+  readonly problems?: readonly OpenProblem[];
 };
 
 /** Rejected webhooks that can be accepted when the secret is corrected. */

@@ -28,7 +28,7 @@ import {
   type SearchPage,
   tryFilter,
 } from './events.ts';
-import type { Access, ServiceStatus, SourceState, Timeline } from './evidence-types.ts';
+import type { Access, ServiceStatus, SourceState, TestNotice, Timeline } from './evidence-types.ts';
 import { type Connection, type Exchange, exchange, randomKey, read } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import { type LineResult, sendLines } from './line-stream.ts';
@@ -337,6 +337,12 @@ export class ItemsClient {
   /** What the status page shows. An API key needs `subscriptions:manage` for all subscriptions, and no space. */
   async status({ signal }: Call = {}): Promise<ServiceStatus> {
     return await read(this.#connection, '/v1/status', signal);
+  }
+
+  /** Saves a test notice; its `timeline` shows whether it has arrived. Rejects with `not-found` if no subscription would get it. */
+  async testNotice({ signal }: Call = {}): Promise<TestNotice> {
+    const asked = { method: 'POST', path: '/v1/notices/test', expected: [201] } as const;
+    return (await exchange(this.#connection, asked, signal)).body as TestNotice;
   }
 
   /** `whenGone` gets the problem, which has an `item` if only the content is gone. */

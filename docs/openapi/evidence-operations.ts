@@ -11,6 +11,7 @@ import { OUTCOMES } from '../../src/subscriptions/deliveries.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { itemId } from './item-schemas.ts';
+import { OPEN_PROBLEM, openProblems } from './notice-schemas.ts';
 import { problemResponses } from './problem-responses.ts';
 import { count, header, inSubscription, name, ok, outdatedBy, READ_CODES, time } from './subscription-operations.ts';
 
@@ -246,6 +247,7 @@ const source = z
     }),
     lastRejection: rejection.nullable(),
     kept,
+    problems: openProblems,
   })
   .meta({ id: 'Source' });
 const SOURCE = {
@@ -261,6 +263,7 @@ const SOURCE = {
   differingLastDay: null,
   savedPerMinute: { now: 2, peak: 9 },
   lastRejection: REJECTION,
+  problems: [],
   kept: {
     count: 0,
     valid: 0,
@@ -294,13 +297,16 @@ const ACCESS = {
 
 const status = z
   .looseObject({
-    problems: z.array(
-      z.strictObject({
-        kind: z.enum(['setup', 'source', 'subscription', 'parked']),
-        name: text('Of the source or subscription.').nullable(),
-        text: z.string(),
-      }),
-    ),
+    problems: z
+      .array(
+        z.strictObject({
+          kind: z.enum(['setup', 'source', 'subscription', 'parked']),
+          name: text('Of the source or subscription.').nullable(),
+          text: z.string(),
+        }),
+      )
+      .meta({ description: 'Some of `openProblems`, with the kinds of version 0.4.0.' }),
+    openProblems: openProblems.optional(),
     holding: z
       .strictObject({
         webhooks: z.int().nonnegative(),
@@ -446,17 +452,64 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       responses: { 200: ok('Its rights.', access, ACCESS), ...problemResponses('store-unavailable', 'draining') },
     },
   },
+  '/v1/notices/test': {
+    post: {
+      operationId: 'sendTestNotice',
+      tags: ['operation'],
+      summary: 'Save a test notice',
+      description:
+        'It needs the same key as the status, and no body. The timeline of the item shows whether it has arrived. 404 if no subscription would get it.',
+      requestParams: { header },
+      responses: {
+        201: ok(
+          'It is saved, and these subscriptions get it.',
+          z.strictObject({ id: itemId, subscriptions: z.array(name) }),
+          {
+            id: ITEM.id,
+            subscriptions: ['ops'],
+          },
+        ),
+        ...problemResponses(
+          'not-found',
+          'malformed-json',
+          'payload-too-large',
+          'unsupported-media-type',
+          ...STORE_CODES,
+          'storage-full',
+        ),
+      },
+    },
+  },
+  '/v1/notices/outage': {
+    get: {
+      operationId: 'getOutage',
+      tags: ['operation'],
+      summary: 'Problems that cannot be saved as notices now',
+      description:
+        'The push workers ask for them, and post them without Redis. Others need the same key as for the status.',
+      requestParams: { header },
+      responses: {
+        200: ok(
+          'What this instance knows. The list is empty while notices can be saved.',
+          z.strictObject({ problems: openProblems, consoleOrigin: text('Where links in notices lead.').nullable() }),
+          { problems: [], consoleOrigin: 'https://hooks.example.com' },
+        ),
+        ...problemResponses('store-unavailable', 'draining'),
+      },
+    },
+  },
   '/v1/status': {
     get: {
       operationId: 'getStatus',
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `problems` and `holding` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `openProblems`, `problems` and `holding` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {
           problems: [{ kind: 'parked', name: 'billing', text: 'Subscription billing: 33 items are parked.' }],
+          openProblems: [OPEN_PROBLEM],
           holding: { webhooks: 0, since: null },
         }),
         ...problemResponses('store-unavailable', 'draining'),

@@ -18,6 +18,7 @@ import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { item, itemId } from './item-schemas.ts';
+import { openProblems } from './notice-schemas.ts';
 import { problemResponses } from './problem-responses.ts';
 
 export const header = z.object({ 'X-Request-Id': REQUEST_HEADERS['X-Request-Id'] });
@@ -94,7 +95,7 @@ const setup = z
           description:
             'For people: `…` replaces the query, and the path from where it could be a secret. Null with `urlFile`.',
         }),
-        as: z.enum(['item', 'original']),
+        as: z.enum(['item', 'original', 'slack', 'discord', 'teams', 'text']),
         timeoutSeconds: z.int(),
         concurrency: z.int(),
         perSecond: z.int().nullable(),
@@ -144,6 +145,7 @@ const state = z
     warnings: z
       .array(z.string())
       .meta({ description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`.' }),
+    problems: openProblems,
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
     }),
@@ -194,6 +196,7 @@ const STATE = {
   pausedAt: null,
   pausedBy: null,
   warnings: [],
+  problems: [],
   oldestUnfinishedAt: ITEM.createdAt,
   unread: 3,
   leased: 1,

@@ -173,6 +173,7 @@ function unknownSources(subscriptions: Entries | null, senders: readonly string[
   if (senders === null) return [];
   return Object.entries(subscriptions ?? {}).flatMap(([name, entry]) =>
     textsAt(entry, 'sources')
+      .filter(() => !textsAt(entry, 'space').includes('_service'))
       .filter((source) => source !== ANONYMOUS && !senders.includes(source))
       .map(
         (source) =>

@@ -11,8 +11,9 @@ import {
   type Note,
   type Rejection,
   type Series,
-  sumOf,
+  sumOfTallies,
   type Tallies,
+  type Tally,
 } from './store.ts';
 import { UnwrittenTallies } from './unwritten-tallies.ts';
 
@@ -41,7 +42,7 @@ export class Recorder {
   #compared = { count: 0, bytes: 0, untilMs: 0 };
   #next: { readonly timer: NodeJS.Timeout; readonly isUrgent: boolean } | null = null;
   #writtenMs = Number.NEGATIVE_INFINITY;
-  readonly #counts = new Map<string, { series: Series; counts: Counts; isEvent: boolean }>();
+  readonly #counts = new Map<string, Tally>();
   /** By source and reason. */
   readonly #rejections = new Map<string, { source: string; rejection: Rejection; count: number }>();
   readonly #unwritten: UnwrittenTallies;
@@ -79,12 +80,11 @@ export class Recorder {
     this.#writeLater(true);
   }
 
-  count(series: Series, counts: Counts, isEvent = false): void {
+  count(series: Series, counts: Counts, isEvent = false, eventMs?: number): void {
     const key = `${series.kind} ${series.name}`;
-    const known = this.#counts.get(key) ?? { series, counts: [], isEvent };
-    known.counts = sumOf(known.counts, counts);
-    known.isEvent ||= isEvent;
-    this.#counts.set(key, known);
+    const tally = { series, counts, isEvent, eventMs };
+    const known = this.#counts.get(key);
+    this.#counts.set(key, known === undefined ? tally : sumOfTallies(known, tally));
     this.#tallyLater();
   }
 

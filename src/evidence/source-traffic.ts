@@ -10,6 +10,8 @@ export type SourceTotal = {
   readonly saved: number;
   readonly duplicate: number;
   readonly rejected: number;
+  /** When the last one was accepted, in ms since 1970. It decides whether a rejection came after it. */
+  readonly acceptedMs?: number;
 };
 
 /** Returns a function that counts a last time, and stops. */
@@ -23,9 +25,17 @@ export function countSourceTraffic(
       const since = (what: 'saved' | 'duplicate' | 'rejected'): number =>
         Math.max(0, total[what] - (before.get(total.name)?.[what] ?? 0));
       const [saved, duplicate, rejected] = [since('saved'), since('duplicate'), since('rejected')];
+      // A webhook that is saved late has no such time.
+      const eventMs =
+        total.acceptedMs === before.get(total.name)?.acceptedMs ? undefined : total.acceptedMs || undefined;
       before.set(total.name, total);
       if (saved + duplicate + rejected > 0)
-        recorder.count({ kind: 'source', name: total.name }, [saved, duplicate, rejected], saved + duplicate > 0);
+        recorder.count(
+          { kind: 'source', name: total.name },
+          [saved, duplicate, rejected],
+          saved + duplicate > 0,
+          eventMs,
+        );
     }
   };
   const polls = new PollLoop(count, INTERVAL_MS);

@@ -97,10 +97,23 @@ export const sumOf = (a: Counts, b: Counts): Counts =>
 /** `name` includes the space, so that nothing is shown to another one if the file changes. */
 export type Series = { readonly kind: keyof typeof COUNTED; readonly name: string };
 
+/** `isEvent`: `eventMs`, or else the time of the tallies, becomes the `lastEventMs` of the series. */
+export type Tally = {
+  readonly series: Series;
+  readonly counts: Counts;
+  readonly isEvent: boolean;
+  readonly eventMs?: number | undefined;
+};
+
+/** `later` was counted after `earlier`. */
+export const sumOfTallies = (earlier: Tally, later: Tally): Tally => ({
+  ...(later.isEvent ? later : earlier),
+  counts: sumOf(earlier.counts, later.counts),
+});
+
 export type Tallies = {
   readonly atMs: number;
-  /** `isEvent`: this time becomes its `lastEventMs`. */
-  readonly counts: readonly { readonly series: Series; readonly counts: Counts; readonly isEvent: boolean }[];
+  readonly counts: readonly Tally[];
   readonly rejections: readonly { readonly source: string; readonly rejection: Rejection }[];
 };
 

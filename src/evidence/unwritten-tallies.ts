@@ -1,5 +1,5 @@
 // Counts and rejections on their way to the store. They wait while it is away, because that is when webhooks are lost.
-import { type EvidenceStore, RANGES, sumOf, type Tallies } from './store.ts';
+import { type EvidenceStore, RANGES, sumOfTallies, type Tallies } from './store.ts';
 
 /** One for each minute. Beyond that, the oldest ones are joined: their counts stay, and their times become rough. */
 const MAX_WAITING = 60;
@@ -53,9 +53,7 @@ function joined(earlier: Tallies, later: Tallies): Tallies {
   );
   return {
     atMs: later.atMs,
-    counts: [...counted.values()].map((all) =>
-      all.reduce((a, b) => ({ ...a, counts: sumOf(a.counts, b.counts), isEvent: a.isEvent || b.isEvent })),
-    ),
+    counts: [...counted.values()].map((all) => all.reduce((a, b) => sumOfTallies(a, b))),
     rejections: [...rejected.values()].map((all) =>
       all.reduce((a, b) => ({ ...a, rejection: { ...a.rejection, count: a.rejection.count + b.rejection.count } })),
     ),

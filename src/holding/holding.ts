@@ -31,7 +31,7 @@ export type HoldingDeps = {
   readonly save: (webhook: LateWebhook) => Promise<unknown>;
   /** The most items that the save queue can spare. */
   readonly maxItems: number;
-  readonly observer: { handedIn(webhooks: number): void; problem(text: string): void };
+  readonly observer: { handedIn(webhooks: number, sinceMs: number): void; problem(text: string): void };
   readonly limits: PlaceLimits;
 };
 
@@ -171,7 +171,8 @@ export class Holding {
     if (turn !== null) {
       const webhooks = await this.#handIn.pass(files, () => canSave() && !turn.isLost && !this.#checks.isClosed);
       turn.release();
-      if (webhooks > 0) observer.handedIn(webhooks);
+      const sinceMs = files.reduce((oldest, file) => Math.min(oldest, file.sinceMs), Infinity);
+      if (webhooks > 0) observer.handedIn(webhooks, sinceMs);
     }
     this.#isHandingIn = false;
   }

@@ -8,6 +8,7 @@ import type { EvidenceStore } from '../evidence/store.ts';
 import type { Hold } from '../holding/ports.ts';
 import type { SaveRequest, Waiter } from '../items/save.ts';
 import type { ItemErasure, ItemFeed, ItemStore } from '../items/ports.ts';
+import type { Reporter } from '../notices/reporter.ts';
 import type { AuditLog } from '../observability/audit-log.ts';
 import type { CommonMetrics } from '../observability/common-metrics.ts';
 import type { Logger } from '../observability/logger.ts';
@@ -102,6 +103,8 @@ export type AppDeps = OpsDeps &
     readonly kept: { readonly queue: KeptQueue; readonly store: KeptStore };
     /** The figures of the status page. Null while this instance shuts down. */
     readonly snapshot: () => Promise<Snapshot | null>;
+    /** Null turns notices off. */
+    readonly notices: Pick<Reporter, 'test' | 'outage' | 'reachedAt'> | null;
     /** All names that the `source` of an item can have, with their spaces. */
     readonly senders: () => readonly string[];
     /** Whether this application serves /metrics. Otherwise `buildOpsApp` does, on its own port. */

@@ -14,6 +14,7 @@ import { documentRoutes } from './pages/document-routes.ts';
 import { problemPages } from './pages/problem-pages.ts';
 import { statusRoutes } from './pages/status-routes.ts';
 import { accessRoutes } from './evidence/access-routes.ts';
+import { noticeRoutes } from './evidence/notice-routes.ts';
 import { sourceRoutes } from './evidence/source-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
 import { feedRoute } from './routes/feed-route.ts';
@@ -73,6 +74,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   feedRoute(app, deps);
   sourceRoutes(app, deps);
   accessRoutes(app, deps);
+  noticeRoutes(app, deps);
   eventRoutes(app, deps);
   await subscriptionRoutes(app, deps);
   setupRoutes(app, deps);

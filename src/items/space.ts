@@ -2,6 +2,10 @@
 // space `acme`. Names contain no slash.
 import { hash } from 'node:crypto';
 
+/** Has the service's own items. No key or webhook source can be in it, because their names begin with a letter or digit. */
+export const SERVICE_SPACE = '_service';
+export const SERVICE_SOURCES = ['notices', 'heartbeat'] as const;
+
 /** The space of a source; empty if it has none. */
 export const spaceOf = (source: string): string => source.slice(0, Math.max(0, source.indexOf('/')));
 

@@ -13,7 +13,10 @@ import type { Config } from './config.ts';
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 
-type Needs = Pick<AppDeps, 'readiness' | 'admission' | 'metrics' | 'logger'> & { readonly store: HoldingStore };
+type Needs = Pick<AppDeps, 'readiness' | 'admission' | 'metrics' | 'logger'> & {
+  readonly store: HoldingStore;
+  readonly onHandedIn?: (webhooks: number, sinceMs: number) => void;
+};
 
 export type OpenHolding = {
   readonly hold: Hold;
@@ -50,7 +53,10 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
     maxItems: admission.batchWindow,
     limits: LIMITS,
     observer: {
-      handedIn: (webhooks) => logger.info({ webhooks }, 'held webhooks were saved'),
+      handedIn(webhooks, sinceMs) {
+        logger.info({ webhooks }, 'held webhooks were saved');
+        needs.onHandedIn?.(webhooks, sinceMs);
+      },
       problem: (text) => logger.error(text),
     },
   });

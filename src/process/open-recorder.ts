@@ -11,14 +11,27 @@ import { sourceTotals } from './status-totals.ts';
 /** A shutdown does not wait longer for the last evidence. */
 const GRACE_MS = 250;
 
-export function openRecorder(store: EvidenceStore, metrics: Metrics, sources: () => ReadonlyMap<string, Source>) {
+export function openRecorder(
+  store: EvidenceStore,
+  metrics: Metrics,
+  sources: () => ReadonlyMap<string, Source>,
+  acceptedMs: (source: string) => number = () => 0,
+) {
   const recorder = new Recorder(store, Date.now);
   const totals = async (): Promise<SourceTotal[]> =>
     (await sourceTotals(metrics)).flatMap(({ name, saved, duplicate, invalid, failed }) => {
       const source = sources().get(name);
       return source === undefined
         ? []
-        : [{ name: inSpace(source.space, name), saved, duplicate, rejected: invalid + failed }];
+        : [
+            {
+              name: inSpace(source.space, name),
+              saved,
+              duplicate,
+              rejected: invalid + failed,
+              acceptedMs: acceptedMs(name),
+            },
+          ];
     });
   const stopCounting = countSourceTraffic(totals, recorder);
   const close = async (): Promise<void> => {

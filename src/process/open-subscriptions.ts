@@ -4,9 +4,9 @@ import { ServiceFailure } from '../items/errors.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { SubscriptionCounts } from '../status/report.ts';
-import type { Deliveries, SubscriptionState } from '../subscriptions/deliveries.ts';
+import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { type Consumer, NO_ORDER_IN_CLUSTER, readSubscriptions } from '../subscriptions/subscription-file.ts';
-import { statusOf } from '../subscriptions/subscription-status.ts';
+import { countsOf } from '../subscriptions/subscription-status.ts';
 import { type BothOrigins, openBothOrigins } from './both-origins.ts';
 import type { Config } from './config.ts';
 import type { FileReporting } from './open-file.ts';
@@ -68,7 +68,8 @@ export function openSubscriptions(
     metrics.subscriptionItems.reset();
     metrics.subscriptionBehind.reset();
     metrics.subscriptionStopped.reset();
-    for (const { name: subscription, behindSeconds, problem, isPaused: _, ...items } of counts) {
+    for (const { name: subscription, behindSeconds, problem, unread, leased, waiting, parked, missed } of counts) {
+      const items = { unread, leased, waiting, parked, missed };
       metrics.subscriptionStopped.set({ subscription }, problem === null ? 0 : 1);
       metrics.subscriptionBehind.set({ subscription }, behindSeconds);
       for (const [state, count] of Object.entries(items)) metrics.subscriptionItems.set({ subscription, state }, count);
@@ -102,18 +103,3 @@ export function openSubscriptions(
     },
   };
 }
-
-const countsOf = (state: SubscriptionState, consumer: Consumer | undefined): SubscriptionCounts => ({
-  name: state.name,
-  behindSeconds:
-    state.oldestUnfinishedMs === null || state.halt !== null
-      ? 0
-      : Math.max(0, Math.round((Date.now() - state.oldestUnfinishedMs) / 1_000)),
-  problem: statusOf(consumer, state).problem,
-  ...(state.halt !== null && { isPaused: true }),
-  unread: state.unread,
-  leased: state.leased,
-  waiting: state.waiting,
-  parked: state.parked,
-  missed: state.missed,
-});

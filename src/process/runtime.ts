@@ -9,6 +9,7 @@ import type { AppDeps } from '../http/app-deps.ts';
 import { accessOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { BatchAdmission } from '../http/save/batch-admission.ts';
+import { SourceHealth } from '../http/evidence/source-health.ts';
 import { RateLimit } from '../http/limits/rate-limit.ts';
 import { ENDLESS_TIMES } from '../http/limits/limits.ts';
 import { trustedProxies } from '../http/access/trusted-proxy.ts';
@@ -26,6 +27,7 @@ import { findLostFile } from './open-file.ts';
 import { openHolding, openHoldingFiles } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
 import { openKeys } from './open-keys.ts';
+import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
 import { openSetup } from './open-setup.ts';
 import { openSources, watchSources } from './open-sources.ts';
@@ -39,7 +41,7 @@ import { EventFinder } from '../search/event-finder.ts';
 import { StatusAggregator } from '../status/aggregator.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
-import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
+import { fileProblems, findingOfStore, findingsOf, saveTotals, sourceTotals } from './status-totals.ts';
 import { watchStore } from './store-watch.ts';
 
 /**
@@ -129,7 +131,9 @@ export async function start(
     reporting,
   );
   undo.defer(setup.stop);
-  const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries);
+  const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries, (name) =>
+    sourceWatch.acceptedMs(name),
+  );
   undo.defer(closeRecorder);
   const kept = openKept(store.kept, sources.entries);
   undo.defer(kept.close);
@@ -140,12 +144,14 @@ export async function start(
   const admission = new BatchAdmission(config.MAX_PENDING_SAVES);
   const holding = await openHolding(
     config,
-    { store: store.holding, readiness, admission, metrics, logger },
+    { store: store.holding, readiness, admission, metrics, logger, onHandedIn: (...held) => notices.handedIn(...held) },
     () => deps,
   );
   undo.defer(() => holding?.close());
   // The host name identifies containers, the port identifies processes on one machine.
   const self = { id: randomUUID(), name: `${hostname()}:${config.PORT}`, version, startedAt: Date.now() };
+  const evidence = { recorder, store: store.evidence };
+  const sourceHealth = new SourceHealth({ evidence, kept, metrics, maxContentBytes: config.MAX_CONTENT_BYTES });
   const status = new StatusAggregator({
     ...store.reports,
     measure: async () => ({
@@ -154,20 +160,34 @@ export async function start(
       totals: await saveTotals(metrics),
       waiting: queue.pending,
       sources: await sourceTotals(metrics),
-      problems: [
+      findings: [
         ...(await fileProblems(metrics)),
-        ...store.archiveProblems(),
-        ...setupProblems().map(({ text }) => text),
-        ...(holding?.state().problems ?? []),
-        ...setup.problems(),
+        ...findingsOf('archive', store.archiveProblems()),
+        ...setupProblems().map(findingOfStore),
+        ...findingsOf('holding', holding?.state().problems),
+        ...findingsOf('setup', setup.problems()),
         ...sourceWatch.problems,
       ],
     }),
+    problemsOfSources: () => sourceHealth.problemsOf(sources.entries().values()),
     subscriptions: subscriptions.counts,
     holding: () => holding?.state() ?? null,
     intervalMs: STATUS_INTERVAL_MS,
   });
   undo.defer(() => status.stop());
+  const submit: AppDeps['submit'] = (request, waiter) => queue.submit(request, waiter);
+  const notices = openNotices(config, {
+    store: store.notices,
+    consumers: subscriptions.entries,
+    counts: subscriptions.counts,
+    problems: () => status.problems(),
+    heldWebhooks: () => holding?.state().webhooks ?? 0,
+    readiness,
+    logger,
+    submit,
+    sourceWatch,
+  });
+  undo.defer(() => notices.stop());
   const deps: AppDeps = {
     logger,
     metrics,
@@ -183,7 +203,7 @@ export async function start(
     }),
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
-    submit: (request, waiter) => queue.submit(request, waiter),
+    submit,
     hold: holding?.hold ?? null,
     partitions: () => store.partitions(),
     cursorSecret: () => store.deliveries.receiptSecret(),
@@ -203,7 +223,8 @@ export async function start(
     },
     sources: { get: (name) => sources.entries().get(name) },
     sourceWatch,
-    evidence: { recorder, store: store.evidence },
+    evidence,
+    notices,
     kept,
     snapshot: latestSnapshots(status),
     senders,
@@ -241,6 +262,7 @@ export async function start(
       // Feeds and status pages do not end by themselves. Their clients reconnect to another instance.
       store.feed.close();
       status.drain();
+      notices.stop();
       const steps = [
         ['close server', () => Promise.all([app.close(), streams?.close()])],
         ['finish saves', () => queue.close()],

@@ -1,6 +1,6 @@
 // What the status page takes from the metrics: counts of saves and webhooks, and invalid files.
 import type { Metrics, SaveMetricOutcome } from '../observability/metrics.ts';
-import type { PerOutcome, SourceCounts } from '../status/report.ts';
+import type { Finding, PerOutcome, SourceCounts } from '../status/report.ts';
 
 const OUTCOME_OF: Readonly<Record<SaveMetricOutcome, keyof PerOutcome>> = {
   saved: 'saved',
@@ -44,10 +44,17 @@ export async function sourceTotals({
 }
 
 /** A sentence for each changed file that is invalid. Without the mistake itself, because the status page needs no key. */
-export async function fileProblems({ fileInvalid }: Metrics): Promise<string[]> {
+export async function fileProblems({ fileInvalid }: Metrics): Promise<Finding[]> {
   const invalid = (await fileInvalid.get()).values.filter(({ value }) => value > 0);
-  return invalid.map(
-    ({ labels }) =>
-      `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the mistake.`,
-  );
+  return invalid.map(({ labels }) => ({
+    kind: 'setup',
+    name: String(labels.file),
+    text: `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the mistake.`,
+  }));
 }
+
+export const findingOfStore = ({ kind, text }: { readonly kind: string; readonly text: string }): Finding =>
+  kind === 'memory' || kind === 'archive' ? { kind, name: null, text } : { kind: 'setup', name: kind, text };
+
+export const findingsOf = (kind: Finding['kind'], texts: readonly string[] = []): Finding[] =>
+  texts.map((text) => ({ kind, name: null, text }));

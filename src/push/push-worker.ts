@@ -5,7 +5,10 @@ import type { Delivery } from '../../client/delivery.ts';
 import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
+import { isChatFormat } from '../subscriptions/push-target.ts';
+import { chatRequestFor } from './chat-formats.ts';
 import { Connection } from './connection.ts';
+import { DirectNotices } from './direct-notices.ts';
 import { MissedItems, type Next } from './missed-items.ts';
 import {
   credentialsIn,
@@ -26,7 +29,7 @@ import { measuredOf, type Result, resultOf } from './result.ts';
 import type { ServiceChannels } from './service-channel.ts';
 
 type Deps = {
-  readonly channels: Pick<ServiceChannels, 'of'>;
+  readonly channels: Pick<ServiceChannels, 'of' | 'outage'>;
   readonly network: Network;
   /** A header value by which the service recognises its own requests. */
   readonly mark: string | null;
@@ -57,6 +60,7 @@ export class PushWorker {
   readonly #credentials: readonly string[];
   readonly #health: ReceiverHealth;
   readonly #missed: MissedItems;
+  readonly #direct: DirectNotices | undefined;
   /** How often each item got 429, by id. */
   readonly #limited = new Map<string, number>();
   readonly #stop = new AbortController();
@@ -82,6 +86,9 @@ export class PushWorker {
     ]);
     this.#health = new ReceiverHealth(concurrency, () => performance.now());
     this.#missed = new MissedItems(receiver.retryAfterMs);
+    const { noticeFilter: where } = receiver;
+    const post = (item: PulledItem): Promise<boolean> => this.#postDirectly(item);
+    this.#direct = where && new DirectNotices({ outage: () => deps.channels.outage(), where, post });
     deps.reports.set(name, '');
     this.#running = Promise.race([ready, once(this.#stop.signal, 'abort')]).then(() => this.#run());
   }
@@ -89,6 +96,7 @@ export class PushWorker {
   /** Finishes the running requests within this time. */
   async close(graceMs: number): Promise<void> {
     this.#stop.abort();
+    this.#direct?.close();
     const cut = (): void => {
       this.#isCut = true;
       this.#connection.close();
@@ -123,10 +131,26 @@ export class PushWorker {
     }
   }
 
+  #requestFor(item: PulledItem, freshness?: Pushed['freshness']): Prepared {
+    const { as } = this.#receiver;
+    return isChatFormat(as)
+      ? chatRequestFor(as, item, this.#destination, Date.now())
+      : requestFor(item, this.#destination, Date.now(), freshness);
+  }
+
+  async #postDirectly(item: PulledItem): Promise<boolean> {
+    if (this.#health.pauseMs > 0 || this.#stop.signal.aborted) return false;
+    const result = resultOf(await this.#connection.send(this.#requestFor(item)), this.#receiver.accept);
+    if (result.kind === 'delivered') return true;
+    if (result.kind === 'limited') this.#health.record(result, false);
+    this.#deps.logger.warn({ subscription: this.#name, reason: result.reason }, 'a direct notice was not taken');
+    return false;
+  }
+
   async #push(delivery: Pushed): Promise<void> {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
-    const request = requestFor(delivery.item, this.#destination, Date.now(), delivery.freshness);
+    const request = this.#requestFor(delivery.item, delivery.freshness);
     const startedMs = performance.now();
     const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null) return delivery.release();

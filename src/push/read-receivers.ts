@@ -2,7 +2,9 @@
 import { dirname, resolve } from 'node:path';
 import { FileError, jsonIn, type ReadFile, secretsIn } from '../access/json-file.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
+import { NOTICES } from '../notices/notice.ts';
 import type { Signer } from '../sources/signing/sign-anew.ts';
+import type { Condition } from '../subscriptions/item-filter.ts';
 import type { PushTarget } from '../subscriptions/push-target.ts';
 import type { AddressRules } from '../subscriptions/receiver-address.ts';
 import { addressWithLoginIn, headerIn, signingSecretsIn } from '../subscriptions/receiver-secrets.ts';
@@ -24,6 +26,8 @@ export type Receiver = PushTarget &
     readonly allowsLoopback: boolean;
     /** Of its subscription. */
     readonly retryAfterMs: readonly number[];
+    /** The filter of its subscription, if that gets notices. */
+    readonly noticeFilter?: readonly Condition[] | undefined;
   };
 
 type ReceiverFiles = {
@@ -63,13 +67,14 @@ export function readReceivers(files: ReceiverFiles, readFile: ReadFile): Readonl
 
 /** Throws `FileError`. */
 export function receiverOf(
-  { space = '', retryAfterMs }: Consumer,
+  { space = '', retryAfterMs, sources, where }: Consumer,
   push: PushTarget,
   files: ReceiverFiles,
   readFile: ReadFile,
 ): Receiver {
   const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
-  return { ...receiverFrom(push, files, readFile), signers, retryAfterMs };
+  const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
+  return { ...receiverFrom(push, files, readFile), signers, retryAfterMs, noticeFilter };
 }
 
 function receiverFrom(

@@ -5,11 +5,14 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { problemFrom, unreachable } from '../../client/errors.ts';
 import type { Channel } from '../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../client/retry.ts';
+import type { Outage } from '../notices/notice.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { readPulled } from './pulled-items.ts';
 
 type Response = { readonly status: number; readonly retryAfter: string | undefined; readonly body: Buffer };
 type Call = Parameters<Channel['send']>[2];
+
+const OUTAGE_TIMEOUT_MS = 8_000;
 
 export class ServiceChannels {
   readonly #baseUrl: string;
@@ -33,20 +36,35 @@ export class ServiceChannels {
       retry: DEFAULT_RETRY,
       send: async (action, request, call) => {
         const text = JSON.stringify(action === 'pull' ? { ...request, ...members } : request);
-        return bodyOf(await this.#post(urls[action], text, call));
+        return bodyOf(await this.#send(urls[action], text, call));
       },
     };
+  }
+
+  /** Null if no instance answers. One of version 0.4.0 does not know the route, and reports nothing. */
+  async outage(): Promise<Outage | null> {
+    const url = new URL(`${this.#baseUrl}/v1/notices/outage`);
+    try {
+      // On a new connection, because each instance knows only its own rejections.
+      const options = { ...this.#options, method: 'GET', agent: false };
+      const { status, body } = await this.#send(url, '', { timeoutMs: OUTAGE_TIMEOUT_MS }, options);
+      if (status >= 500) return null;
+      return status === 200 ? (JSON.parse(String(body)) as Outage) : { problems: [], consoleOrigin: null };
+    } catch {
+      return null;
+    }
   }
 
   close(): void {
     this.#options.agent.destroy();
   }
 
-  #post(url: URL, text: string, { signal, timeoutMs = DEFAULT_RETRY.attemptTimeoutMs }: Call): Promise<Response> {
+  #send(url: URL, text: string, call: Call, options: RequestOptions = this.#options): Promise<Response> {
+    const { signal, timeoutMs = DEFAULT_RETRY.attemptTimeoutMs } = call;
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
       const fail = (error: Error): void => reject(unreachable(error));
-      const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, this.#options, (response) => {
+      const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (response) => {
         const { statusCode: status = 0, headers } = response;
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));

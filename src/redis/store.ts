@@ -4,6 +4,7 @@ import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
+import type { NoticeStore } from '../notices/reporter.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { SetupStore } from '../setup/stored-entry.ts';
 import type { StoreReports } from '../status/aggregator.ts';
@@ -23,6 +24,7 @@ import { RedisDeliveries } from './deliver/deliveries.ts';
 import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { RedisHoldingStore } from './holding/holding-store.ts';
+import { RedisNoticeStore } from './notices/notices.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
@@ -68,6 +70,7 @@ export type RedisStore = OpenStore & {
   readonly holding: HoldingStore;
   /** The stored sources and subscriptions. */
   readonly definitions: SetupStore;
+  readonly notices: NoticeStore;
   readonly lastBackup: () => number;
   /** What keeps the archive from working, one sentence each. */
   readonly archiveProblems: () => readonly string[];
@@ -134,6 +137,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
     holding: new RedisHoldingStore(shards),
     definitions: new RedisSetupStore(shards, observers),
+    notices: new RedisNoticeStore(shards),
     erasure: {
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);

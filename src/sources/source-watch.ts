@@ -34,7 +34,15 @@ const OF_PROXY = /^(?:x-)?(?:request|attempt|correlation|trace|amzn-trace|b3|cli
 /** Setting a gauge takes longer than the rest of `accepted`. */
 const REPORT_EVERY_MS = 1_000;
 
-type State = { repeats: number; repeatedMs: number; rejected: number; rejectedMs: number; reportedMs: number };
+type State = Record<
+  'repeats' | 'repeatedMs' | 'rejected' | 'rejectedMs' | 'reportedMs' | 'acceptedMs' | 'wrongMs',
+  number
+>;
+type Finding = {
+  readonly kind: 'source-loses-events' | 'source-rejections';
+  readonly name: string;
+  readonly text: string;
+};
 
 export class SourceWatch {
   readonly #deps: WatchDeps;
@@ -56,7 +64,8 @@ export class SourceWatch {
       state.reportedMs = atMs;
       this.#deps.accepted(source.name, atMs);
     }
-    state.rejected = 0;
+    state.rejected = state.wrongMs = 0;
+    state.acceptedMs = atMs;
     if (source.hasEventId || webhook.headers['webhook-id'] !== undefined || webhook.headers['svix-id'] !== undefined)
       return;
     // Senders that group their events repeat them in other webhooks.
@@ -79,22 +88,40 @@ export class SourceWatch {
 
   /** Earlier rejections say nothing about the new secrets. */
   secretsChanged(source: string): void {
-    this.#stateOf(source).rejected = 0;
+    Object.assign(this.#stateOf(source), { rejected: 0, wrongMs: 0 });
+  }
+
+  signatureWasWrong(source: string): void {
+    this.#stateOf(source).wrongMs = this.#deps.dateMs();
+  }
+
+  /** The sources that got a wrong signature after this time, and accepted nothing since. */
+  withWrongSignature(sinceMs: number): string[] {
+    return [...this.#states].flatMap(([name, { wrongMs }]) => (wrongMs > sinceMs ? [name] : []));
+  }
+
+  /** When it accepted its last webhook here; 0 if never. */
+  acceptedMs(source: string): number {
+    return this.#states.get(source)?.acceptedMs ?? 0;
   }
 
   /** One sentence for each source with a problem. */
-  get problems(): string[] {
+  get problems(): Finding[] {
     const sinceMs = this.#deps.dateMs() - HOUR_MS;
     return [...this.#states].flatMap(([name, { repeats, repeatedMs, rejected, rejectedMs }]) => [
-      ...(repeats >= MAX_REPEATS && repeatedMs > sinceMs ? [`Source ${name}: ${REPEATS}`] : []),
-      ...(rejected >= MAX_REJECTED && rejectedMs > sinceMs ? [`Source ${name}: ${REJECTED}`] : []),
+      ...(repeats >= MAX_REPEATS && repeatedMs > sinceMs
+        ? [{ kind: 'source-loses-events' as const, name, text: `Source ${name}: ${REPEATS}` }]
+        : []),
+      ...(rejected >= MAX_REJECTED && rejectedMs > sinceMs
+        ? [{ kind: 'source-rejections' as const, name, text: `Source ${name}: ${REJECTED}` }]
+        : []),
     ]);
   }
 
   #stateOf(source: string): State {
     let state = this.#states.get(source);
     if (state === undefined) {
-      state = { repeats: 0, repeatedMs: 0, rejected: 0, rejectedMs: 0, reportedMs: 0 };
+      state = { repeats: 0, repeatedMs: 0, rejected: 0, rejectedMs: 0, reportedMs: 0, acceptedMs: 0, wrongMs: 0 };
       this.#states.set(source, state);
     }
     return state;

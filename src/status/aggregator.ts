@@ -1,15 +1,19 @@
 // Publishes the figures of this instance once a second, and combines those of all instances for viewers.
 import { PollLoop } from '../poll-loop.ts';
 import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
-import { problemsIn } from './problems.ts';
+import { problemsIn, SILENT_AFTER_MS } from './problems.ts';
 import {
+  type Finding,
   type HoldingReport,
   type InstanceReport,
+  MAX_FINDINGS,
   MAX_PROBLEM_LENGTH,
   MAX_PROBLEMS,
   OUTCOMES,
   PAST_SECONDS,
   type PerOutcome,
+  type Problem,
+  readFindings,
   readReport,
   type SetReport,
   type Snapshot,
@@ -28,17 +32,22 @@ export type StoreReports = {
 
 export type AggregatorDeps = StoreReports & {
   /** This instance now. `totals` are the items since its start. */
-  readonly measure: () => Promise<Omit<InstanceReport, 'rates' | 'failover' | 'past'> & { totals: PerOutcome }>;
+  readonly measure: () => Promise<
+    Omit<InstanceReport, 'rates' | 'failover' | 'past' | 'problems'> & {
+      totals: PerOutcome;
+      findings: readonly Finding[];
+    }
+  >;
+  /** Throws without Redis. */
+  readonly problemsOfSources: () => Promise<readonly Problem[]>;
   readonly subscriptions: () => readonly SubscriptionCounts[];
   /** Null without a holding place. */
   readonly holding: () => { readonly webhooks: number; readonly sinceMs: number | null } | null;
   readonly intervalMs: number;
 };
 
-/** Counting the items takes Redis longer than the rest. */
+/** Counting the items and reading the sources takes Redis longer than the rest. */
 const STORAGE_EVERY_MS = 5_000;
-/** Instances send a message every second. After three missed ones, an instance no longer counts. */
-const SILENT_AFTER_MS = 3_500;
 /** After this time, a silent instance is no longer shown. One that was shutting down is hidden as soon as it is silent. */
 const HIDE_AFTER_MS = 60_000;
 const MAX_INSTANCES = 500;
@@ -57,6 +66,9 @@ export class StatusAggregator {
   readonly #ticks: PollLoop;
   /** The last message of each instance while there are viewers, including our own. */
   readonly #received = new Map<string, { readonly report: InstanceReport; readonly atMs: number }>();
+  /** By the id of the instance. */
+  readonly #findings = new Map<string, readonly Finding[]>();
+  #ofSources: readonly Problem[] = [];
   #before: { readonly totals: PerOutcome; readonly atMs: number } | null = null;
   #past: InstanceReport['past'] = [];
   #storage: StorageReport | null = null;
@@ -81,7 +93,10 @@ export class StatusAggregator {
     if (this.#viewers++ === 0) {
       this.#stopListening = this.#deps.channel.listen((text) => {
         const report = readReport(text);
-        if (report !== null) this.#receive(report);
+        if (report !== null) return this.#receive(report);
+        const found = readFindings(text);
+        if (found !== null && (this.#findings.size < MAX_INSTANCES || this.#findings.has(found.of)))
+          this.#findings.set(found.of, found.findings);
       });
     }
     return {
@@ -90,8 +105,26 @@ export class StatusAggregator {
         if (--this.#viewers > 0) return;
         this.#stopListening();
         this.#received.clear();
+        this.#findings.clear();
+        // The next viewer must not see what was true hours ago.
+        this.#ofSources = [];
+        this.#storageAskedMs = Number.NEGATIVE_INFINITY;
       },
     };
+  }
+
+  /** The problems of all instances and of Redis. Null during a shutdown. Throws unless Redis answers. */
+  async problems(): Promise<readonly Problem[] | null> {
+    const watch = this.watch();
+    if (watch === null) return null;
+    try {
+      this.#storageAskedMs = performance.now();
+      // By the second snapshot, every instance has sent its figures.
+      await Promise.all([this.#readStore(), watch.next()]);
+      return (await watch.next())?.openProblems ?? null;
+    } finally {
+      watch.close();
+    }
   }
 
   /** Disconnects all viewers. Other instances still receive the figures of this one. */
@@ -113,22 +146,25 @@ export class StatusAggregator {
 
   async #tick(atMs: number): Promise<void> {
     const { measure, sets, channel } = this.#deps;
-    const { totals, ...figures } = await measure();
+    const { totals, findings: all, ...figures } = await measure();
     if (this.#ticks.isClosed) return;
     const before = this.#before ?? { totals, atMs: atMs - 1 };
     const rates = ratesBetween(before.totals, totals, (atMs - before.atMs) / 1_000);
     this.#before = { totals, atMs };
     this.#past = [...this.#past, [...OUTCOMES.map((outcome) => rates[outcome]), figures.waiting]].slice(-PAST_SECONDS);
+    const findings = all.slice(0, MAX_FINDINGS).map((one) => ({ ...one, text: one.text.slice(0, MAX_PROBLEM_LENGTH) }));
     const own: InstanceReport = {
       ...figures,
-      problems: figures.problems.slice(0, MAX_PROBLEMS).map((text) => text.slice(0, MAX_PROBLEM_LENGTH)),
+      problems: findings.slice(0, MAX_PROBLEMS).map(({ text }) => text),
       rates,
       failover: latest(sets().map(({ failover }) => failover)),
       past: this.#past,
     };
+    if (findings.length > 0) channel.publish(JSON.stringify({ of: own.id, findings }));
     channel.publish(JSON.stringify(own));
     if (this.#viewers === 0) return;
     // Directly, so that this instance is also shown while Redis is down.
+    this.#findings.set(own.id, findings);
     this.#receive(own);
     this.#askStorage(atMs);
     if (this.#isDraining) return;
@@ -139,10 +175,24 @@ export class StatusAggregator {
   #askStorage(nowMs: number): void {
     if (nowMs - this.#storageAskedMs < STORAGE_EVERY_MS) return;
     this.#storageAskedMs = nowMs;
-    this.#deps.storage().then(
-      (storage) => (this.#storage = storage),
+    this.#readStore().catch(() => {});
+  }
+
+  /** Without Redis, the last problems of sources stay. */
+  async #readStore(): Promise<void> {
+    const { storage, problemsOfSources } = this.#deps;
+    const reading = storage();
+    reading.then(
+      (report) => (this.#storage = report),
       () => (this.#storage = null),
     );
+    await Promise.all([reading, problemsOfSources().then((problems) => (this.#ofSources = problems))]);
+  }
+
+  /** An instance of version 0.4.0 sends only texts. */
+  #findingsOf({ id, problems }: Pick<InstanceReport, 'id' | 'problems'>): readonly Finding[] {
+    if (problems.length === 0) return [];
+    return this.#findings.get(id) ?? problems.map((text) => ({ kind: 'setup', name: null, text }));
   }
 
   #holding(): HoldingReport | null {
@@ -155,6 +205,7 @@ export class StatusAggregator {
   #snapshot(reporterId: string): Snapshot {
     const nowMs = performance.now();
     for (const [id, { atMs }] of this.#received) if (nowMs - atMs > PAST_SECONDS * 1_000) this.#received.delete(id);
+    for (const id of this.#findings.keys()) if (!this.#received.has(id)) this.#findings.delete(id);
     const all = [...this.#received.values()].map(({ report, atMs }) => ({
       ...report,
       silentMs: Math.round(nowMs - atMs),
@@ -177,16 +228,17 @@ export class StatusAggregator {
       instances,
       sources: sumBySource(responding.flatMap(({ sources }) => sources)),
       subscriptions: this.#deps.subscriptions(),
+      holding: this.#holding(),
+      sets: this.#deps.sets(),
+      storage: this.#storage,
     };
+    const findings = instances.flatMap((instance) => this.#findingsOf(instance));
     return {
       ...figures,
       reporterId,
-      problems: problemsIn(figures),
-      holding: this.#holding(),
-      sets: this.#deps.sets(),
+      ...problemsIn({ ...figures, findings, ofSources: this.#ofSources }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,
-      storage: this.#storage,
       fullInSeconds: this.#storage && secondsUntilFull(this.#storage, savedPerSecond),
     };
   }

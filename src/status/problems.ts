@@ -1,29 +1,164 @@
-// What needs a person, from the figures of all instances.
-import type { Problem, Snapshot } from './report.ts';
+// The one list of what needs a person. The status page, the console and the notices all take their sentences from here.
+import type { Finding, Problem, ProblemKind, ReleasedProblem, Snapshot, SubscriptionCounts } from './report.ts';
 
-const SOURCE_PROBLEM = /^Source ([^\s:]+): /;
+/** Instances send a message every second. After three missed ones, an instance no longer counts. */
+export const SILENT_AFTER_MS = 3_500;
+const BEHIND_SECONDS = 3_600;
+/** With the default plan, three attempts have failed by then. */
+const FAILING_SECONDS = 600;
+const FORGOTTEN_PAUSE_SECONDS = 86_400;
+const HIGH_MEMORY_SHARE = 0.8;
 
-export function problemsIn(figures: Pick<Snapshot, 'at' | 'instances' | 'sources' | 'subscriptions'>): Problem[] {
-  const { at, instances, sources, subscriptions } = figures;
-  const reported = [...new Set(instances.flatMap(({ problems }) => problems))].map((text): Problem => {
-    const name = SOURCE_PROBLEM.exec(text)?.[1] ?? null;
-    return { kind: name === null ? 'setup' : 'source', name, text };
-  });
-  const quiet = sources.flatMap(({ name, lastAt = at, expectEveryMs = Infinity }): Problem[] => {
-    const text = `Source ${name}: no webhook has come for ${durationText(at - lastAt)}.`;
-    return at - lastAt > expectEveryMs ? [{ kind: 'source', name, text }] : [];
-  });
-  const stopped = subscriptions.flatMap(({ name, problem }): Problem[] =>
-    problem === null ? [] : [{ kind: 'subscription', name, text: `Subscription ${name}: ${problem}` }],
-  );
-  const parked = subscriptions.flatMap(({ name, parked: count }): Problem[] => {
-    const text = `Subscription ${name}: ${count === 1 ? '1 item is' : `${count.toLocaleString('en')} items are`} parked.`;
-    return count === 0 ? [] : [{ kind: 'parked', name, text }];
-  });
-  return [...reported, ...quiet, ...stopped, ...parked];
+const OVERVIEW = '/console/overview';
+const REDIS = `${OVERVIEW}/redis`;
+const INSTANCES = `${OVERVIEW}/instances`;
+
+export const problem = (kind: ProblemKind, name: string | null, path: string, summary: string, cure = ''): Problem => ({
+  kind,
+  name,
+  summary,
+  text: `${summary} ${cure}`.trimEnd(),
+  path,
+});
+
+export const sourcePath = (name: string): string => `/console/sources/${name}`;
+
+type Figures = Pick<Snapshot, 'instances' | 'subscriptions' | 'holding' | 'sets' | 'storage'> & {
+  readonly findings: readonly Finding[];
+  /** Those that Redis knows of, see source-problems.ts. */
+  readonly ofSources: readonly Problem[];
+};
+
+/** Both lists of a snapshot. The service and sources come first, because they can lose events. */
+export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openProblems'> {
+  const { findings, ofSources, subscriptions } = figures;
+  const found = [...new Map(findings.map((one) => [one.text, problemOfFinding(one)])).values()];
+  const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKind[]): boolean =>
+    some.some((one) => one.name === name && kinds.includes(one.kind));
+  const others = [
+    ...problemsOfService(figures).filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
+    ...ofSources,
+    ...subscriptions.flatMap(problemsOfSubscription),
+  ];
+  // Redis has counted the rejections of all instances.
+  const isKnown = ({ kind, name }: Problem): boolean =>
+    kind === 'source-rejections' && has(ofSources, name, 'source-rejected', 'source-rejections');
+  return {
+    openProblems: [...found.filter((one) => !isKnown(one)), ...others],
+    problems: [
+      ...found.map((one) => released(one.name !== null && one.kind.startsWith('source-') ? 'source' : 'setup', one)),
+      ...others.flatMap((one) => {
+        const kind = RELEASED_KINDS[one.kind];
+        const isRepeat = one.kind === 'source-rejected' && has(found, one.name, 'source-rejections');
+        return kind === undefined || isRepeat ? [] : [released(kind, one)];
+      }),
+    ],
+  };
 }
 
-function durationText(ms: number): string {
+/** The member `problems` has the kinds of version 0.4.0, and lacks what nobody should be woken for. */
+const RELEASED_KINDS: Partial<Record<ProblemKind, ReleasedProblem['kind']>> = {
+  'source-rejected': 'source',
+  'source-quiet': 'source',
+  'subscription-stopped': 'subscription',
+  'items-parked': 'parked',
+};
+
+const released = (kind: ReleasedProblem['kind'], { name, summary }: Problem): ReleasedProblem => ({
+  kind,
+  name: kind === 'setup' ? null : name,
+  text: summary,
+});
+
+/** Their sentences include the cure. */
+const problemOfFinding = ({ kind, name, text }: Finding): Problem =>
+  problem(kind, name, kind.startsWith('source-') && name !== null ? sourcePath(name) : INSTANCES, text);
+
+export const redisAway = (isFull = false): Problem =>
+  isFull
+    ? problem('redis-away', null, REDIS, 'Redis is full, so nothing is saved.', 'Raise maxmemory.')
+    : problem(
+        'redis-away',
+        null,
+        REDIS,
+        'Redis is away, so nothing is saved or delivered.',
+        'Start Redis, or read its log.',
+      );
+
+export const webhooksHeld = (count: number): Problem =>
+  problem(
+    'webhooks-held',
+    null,
+    OVERVIEW,
+    `${counted(count, 'webhook is', 'webhooks are')} held on disk, because Redis cannot save them now.`,
+    'Make Redis work again, and they are saved by themselves.',
+  );
+
+function problemsOfService({ instances, sets, holding, storage }: Figures): Problem[] {
+  const responding = instances.filter(({ silentMs }) => silentMs <= SILENT_AFTER_MS);
+  const isCutOff = responding.length > 0 && responding.every(({ state }) => state === 'store-unreachable');
+  const problems = isCutOff || sets.some(({ master }) => master === null) ? [redisAway()] : [];
+  if (holding && holding.webhooks > 0) problems.push(webhooksHeld(holding.webhooks));
+  const restart = 'Start it again, or read its log: the next failure may stop all saves.';
+  for (const { address, state } of sets.flatMap(({ nodes }) => nodes)) {
+    if (state === 'down' || state === 'absent')
+      problems.push(
+        problem('redis-node', address, `${REDIS}?figure=node`, `The Redis node ${address} is away.`, restart),
+      );
+  }
+  const { answering = 0, all = 0 } = sets.find(({ voters }) => voters.kind === 'Sentinels')?.voters ?? {};
+  if (answering < all) {
+    const summary = `Only ${answering} of ${all} Sentinels answer.`;
+    problems.push(problem('redis-node', 'sentinels', REDIS, summary, 'Start the others: a failover needs a majority.'));
+  }
+  const share = storage?.limitBytes ? storage.usedBytes / storage.limitBytes : 0;
+  if (share > HIGH_MEMORY_SHARE) {
+    const summary = `Redis uses ${Math.floor(100 * share)} % of its memory, and saves nothing when it is full.`;
+    const cure = storage?.hasArchive === true ? 'check the archiver' : 'set ARCHIVE_URL or CONTENT_RETENTION';
+    problems.push(problem('memory', null, REDIS, summary, `Raise maxmemory, or ${cure}.`));
+  }
+  for (const { name, silentMs } of instances) {
+    if (silentMs > SILENT_AFTER_MS)
+      problems.push(problem('instance-silent', name, `${INSTANCES}?figure=state`, `The instance ${name} is silent.`));
+  }
+  return problems;
+}
+
+type Backlog = Pick<
+  SubscriptionCounts,
+  'name' | 'problem' | 'behindSeconds' | 'waiting' | 'parked' | 'missed' | 'pausedSeconds' | 'hasFailed'
+>;
+
+export function problemsOfSubscription(backlog: Backlog): Problem[] {
+  const { name, problem: why, behindSeconds, waiting, parked, missed, pausedSeconds, hasFailed = false } = backlog;
+  const problems: Problem[] = [];
+  const add = (kind: ProblemKind, what: string, cure: string): void =>
+    void problems.push(problem(kind, name, `/console/subscriptions/${name}`, `Subscription ${name}: ${what}`, cure));
+  const isFailing = waiting > 0 && hasFailed && pausedSeconds === undefined;
+  if (why !== null) add('subscription-stopped', why, 'Its items wait, and are delivered once you have corrected that.');
+  if (parked > 0)
+    add('items-parked', `${counted(parked, 'item is', 'items are')} parked.`, 'Read the errors, then retry or drop.');
+  if (pausedSeconds !== undefined && pausedSeconds >= FORGOTTEN_PAUSE_SECONDS)
+    add(
+      'subscription-paused',
+      `it has been paused for ${durationText(1_000 * pausedSeconds)}.`,
+      'Resume or delete it.',
+    );
+  if (behindSeconds >= (isFailing ? FAILING_SECONDS : BEHIND_SECONDS)) {
+    const what = `its oldest unfinished item is ${durationText(1_000 * behindSeconds)} old.`;
+    add('subscription-behind', what, 'Check that its handler runs, and read its errors.');
+  } else if (isFailing) {
+    add('items-failing', `${counted(waiting, 'item waits', 'items wait')} for a retry.`, 'Read its errors.');
+  }
+  if (missed > 0)
+    add('items-missed', `it has missed ${counted(missed, 'item')}.`, 'Their contents expired or were lost.');
+  return problems;
+}
+
+export const counted = (count: number, one: string, several = `${one}s`): string =>
+  `${count.toLocaleString('en')} ${count === 1 ? one : several}`;
+
+export function durationText(ms: number): string {
   const minutes = Math.floor(ms / 60_000);
   if (minutes < 2) return `${Math.floor(ms / 1_000)} s`;
   if (minutes < 120) return `${minutes} min`;

@@ -6,6 +6,7 @@ export const OUTCOMES = ['saved', 'duplicate', 'replayed', 'invalid', 'failed'] 
 
 /** Limits the size of a message. */
 export const MAX_PROBLEMS = 6;
+export const MAX_FINDINGS = 50;
 export const MAX_PROBLEM_LENGTH = 512;
 export const PAST_SECONDS = 120;
 
@@ -56,6 +57,48 @@ const instanceReport = z.strictObject({
   /** The last seconds, oldest first: the rates in the order of `OUTCOMES`, then the waiting saves. */
   past: z.array(z.array(count).length(OUTCOMES.length + 1)).max(PAST_SECONDS),
 });
+
+/** Programs rely on them: add kinds, and never rename one. docs/notices.md explains each. */
+export const PROBLEM_KINDS = [
+  'redis-away',
+  'webhooks-held',
+  'redis-node',
+  'memory',
+  'archive',
+  'holding',
+  'setup',
+  'instance-silent',
+  'source-rejected',
+  'source-rejections',
+  'source-quiet',
+  'source-loses-events',
+  'source-repeats',
+  'webhooks-kept',
+  'subscription-stopped',
+  'subscription-behind',
+  'subscription-paused',
+  'items-parked',
+  'items-failing',
+  'items-missed',
+] as const;
+export type ProblemKind = (typeof PROBLEM_KINDS)[number];
+
+/** What the `problems` of a report are about. A message of its own, because version 0.4.0 rejects a report with more members. */
+const findingsReport = z.object({
+  of: name,
+  findings: z
+    .array(
+      z.object({
+        kind: z.enum(PROBLEM_KINDS).catch('setup'),
+        name: name.nullable(),
+        text: z.string().max(MAX_PROBLEM_LENGTH),
+      }),
+    )
+    .max(MAX_FINDINGS),
+});
+
+/** A problem that only one instance may know of. Its text includes the cure. */
+export type Finding = z.infer<typeof findingsReport>['findings'][number];
 
 /** Items by outcome, as totals or per second. */
 export type PerOutcome = z.infer<typeof perOutcome>;
@@ -109,10 +152,13 @@ export type StorageReport = {
 /** The backlog of a subscription. `missed` items expired or were lost before they were done. */
 export type SubscriptionCounts = {
   readonly name: string;
-  /** The age of the oldest item that is neither done nor parked. 0 while `isPaused`, which must raise no alert. */
+  /** The age of the oldest item that is neither done nor parked. 0 during a pause, which must raise no alert. */
   readonly behindSeconds: number;
-  /** By a person. */
+  /** By a person, and for how long. */
   readonly isPaused?: true;
+  readonly pausedSeconds?: number;
+  /** Whether an attempt has failed, among those that are still known. */
+  readonly hasFailed?: boolean;
   /** Why it delivers nothing, in one sentence; null if it does. */
   readonly problem: string | null;
   readonly unread: number;
@@ -129,8 +175,20 @@ export type HoldingReport = {
   readonly since: string | null;
 };
 
-/** Something that needs a person. `name` is that of its source or subscription. */
+/** Something that needs a person. `kind` and `name` stay the same while it lasts. */
 export type Problem = {
+  readonly kind: ProblemKind;
+  /** Of the source, subscription, node, instance or setting. */
+  readonly name: string | null;
+  /** What is wrong. `text` adds the cure. */
+  readonly summary: string;
+  readonly text: string;
+  /** Its page in the console. */
+  readonly path: string;
+};
+
+/** A problem as version 0.4.0 reports it. */
+export type ReleasedProblem = {
   readonly kind: 'setup' | 'source' | 'subscription' | 'parked';
   readonly name: string | null;
   readonly text: string;
@@ -141,7 +199,9 @@ export type Snapshot = {
   /** In milliseconds since 1970. */
   readonly at: number;
   readonly reporterId: string;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ReleasedProblem[];
+  /** Instances of 0.4.0 do not report it. */
+  readonly openProblems?: readonly Problem[];
   readonly instances: readonly (Omit<InstanceReport, 'past'> & { readonly silentMs: number })[];
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];
@@ -172,10 +232,13 @@ export type StatusChannel = {
 const MAX_TEXT_LENGTH = 50_000;
 
 /** Parses a message; null if it is invalid or from another version. */
-export function readReport(text: string): InstanceReport | null {
+export const readReport = (text: string): InstanceReport | null => parsed(instanceReport, text);
+export const readFindings = (text: string): z.infer<typeof findingsReport> | null => parsed(findingsReport, text);
+
+function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
   if (text.length > MAX_TEXT_LENGTH) return null;
   try {
-    return instanceReport.safeParse(JSON.parse(text)).data ?? null;
+    return schema.safeParse(JSON.parse(text)).data ?? null;
   } catch {
     return null;
   }

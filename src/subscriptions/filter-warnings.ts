@@ -2,7 +2,7 @@
 import { isCredentialName } from '../items/credentials.ts';
 import type { ItemSelector } from '../items/field-selector.ts';
 import type { Item } from '../items/item.ts';
-import { nameIn, spaceOf } from '../items/space.ts';
+import { nameIn, SERVICE_SPACE, spaceOf } from '../items/space.ts';
 import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
 import { placeIn, valuesAt } from './item-places.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
@@ -29,7 +29,7 @@ export function warningsOf(selection: Selection, senders: readonly string[], rec
   const isKnown = (source: string): boolean => senders.includes(source) || items.some((item) => item.source === source);
   return [
     ...(sources ?? [])
-      .filter((source) => !isKnown(source))
+      .filter((source) => space !== SERVICE_SPACE && !isKnown(source))
       .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
     ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
     ...(orderPlace === null ? [] : ofOrderKey(orderPlace, wanted)).map((text) => `orderKey "${orderKey}": ${text}`),

@@ -10,6 +10,11 @@ const OWN_HEADER =
 const HEADER_NAME = /^[\w.-]{1,100}$/;
 const MAX_HEADERS = 16;
 
+/** The forms in which a push writes notices for people. */
+export const CHAT_FORMATS = ['slack', 'discord', 'teams', 'text'] as const;
+export type ChatFormat = (typeof CHAT_FORMATS)[number];
+export const isChatFormat = (as: string | undefined): as is ChatFormat => CHAT_FORMATS.some((one) => one === as);
+
 /** An http:// or https:// address. Returns null for any other text. */
 export function addressIn(text: string): URL | null {
   const url = URL.parse(text);
@@ -45,8 +50,8 @@ export const pushTarget = z
     ).optional(),
     /** Contains the address, if that has a secret in it. */
     urlFile: file.optional(),
-    /** The item as JSON, or the request that it came with. */
-    as: z.enum(['item', 'original']).default('item'),
+    /** The item as JSON, the request that it came with, or a notice as a message. */
+    as: z.enum(['item', 'original', ...CHAT_FORMATS]).default('item'),
     /** Adds the sub-path of a webhook to the address. Not by default, because whoever posts it chooses that path. */
     appendPath: z.boolean().optional(),
     /** Signs the requests (Standard Webhooks). Original requests have the signature of their sender, and need none. */
@@ -73,9 +78,9 @@ export const pushTarget = z
     /** Private networks that the receiver may be in. */
     allow: z.array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16')).max(16).default([]),
   })
-  .refine(({ as, secretFile }) => as === 'original' || secretFile !== undefined, {
+  .refine(({ as, secretFile }) => as !== 'item' || secretFile !== undefined, {
     path: ['secretFile'],
-    message: 'is missing; only "as": "original" needs none',
+    message: 'is missing; only "as": "original" and the formats of notices need none',
   })
   .refine(({ as, appendPath }) => as === 'original' || appendPath !== true, {
     path: ['appendPath'],

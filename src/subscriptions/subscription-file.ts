@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { parseFile, readBy } from '../access/json-file.ts';
 import { clientName } from '../access/key-file.ts';
-import { inSpace } from '../items/space.ts';
+import { inSpace, SERVICE_SOURCES, SERVICE_SPACE } from '../items/space.ts';
 import type { Subscription } from './deliveries.ts';
 import { type Condition, orderKey, where } from './item-filter.ts';
 import { outdatedRule } from './outdated-rule.ts';
-import { type PushTarget, pushTarget } from './push-target.ts';
+import { isChatFormat, type PushTarget, pushTarget } from './push-target.ts';
 
 /** A consumer of saved items: which it wants, and what happens if it fails. */
 export type Consumer = Subscription & {
@@ -38,6 +38,13 @@ const duration = readBy(durationIn, 'a time like 30s, 5m, 2h or 8d, at most 30d'
 /** It is also a part of names in the store. */
 const subscriptionName = clientName.refine((name) => !name.includes('.'), 'must not contain a dot');
 
+const spaceName = z
+  .string()
+  .regex(
+    /^([a-z0-9][a-z0-9._-]{0,63}|_service)$/,
+    'must be 1 to 64 of a-z, 0-9, . _ -, and begin with a letter or digit; or _service',
+  );
+
 /** Where a subscription begins. */
 export const deliveryStart = z.union(
   [z.enum(['now', 'beginning']), z.iso.datetime({ offset: true }).transform((text) => ({ timeMs: Date.parse(text) }))],
@@ -46,7 +53,7 @@ export const deliveryStart = z.union(
 
 const subscription = z
   .strictObject({
-    space: clientName.optional(),
+    space: spaceName.optional(),
     sources: z.array(clientName).min(1).max(200).optional(),
     where: where.default([]),
     from: deliveryStart.default('now'),
@@ -78,6 +85,19 @@ const subscription = z
   .refine((given) => given.orderKey !== undefined || given.outdated === undefined, {
     path: ['outdated'],
     message: 'needs orderKey, which names the object that an item is a version of',
+  })
+  .refine(({ space, push }) => space === SERVICE_SPACE || !isChatFormat(push?.as), {
+    path: ['push', 'as'],
+    message: 'this format is only for notices: add "space": "_service"',
+  })
+  .refine(
+    ({ space, sources = [] }) =>
+      space !== SERVICE_SPACE || sources.every((name) => SERVICE_SOURCES.some((known) => known === name)),
+    { path: ['sources'], message: 'the space _service has only "notices" and "heartbeat"' },
+  )
+  .refine(({ space, push }) => space !== SERVICE_SPACE || push?.as !== 'original', {
+    path: ['push', 'as'],
+    message: 'notices have no original request: use slack, discord, teams, text or item',
   });
 
 export const subscriptionFile = z.strictObject({
@@ -94,6 +114,8 @@ export function readSubscriptions(text: string): ReadonlyMap<string, Consumer> {
       name,
       {
         ...rest,
+        // Nobody wants a heartbeat every five minutes without asking for it.
+        ...(rest.space === SERVICE_SPACE && { sources: [inSpace(SERVICE_SPACE, 'notices')] }),
         ...(sources && { sources: sources.map((source) => inSpace(rest.space, source)) }),
         name,
         leaseMs: leaseSeconds * UNIT_MS.s,

@@ -51,3 +51,19 @@ export function limitOf(
   if (known.leased >= consumer.push.concurrency) return 'concurrency';
   return known.isAtRate && consumer.push.perSecond !== undefined ? 'rate' : null;
 }
+
+const secondsSince = (ms: number): number => Math.max(0, Math.round((Date.now() - ms) / 1_000));
+
+/** The figures from which the status page and the list of problems are made. */
+export const countsOf = (state: SubscriptionState, consumer: Pick<Consumer, 'push'> | undefined) => ({
+  name: state.name,
+  behindSeconds: state.oldestUnfinishedMs === null || state.halt !== null ? 0 : secondsSince(state.oldestUnfinishedMs),
+  problem: statusOf(consumer, state).problem,
+  ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
+  ...(state.lastFailure !== null && { hasFailed: true }),
+  unread: state.unread,
+  leased: state.leased,
+  waiting: state.waiting,
+  parked: state.parked,
+  missed: state.missed,
+});

@@ -28,8 +28,9 @@ const RULES: Readonly<Record<string, Rule>> = {
   evidence: { ours: ['items', 'subscriptions'], packages: [] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
+  notices: { ours: ['items', 'status', 'subscriptions'], packages: [] },
   redis: {
-    ours: ['evidence', 'archive', 'holding', 'items', 'search', 'setup', 'status', 'subscriptions'],
+    ours: ['evidence', 'archive', 'holding', 'items', 'notices', 'search', 'setup', 'status', 'subscriptions'],
     packages: ['ioredis', 'p-limit', 'redlock'],
   },
   http: {
@@ -38,6 +39,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'access',
       'holding',
       'items',
+      'notices',
       'observability',
       'search',
       'setup',
@@ -55,6 +57,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'holding',
       'http',
       'items',
+      'notices',
       'observability',
       'redis',
       'search',
@@ -69,7 +72,18 @@ const RULES: Readonly<Record<string, Rule>> = {
   keeper: { ours: ['http', 'observability', 'process', 'redis'], packages: ['ioredis'] },
   // Takes items like any other worker, with the client.
   push: {
-    ours: ['access', 'http', 'items', 'observability', 'process', 'setup', 'sources', 'subscriptions'],
+    ours: [
+      'access',
+      'http',
+      'items',
+      'notices',
+      'observability',
+      'process',
+      'setup',
+      'sources',
+      'status',
+      'subscriptions',
+    ],
     packages: ['client', 'ipaddr.js', 'zod'],
   },
   archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
@@ -89,7 +103,7 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'setup'],
-  ['read-through', 'holding', 'definitions'],
+  ['read-through', 'holding', 'notices', 'definitions'],
   ['archiver-store'],
   ['topology'],
 ];

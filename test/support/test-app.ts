@@ -224,6 +224,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
     kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },
     snapshot: async () => null,
+    notices: null,
     servesMetrics: true,
     corsOrigins: null,
     ...overrides,

@@ -3,7 +3,9 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ANONYMOUS, type Scope } from '../../access/key-file.ts';
 import { type Caller, PUSH_CALLER } from '../../access/keyring.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { spaceOf } from '../../items/space.ts';
+import type { ExpiredItem, Item } from '../../items/item.ts';
+import type { ItemPosition } from '../../items/log-id.ts';
+import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { audit } from './audit.ts';
 import type { Check } from '../server/checks.ts';
@@ -111,6 +113,21 @@ export const sourceOf = (caller: Caller | null): string => caller?.client ?? ANO
 
 /** The space of the client; empty if it has none. */
 export const spaceIn = ({ caller }: Pick<FastifyRequest, 'caller'>): string => spaceOf(sourceOf(caller));
+
+/** Whether it manages all subscriptions, and has no space. Without API keys, everybody does. */
+export const isOperator = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean =>
+  caller === null ||
+  (caller.scopes.has('subscriptions:manage') && spaceIn({ caller }) === '' && caller.subscriptions === undefined);
+
+/** The item at this position, if it is in the client's space. Operators also find the service's own. */
+export async function findVisible(
+  request: FastifyRequest,
+  store: AppDeps['store'],
+  position: ItemPosition,
+): Promise<Item | ExpiredItem | null> {
+  const item = await store.find(position, spaceIn(request));
+  return item === null && isOperator(request) ? store.find(position, SERVICE_SPACE) : item;
+}
 
 /** Throws `forbidden` for clients in a space. */
 export function rejectInSpace(request: FastifyRequest): void {

@@ -1,7 +1,7 @@
 // The list of events, newest first, and one of its rows.
 import type { FastifyInstance } from 'fastify';
 import { parseItemId } from '../../items/log-id.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { findVisible } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { cursorsFor } from '../request/cursors.ts';
 import { parseQuery } from '../request/validation.ts';
@@ -36,7 +36,7 @@ export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
 
   app.get<{ Params: { id: string } }>('/v1/events/:id', ONE, async (request, reply) => {
     const position = parseItemId(request.params.id);
-    const item = position && (await store.find(position, spaceIn(request)));
+    const item = position && (await findVisible(request, store, position));
     if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
     if ('contentExpired' in item)
       throw new ProblemError('content-expired', 'the content of this item has expired', { item });

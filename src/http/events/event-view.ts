@@ -1,7 +1,7 @@
 // What a client may see of events, and what pages of lists and searches have in common.
 import type { FastifyRequest } from 'fastify';
 import type { StreamPosition } from '../../items/log-id.ts';
-import { inSpace } from '../../items/space.ts';
+import { inSpace, SERVICE_SPACE } from '../../items/space.ts';
 import type { EventFilter, EventPage } from '../../search/event-finder.ts';
 import type { VisibleSubscriptions } from '../../search/event-states.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -34,7 +34,8 @@ export function filterOf(request: FastifyRequest, given: Filters, visible: Visib
   if (subscription !== undefined && visible?.names.includes(subscription) !== true) {
     throw new ProblemError('not-found', 'there is no subscription with this name');
   }
-  const space = spaceIn(request);
+  const isOfService = visible?.inFile.get(subscription ?? '')?.space === SERVICE_SPACE;
+  const space = isOfService ? SERVICE_SPACE : spaceIn(request);
   return {
     space,
     source: source && inSpace(space, source),

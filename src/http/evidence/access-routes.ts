@@ -2,7 +2,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ALL_SCOPES, type Scope, SETUP_SCOPE } from '../../access/key-file.ts';
 import { nameIn } from '../../items/space.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { originAt } from '../../notices/console-origin.ts';
+import { isOperator, spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { whyNotSetup } from '../setup/setup-access.ts';
@@ -14,13 +15,22 @@ const config = { statusCodes: [200, 401, 403, 429, 500, 503], worksWithoutStore:
 /** Whether the request has this scope. Without API keys, it has all. */
 export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
 
-/** The status names Redis nodes, and the sources and subscriptions of all spaces. */
-const mayWatch = (request: FastifyRequest): boolean =>
-  hasScope(request, 'subscriptions:manage') && spaceIn(request) === '' && request.caller?.subscriptions === undefined;
+/** The status and the notices name Redis nodes, and the sources and subscriptions of all spaces. */
+export function rejectUnlessOperator(request: FastifyRequest): void {
+  if (isOperator(request)) return;
+  const headers = { 'www-authenticate': 'Bearer realm="items"' };
+  throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
+}
 
-export function accessRoutes(app: FastifyInstance, { keys, setup, snapshot }: AppDeps): void {
+/** Where the client has reached the service. */
+export const originOf = ({ headers, protocol }: FastifyRequest): string | null =>
+  originAt(headers.host ?? '', protocol === 'https' || headers.origin?.startsWith('https:') === true);
+
+export function accessRoutes(app: FastifyInstance, { keys, setup, snapshot, notices }: AppDeps): void {
   app.get('/v1/access', { config: { ...config, scope: ALL_SCOPES } }, async (request, reply) => {
     const { caller } = request;
+    // The console asks this first.
+    if (isOperator(request)) notices?.reachedAt(originOf(request), 'operator');
     const has = (scope: Scope): boolean => hasScope(request, scope);
     return sendFresh(reply, {
       needsKey: keys?.areRequired() === true,
@@ -36,17 +46,14 @@ export function accessRoutes(app: FastifyInstance, { keys, setup, snapshot }: Ap
         erase: has('items:delete'),
         deliver: has('items:deliver'),
         manage: has('subscriptions:manage'),
-        watch: mayWatch(request),
+        watch: isOperator(request),
         setup: whyNotSetup(request, { keys, setup }) === null,
       },
     });
   });
 
   app.get('/v1/status', { config: { ...config, scope: 'subscriptions:manage' } }, async (request, reply) => {
-    if (!mayWatch(request)) {
-      const headers = { 'www-authenticate': 'Bearer realm="items"' };
-      throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
-    }
+    rejectUnlessOperator(request);
     const current = await snapshot();
     if (current === null) throw new ProblemError('draining', 'this instance is shutting down');
     return sendFresh(reply, current);

@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { seriesOf } from '../../evidence/attempts.ts';
 import { type ErrorGroup, errorGroups } from '../../evidence/error-groups.ts';
 import { formatItemId } from '../../items/log-id.ts';
+import { SERVICE_SPACE } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { parseQuery } from '../request/validation.ts';
@@ -27,7 +28,9 @@ export function errorRoutes(app: FastifyInstance, deps: Deps): void {
 
   app.get('/v1/subscriptions/:name/traffic', READ_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
-    const series = seriesOf({ name: await knownName(request, deps), space: spaceIn(request) });
+    const name = await knownName(request, deps);
+    const isOfService = deps.consumers().get(name)?.space === SERVICE_SPACE;
+    const series = seriesOf({ name, space: isOfService ? SERVICE_SPACE : spaceIn(request) });
     return sendFresh(reply, await trafficOf(deps.evidence.store, series, range));
   });
 }

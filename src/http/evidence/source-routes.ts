@@ -1,15 +1,8 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KEPT_AGE_MS } from '../../evidence/kept-store.ts';
-import {
-  DIFFERING,
-  type EvidenceStore,
-  RANGES,
-  SAVED_LATE,
-  type Series,
-  type SeriesReading,
-} from '../../evidence/store.ts';
-import { inSpace, nameIn } from '../../items/space.ts';
+import { RANGES, type SeriesReading } from '../../evidence/store.ts';
+import { nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -17,18 +10,17 @@ import { parseQuery } from '../request/validation.ts';
 import { timeOf } from '../subscriptions/item-history.ts';
 import { checkListOf } from '../webhooks/checks.ts';
 import { keptRoutes } from '../webhooks/kept-routes.ts';
-import { KeptStates, type VerifiedState } from '../webhooks/kept-states.ts';
+import type { VerifiedState } from '../webhooks/kept-states.ts';
 import { findSource, noSource } from '../webhooks/webhook-access.ts';
 import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
-
-const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
+import { seriesOf, SourceHealth } from './source-health.ts';
 
 const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
   source !== undefined && (source.space ?? '') === spaceIn(request);
 
 export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { store } = deps.evidence;
-  const keptStates = new KeptStates(deps);
+  const health = new SourceHealth(deps);
   const named = (request: FastifyRequest): Source => {
     const source = findSource(request, deps);
     if (!isVisible(request, source)) throw noSource();
@@ -39,7 +31,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
     const names = [...new Set(deps.senders().map(nameIn))].toSorted();
     const sources = names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
     return sendFresh(reply, {
-      sources: await Promise.all(sources.map((source) => stateOf(store, keptStates, source))),
+      sources: await Promise.all(sources.map((source) => stateOf(health, source))),
     });
   });
 
@@ -61,16 +53,9 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   keptRoutes(app, deps);
 }
 
-async function stateOf(store: EvidenceStore, keptStates: KeptStates, source: Source) {
-  const series = seriesOf(source);
-  const nowMs = Date.now();
-  const [{ points, lastEventMs }, [lastRejection], kept, day] = await Promise.all([
-    store.read(series, 'hour', nowMs),
-    store.rejectionsOf(series.name),
-    keptStates.of(source),
-    source.hasEventId ? null : store.read(series, 'day', nowMs),
-  ]);
-  const sum = (i: number, some = points): number => some.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
+async function stateOf(health: SourceHealth, source: Source) {
+  const { points, lastEventMs, rejections, kept, ...figures } = await health.read(source);
+  const [lastRejection] = rejections;
   return {
     name: source.name,
     path: `/v1/sources/${source.name}`,
@@ -79,10 +64,8 @@ async function stateOf(store: EvidenceStore, keptStates: KeptStates, source: Sou
     checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],
     lastEventAt: timeOf(lastEventMs),
     expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
-    lastHour: { saved: sum(0), duplicate: sum(1), rejected: sum(2) },
-    savedLateLastHour: sum(SAVED_LATE),
-    differingLastDay: day && sum(DIFFERING, day.points),
-    savedPerMinute: ratesOf(points, nowMs),
+    ...figures,
+    savedPerMinute: ratesOf(points, Date.now()),
     lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
     kept: keptJson(kept),
   };

@@ -8,7 +8,7 @@ import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { findVisible } from '../access/authentication.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { timeOf, visibleRepeats } from '../subscriptions/item-history.ts';
@@ -21,7 +21,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
 
   app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_EVIDENCE, async (request, reply) => {
     const position = parseItemId(request.params.id);
-    const item = position && (await store.find(position, spaceIn(request)));
+    const item = position && (await findVisible(request, store, position));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
     const names = await visibleNames(request, deps);
     const [[states = []], histories, repeats, kept] = await Promise.all([

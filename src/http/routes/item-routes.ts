@@ -10,7 +10,7 @@ import type { EraseMetricOutcome } from '../../observability/metrics.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { readItem } from '../save/item-body.ts';
 import { audit } from '../access/audit.ts';
-import { rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
+import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
 import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { ProblemError } from '../response/problems.ts';
 import { listQuery } from '../request/queries.ts';
@@ -31,7 +31,7 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret }: A
     { config: { scope: 'items:read', statusCodes: [200, 304, 401, 403, 404, 410, 429, 500, 503] } },
     async (request, reply) => {
       const position = parseItemId(request.params.id);
-      const item = position && (await store.find(position, spaceIn(request)));
+      const item = position && (await findVisible(request, store, position));
       if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
       if ('contentExpired' in item) throw new ProblemError('content-expired', CONTENT_EXPIRED, { item });
       void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);

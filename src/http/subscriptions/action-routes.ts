@@ -6,7 +6,7 @@ import { nameIn } from '../../items/space.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { waitAtMost } from '../../timeout.ts';
 import { audit } from '../access/audit.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { findVisible } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
 import { groupsOf } from '../evidence/error-routes.ts';
 import { sendFresh } from '../evidence/responses.ts';
@@ -75,7 +75,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   for (const action of ['park', 'drop'] as const) {
     app.post(`/v1/subscriptions/:name/${action}`, options, async (request, reply) => {
       const act = async (consumer: Consumer, position: ItemPosition): Promise<string> => {
-        if ((await store.find(position, spaceIn(request))) === null) return 'not-found';
+        if ((await findVisible(request, store, position)) === null) return 'not-found';
         return action === 'park' ? deliveries.park(consumer, position) : deliveries.drop(consumer.name, position);
       };
       return sendFresh(reply, { results: await actOnEach(request, action, readBody(idsBody, request.body).ids, act) });

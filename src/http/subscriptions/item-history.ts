@@ -11,7 +11,7 @@ import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { hasScope } from '../evidence/access-routes.ts';
 import { dedupKey } from '../save/item-body.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { findVisible, spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { visibleNames } from './subscription-access.ts';
@@ -30,7 +30,7 @@ const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/items/:id/deliveries', READ, async (request, reply) => {
     const position = parseItemId((request.params as { readonly id: string }).id);
-    const item = position && (await deps.store.find(position, spaceIn(request)));
+    const item = position && (await findVisible(request, deps.store, position));
     // While no key has a space, it also says what became of an erased item.
     if (position === null || (item === null && haveKeysSpaces(request, deps)))
       throw new ProblemError('item-not-found', 'no item has this id');

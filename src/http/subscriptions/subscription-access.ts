@@ -1,9 +1,10 @@
 // Finds the subscription of a request.
 import type { FastifyRequest } from 'fastify';
 import { mayUse, PUSH_CALLER } from '../../access/keyring.ts';
+import { SERVICE_SPACE } from '../../items/space.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import type { SubscriptionDeps } from '../app-deps.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { isOperator, spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
 
 /** The same for unknown subscriptions and those of others. */
@@ -11,8 +12,13 @@ export const noSubscription = (): ProblemError =>
   new ProblemError('not-found', 'there is no subscription with this name');
 
 /** Whether the API key may use a subscription: one of its space. The push workers serve all spaces. */
-const isVisible = (request: FastifyRequest, name: string, space = ''): boolean =>
-  request.caller === PUSH_CALLER || (mayUse(request.caller, name) && space === spaceIn(request));
+function isVisible(request: FastifyRequest, name: string, space = ''): boolean {
+  const { caller } = request;
+  if (caller === PUSH_CALLER) return true;
+  if (space !== SERVICE_SPACE) return mayUse(caller, name) && space === spaceIn(request);
+  // Notices name the sources and subscriptions of all spaces, so no key gets them unless it is meant to.
+  return isOperator(request) || (spaceIn(request) === '' && caller?.subscriptions?.has(name) === true);
+}
 
 /**
  * The subscriptions that the API key may use, also those that are no longer in the file. If the space in the file was changed,

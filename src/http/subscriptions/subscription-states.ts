@@ -1,11 +1,12 @@
 // How far subscriptions are, as clients see it.
 import type { FastifyRequest } from 'fastify';
 import { nameIn, spaceOf } from '../../items/space.ts';
+import { problemsOfSubscription } from '../../status/problems.ts';
 import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
 import { isSelective } from '../../subscriptions/selection.ts';
 import { shownSetup } from '../../subscriptions/shown-setup.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
-import { limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
+import { countsOf, limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -37,6 +38,8 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
   // Some figures include items of other spaces.
   const isWhole = spaceIn(request) === '';
   const estimates = state === null ? [] : estimatesIn(state, consumer, deps.senders());
+  const counts = state &&
+    consumer && { ...countsOf(state, consumer), ...(!isWhole && { behindSeconds: 0, missed: 0 }) };
   return {
     name,
     ...statusOf(consumer, state),
@@ -48,6 +51,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     pausedAt: timeOf(state?.halt?.atMs ?? null),
     pausedBy: state?.halt?.by || null,
     warnings,
+    problems: counts ? problemsOfSubscription(counts) : [],
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
     unread: isWhole ? unread : null,
     leased,

@@ -5,7 +5,7 @@ import type { Item } from '../../items/item.ts';
 import { parseItemId } from '../../items/log-id.ts';
 import { requestOf } from '../../items/original.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { findVisible } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
 import { shownItem } from './shown-item.ts';
@@ -38,7 +38,7 @@ export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
 
 async function findItem(request: FastifyRequest<{ Params: Params }>, { store }: AppDeps): Promise<Item> {
   const position = parseItemId(request.params.id);
-  const item = position && (await store.find(position, spaceIn(request)));
+  const item = position && (await findVisible(request, store, position));
   if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
   if ('contentExpired' in item)
     throw new ProblemError('content-expired', 'the content of this item has expired', { item });

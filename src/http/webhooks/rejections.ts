@@ -45,9 +45,11 @@ export function noteRefusal(
   refusals.set(request, lacksSecret ? LACKS[refusal] : reasonFor(refusal, ways, webhook));
 }
 
-export function recordRejection(error: Error, source: Source, request: Described, { evidence }: AppDeps): void {
+export function recordRejection(error: Error, source: Source, request: Described, deps: AppDeps): void {
+  const { evidence, sourceWatch } = deps;
   const { code, message } = toProblem(error);
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
+  if (reason === 'signature-wrong') sourceWatch.signatureWasWrong(source.name);
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
     status: PROBLEMS[code].status,

@@ -76,6 +76,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
  * A hash with the counts `saved`, `duplicates`, `replayed`, `deleted` and `commits`. Scripts explain their own fields:
  * - `expire-contents.lua`: `expired` and `sourced`
  * - `erase-item.lua`: `moving` and `erasedMs`
+ * - `notices.lua`: `own`
  * - `save-items.lua`: `clock`, only in partition 0
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
@@ -178,6 +179,10 @@ export const setupKeys = (keyspace: Keyspace) => {
   const start = `${subscriptionsKey(keyspace, 0)}setup.`;
   return { stamp: `${start}stamp`, entries: `${start}entries`, history: `${start}history` };
 };
+
+/** Sorted set: the service's own items, see `notices/notices.lua`. `deliver/report.lua` knows its name, too. */
+export const ownItemsKey = (keyspace: Keyspace, partition: number): string =>
+  `${subscriptionsKey(keyspace, partition)}own.items`;
 
 /** The keys of rejected webhooks that are kept, see `evidence/kept.lua`. All are in partition 0. */
 export const keptKeys = (keyspace: Keyspace) => {

@@ -71,6 +71,11 @@ local function stateOf(part, partitions)
   local missed, open = missedIn(part), command('ZCARD', part.open)
   state.missed = state.missed + missed
   state.unread = math.max(0, countsOf(part.log).saved - part.passed - missed)
+  if state.unread > 0 and part.space ~= '_service' then
+    -- Notices and heartbeats are nobody else's backlog, see notices/notices.lua.
+    state.own = command('ZCOUNT', part.log.subs .. 'own.items', '(' .. part.pos:match('^%d+'), '+inf')
+    state.unread = math.max(0, state.unread - state.own)
+  end
   state.leased = countLeased(part)
   state.waiting = open - state.leased
   state.parked = command('ZCARD', part.parked)

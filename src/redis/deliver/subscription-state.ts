@@ -1,8 +1,10 @@
 // Adds up the state of a subscription over all partitions.
 import { positionOf } from '../../items/log-id.ts';
+import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { Blockage, SubscriptionState, VersionCounts } from '../../subscriptions/deliveries.ts';
 import type { LogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
+import { sourceIn } from '../data/stream-entry.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
 type VersionCount = Exclude<keyof VersionCounts, 'objects'>;
@@ -30,6 +32,8 @@ type PartState = Readonly<Record<Count, number>> & {
   readonly halt?: NonNullable<SubscriptionState['halt']>;
   readonly limit?: 'waiting-items' | 'parked-items';
   readonly oldestOpenMs?: number;
+  /** The service's own items among those that follow. `unread` is without them. */
+  readonly own?: number;
   readonly lastFailure?: NonNullable<SubscriptionState['lastFailure']>;
   /** Only in partition 0. */
   readonly objects?: number;
@@ -89,12 +93,22 @@ function blockageOf(parts: readonly PartState[], heldBy: string | undefined): Bl
   return limit === undefined ? null : { limit };
 }
 
+/** In twelve partitions, these are the heartbeats of two days. */
+const MAX_OWN_SKIPPED = 50;
+
 /** When the oldest item was saved that is open or unread; Infinity if there is none. */
-async function oldestIn({ shards, log }: Deps, { partition, pos, unread, oldestOpenMs }: PartState): Promise<number> {
+async function oldestIn({ shards, log }: Deps, part: PartState): Promise<number> {
+  const { partition, pos, unread, oldestOpenMs, own = 0 } = part;
   if (oldestOpenMs !== undefined || unread === 0) return oldestOpenMs ?? Infinity;
   try {
-    const [page] = await log.after(shards.shardOf(partition).pages, [{ partition, id: pos }], 1);
-    const id = page?.entries[0]?.[0];
+    const [page] = await log.after(
+      shards.shardOf(partition).pages,
+      [{ partition, id: pos }],
+      1 + Math.min(own, MAX_OWN_SKIPPED),
+    );
+    const { entries = [] } = page ?? {};
+    const [id] =
+      entries.find(([, fields]) => own === 0 || spaceOf(sourceIn(fields)) !== SERVICE_SPACE) ?? entries.at(-1) ?? [];
     return id === undefined ? Infinity : positionOf(id, partition).ms;
   } catch {
     // The state matters most when items cannot be read. The next one was saved after the position.

@@ -58,10 +58,10 @@ export class RedisTallies {
     const { atMs, counts: counted, rejections } = tallies;
     const serial = this.#serials.get(tallies) ?? ++this.#lastSerial;
     this.#serials.set(tallies, serial);
-    const rings = counted.flatMap(({ series, counts, isEvent }) =>
+    const rings = counted.flatMap(({ series, counts, isEvent, eventMs = atMs }) =>
       Object.entries(RANGES).map(([range, { stepMs, steps }]): Ring => {
         const step = Math.floor(atMs / stepMs);
-        const last = isEvent && range === WITH_LAST_EVENT ? String(atMs) : undefined;
+        const last = isEvent && range === WITH_LAST_EVENT ? String(eventMs) : undefined;
         return { key: this.#ringKey(series, range), field: String(step % steps), step, stepMs, counts, last };
       }),
     );

@@ -12,7 +12,7 @@ import { reasonOf } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
 import { readExpiredOf, itemOf, sourceIn } from '../data/stream-entry.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../data/keys.ts';
+import { countsKey, indexKey, itemsKey, ownItemsKey, placeOf } from '../data/keys.ts';
 import { spaceOf } from '../../items/space.ts';
 import { allPartitions, readEach, type Shards } from '../data/shards.ts';
 import { listItems } from './item-list.ts';
@@ -98,27 +98,33 @@ export class RedisItemStore implements ItemStore {
   }
 }
 
-/** Adds up the counts of all partitions. `archived` are stored, but not in Redis. Throws the errors of ioredis. */
+const COUNTED = ['saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired', 'own'];
+
+/** Adds up the counts of all partitions, without the service's own items. `archived` are stored, but not in Redis. Throws the errors of ioredis. */
 async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archived: number }> {
   const { keyspace } = shards;
-  const replies = await readEach(shards, 'commands', allPartitions(keyspace), (redis, partition) =>
-    Promise.all([
-      redis.hmget(countsKey(keyspace, partition), 'saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired'),
+  const replies = await readEach(shards, 'commands', allPartitions(keyspace), async (redis, partition) => {
+    const [counts, inRedis] = await Promise.all([
+      redis.hmget(countsKey(keyspace, partition), ...COUNTED),
       redis.xlen(itemsKey(keyspace, partition)),
-    ]),
-  );
+    ]);
+    const [expiredUpTo, own] = [counts[5] ?? null, Number(counts[6] ?? 0)];
+    const afterMs = expiredUpTo !== null && own > 0 ? `(${positionOf(expiredUpTo, partition).ms}` : null;
+    const ownStored = afterMs === null ? own : await redis.zcount(ownItemsKey(keyspace, partition), afterMs, '+inf');
+    return { counts, inRedis, own, ownStored, hasExpired: expiredUpTo !== null };
+  });
   const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, archived: 0, expired: 0 };
-  for (const [counts, inRedis] of replies) {
+  for (const { counts, inRedis, own, ownStored, hasExpired } of replies) {
     const [saved = 0, duplicates = 0, replayed = 0, deleted = 0, archived = 0] = counts.map(Number);
-    const stored = inRedis + archived;
-    total.archived += archived;
-    total.saved += saved;
+    const stored = Math.max(0, inRedis + archived - ownStored);
+    total.archived += Math.min(archived, stored);
+    total.saved += saved - own;
     total.duplicates += duplicates;
     total.replayed += replayed;
     total.deleted += deleted;
     total.stored += stored;
     // Items may be saved or erased between the two reads.
-    if (counts.at(-1) !== null) total.expired += Math.max(0, saved - deleted - stored);
+    if (hasExpired) total.expired += Math.max(0, saved - own - deleted - stored);
   }
   return total;
 }

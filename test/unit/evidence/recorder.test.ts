@@ -85,9 +85,9 @@ test('each webhook of a source counts once, also at the end, and a rejected one 
   await stop();
   const series = { kind: 'source', name: 'acme/shop' };
   expect(count.mock.calls).toEqual([
-    [series, [2, 0, 0], true],
-    [series, [0, 0, 3], false],
-    [series, [0, 1, 0], true],
+    [series, [2, 0, 0], true, undefined],
+    [series, [0, 0, 3], false, undefined],
+    [series, [0, 1, 0], true, undefined],
   ]);
 });
 

@@ -54,7 +54,9 @@ test('a source is no longer named for its rejections when its secret changes, an
   atEnd(openSources(load({ ...SENTINELS, SOURCES_FILE: path }), () => false, { ...reporting, sourceWatch }).stop);
   for (let n = 0; n < 5; n++) for (const name of ['one', 'two']) sourceWatch.rejected(name);
   writeFileSync(secretOf('one'), 'the secret of the sender');
-  await expect.poll(() => sourceWatch.problems).toEqual([expect.stringMatching(/^Source two: /)]);
+  await expect
+    .poll(() => sourceWatch.problems)
+    .toEqual([expect.objectContaining({ kind: 'source-rejections', name: 'two' })]);
 });
 
 test('the file can appear later, and its sources stay if it disappears', async () => {

@@ -30,5 +30,7 @@ test('each source has its own totals, and its times in milliseconds', async () =
 test('only the files that are invalid are named', async () => {
   const metrics = newMetrics();
   metrics.fileInvalid.set({ file: 'SOURCES_FILE' }, 1);
-  expect(await fileProblems(metrics)).toEqual([expect.stringContaining('SOURCES_FILE is invalid')]);
+  expect(await fileProblems(metrics)).toEqual([
+    { kind: 'setup', name: 'SOURCES_FILE', text: expect.stringContaining('SOURCES_FILE is invalid') },
+  ]);
 });

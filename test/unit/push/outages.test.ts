@@ -71,7 +71,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   const problems: string[] = [];
   const startWorker = () =>
     new PushWorker('shop', receiversIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
-      channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
+      channels: { outage: async () => null, of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
       network: { lookup: () => {}, proxy: null },
       mark: null,
       metrics,

@@ -35,7 +35,9 @@ test.each([
   expect([warnings, watch.problems]).toEqual([[], []]);
   for (let n = 5; n < 12; n++) send(n);
   expect(warnings).toEqual([expect.stringMatching(/^one: .*"dedupKey"/)]);
-  expect(watch.problems).toEqual([expect.stringMatching(/^Source one: .*"delivery"/)]);
+  expect(watch.problems).toEqual([
+    { kind: 'source-loses-events', name: 'one', text: expect.stringMatching(/^Source one: .*"delivery"/) },
+  ]);
   nowMs += 3_600_001;
   expect(watch.problems).toEqual([]);
 });

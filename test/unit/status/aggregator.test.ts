@@ -2,12 +2,14 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type AggregatorDeps, StatusAggregator } from '../../../src/status/aggregator.ts';
 import { PAST_SECONDS, readReport, type SetReport, type Snapshot } from '../../../src/status/report.ts';
+import { sourceRejected } from '../../../src/status/source-problems.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 type Figures = Partial<Awaited<ReturnType<AggregatorDeps['measure']>>>;
 
 const NO_SAVES = { saved: 0, duplicate: 0, replayed: 0, invalid: 0, failed: 0 };
+const findingsOf = (texts: readonly string[]) => texts.map((text) => ({ kind: 'setup' as const, name: null, text }));
 const SHOP = { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 };
 const SET: SetReport = {
   name: 'all',
@@ -111,9 +113,11 @@ test('the forecast takes the average rate of saves at all instances', async () =
 
 test('the problems are those of all instances, sources and subscriptions', async () => {
   const crm = { name: 'crm', behindSeconds: 0, problem: null, unread: 0, leased: 0, waiting: 0, parked: 1, missed: 0 };
-  const sources = [{ ...SHOP, lastAt: Date.now(), expectEveryMs: 500 }];
-  open('b', () => ({ problems: ['Redis evicts keys.'], sources }));
-  const { problems, subscriptions } = await view(open('a', undefined, { subscriptions: () => [crm] }))(2);
+  const problemsOfSources = async () => [sourceRejected('shop', 'signature-wrong')];
+  open('b', () => ({ findings: findingsOf(['Redis evicts keys.']) }));
+  const { problems, subscriptions } = await view(
+    open('a', undefined, { subscriptions: () => [crm], problemsOfSources }),
+  )(2);
   expect([problems.map(({ kind }) => kind), subscriptions]).toEqual([['setup', 'source', 'parked'], [crm]]);
 });
 
@@ -217,9 +221,9 @@ test('keeps at most 500 instances, and makes room when they have been silent for
 });
 
 test('shortens its problems, so that the others accept its report', async () => {
-  open('a', () => ({ problems: Array.from({ length: 20 }, () => 'x'.repeat(1_000)) }));
+  open('a', () => ({ findings: findingsOf(Array.from({ length: 20 }, () => 'x'.repeat(1_000))) }));
   await vi.advanceTimersByTimeAsync(0);
-  expect(readReport(published[0] ?? '')?.problems).toHaveLength(6);
+  expect(readReport(published.at(-1) ?? '')?.problems).toHaveLength(6);
 });
 
 test('the others accept the report of a busy instance with the most sources and problems', async () => {
@@ -233,7 +237,7 @@ test('the others accept the report of a busy instance with the most sources and 
   };
   const sources = Array.from({ length: 200 }, (_, n) => ({ name: `${n}`.padEnd(64, 'x'), ...counts }));
   const problems = Array.from({ length: 6 }, () => 'x'.repeat(512));
-  open('a', () => ({ sources, problems, waiting: 10_000 }));
+  open('a', () => ({ sources, findings: findingsOf(problems), waiting: 10_000 }));
   await vi.advanceTimersByTimeAsync(PAST_SECONDS * 1_000);
   expect(readReport(published.at(-1) ?? '')).toMatchObject({ sources, problems });
 });
@@ -243,6 +247,24 @@ test('it shows held webhooks, but keeps them out of its message, which 0.4.0 wou
   const after = view(open('b', undefined, { holding: () => ({ webhooks: 3, sinceMs: 1_000 }) }));
   expect((await after(1)).holding).toEqual({ webhooks: 3, since: '1970-01-01T00:00:01.000Z' });
   expect(published.filter((text) => readReport(text) === null)).toEqual([]);
+});
+
+test('the problems of another instance keep their kind and name, and those of version 0.4.0 count as setup', async () => {
+  const finding = { kind: 'source-loses-events', name: 'shop', text: 'It loses events.' } as const;
+  open('b', () => ({ findings: [finding] }));
+  const aggregator = open('a');
+  await vi.advanceTimersByTimeAsync(0);
+  const problems = aggregator.problems();
+  channel.publish(reportOf('old', { problems: ['Redis evicts keys.'] }));
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(await problems).toMatchObject([finding, { kind: 'setup', name: null, text: 'Redis evicts keys.' }]);
+  expect(aggregator.viewers).toBe(0);
+});
+
+test('without Redis there is no list for notices, because its problems would seem to be over', async () => {
+  const aggregator = open('a', undefined, { problemsOfSources: () => Promise.reject(new Error('away')) });
+  await expect(aggregator.problems()).rejects.toThrow('away');
+  expect(aggregator.viewers).toBe(0);
 });
 
 test('while draining it accepts no viewers, but still reports to the others', async () => {

@@ -1,47 +1,130 @@
 // What the status lists as needing a person.
-import { expect, test } from 'vitest';
-import { problemsIn } from '../../../src/status/problems.ts';
+import { describe, expect, test } from 'vitest';
+import { problemsIn, problemsOfSubscription } from '../../../src/status/problems.ts';
+import type { Problem } from '../../../src/status/report.ts';
+import { problemsOfSource, type SourceFacts, sourceRejected } from '../../../src/status/source-problems.ts';
 
 const NOW_MS = 1_800_000_000_000;
-const problemsOf = (figures: object) =>
-  problemsIn({ at: NOW_MS, instances: [], sources: [], subscriptions: [], ...figures });
+const HOUR_MS = 3_600_000;
+const NOTHING = { instances: [], subscriptions: [], sets: [], storage: null, findings: [], ofSources: [] };
+const listsOf = (figures: object) => problemsIn({ ...NOTHING, ...figures });
+const keysOf = (problems: readonly Problem[] = []) => problems.map(({ kind, name }) => `${kind} ${name}`);
+const IDLE = { name: 'crm', problem: null, behindSeconds: 0, waiting: 0, parked: 0, missed: 0 };
 
-test('a problem that several instances report is listed once, with the source that it names', () => {
-  const problems = ['Redis evicts keys.', 'Source shop: its secret is missing.'];
-  expect(problemsOf({ instances: [{ problems }, { problems }] })).toEqual([
-    { kind: 'setup', name: null, text: problems[0] },
-    { kind: 'source', name: 'shop', text: problems[1] },
-  ]);
-});
-
-test.each([
-  [119, '119 s'],
-  [120, '2 min'],
-  [7_199, '119 min'],
-  [7_200, '2 h'],
-  [172_799, '47 h'],
-  [172_800, '2 days'],
-])('only a source that is overdue is listed: after %i s', (seconds, time) => {
-  const lastAt = NOW_MS - seconds * 1_000;
-  const sources = [
-    { name: 'late', lastAt, expectEveryMs: 60_000 },
-    { name: 'in-time', lastAt, expectEveryMs: seconds * 1_000 },
-    { name: 'not-watched', lastAt },
+test('a problem that several instances report is listed once, and also with its kind of version 0.4.0', () => {
+  const findings = [
+    { kind: 'setup', name: 'eviction', text: 'Redis evicts keys.' },
+    { kind: 'source-loses-events', name: 'shop', text: 'Source shop: it loses events.' },
   ];
-  expect(problemsOf({ sources })).toEqual([
-    { kind: 'source', name: 'late', text: `Source late: no webhook has come for ${time}.` },
+  const { openProblems, problems } = listsOf({ findings: [...findings, ...findings] });
+  expect(openProblems).toMatchObject([findings[0], { ...findings[1], path: '/console/sources/shop' }]);
+  expect(problems).toEqual([
+    { kind: 'setup', name: null, text: 'Redis evicts keys.' },
+    { kind: 'source', name: 'shop', text: 'Source shop: it loses events.' },
   ]);
 });
 
-test('a subscription is listed for its problem and for its parked items', () => {
+test('a source that an instance and Redis know to reject is in each list once', () => {
+  const findings = [{ kind: 'source-rejections', name: 'shop', text: 'Source shop: five in a row.' }];
+  const { openProblems, problems } = listsOf({ findings, ofSources: [sourceRejected('shop', 'signature-wrong')] });
+  expect([keysOf(openProblems), problems.length]).toEqual([['source-rejected shop'], 1]);
+});
+
+test('a subscription has the texts of version 0.4.0 for its problem and its parked items', () => {
   const subscriptions = [
-    { name: 'good', problem: null, parked: 0 },
-    { name: 'crm', problem: 'The receiver is down.', parked: 1 },
-    { name: 'erp', problem: null, parked: 1_200 },
+    { ...IDLE, name: 'good' },
+    { ...IDLE, problem: 'The receiver is down.', parked: 1 },
+    { ...IDLE, name: 'erp', parked: 1_200, missed: 1 },
   ];
-  expect(problemsOf({ subscriptions })).toEqual([
+  expect(listsOf({ subscriptions }).problems).toEqual([
     { kind: 'subscription', name: 'crm', text: 'Subscription crm: The receiver is down.' },
     { kind: 'parked', name: 'crm', text: 'Subscription crm: 1 item is parked.' },
     { kind: 'parked', name: 'erp', text: 'Subscription erp: 1,200 items are parked.' },
   ]);
+});
+
+test.each([
+  [{ behindSeconds: 3_599 }, []],
+  [{ behindSeconds: 3_600 }, ['subscription-behind']],
+  [{ behindSeconds: 599, waiting: 1, hasFailed: true }, ['items-failing']],
+  [{ behindSeconds: 600, waiting: 1, hasFailed: true }, ['subscription-behind']],
+  [{ pausedSeconds: 86_399, waiting: 1, hasFailed: true }, []],
+  [{ pausedSeconds: 86_400 }, ['subscription-paused']],
+  [{ missed: 2 }, ['items-missed']],
+])('a subscription with %j has the problems %j', (counts, kinds) => {
+  expect(problemsOfSubscription({ ...IDLE, ...counts }).map(({ kind }) => kind)).toEqual(kinds);
+});
+
+const SET = { master: 'a:1', voters: { kind: 'Sentinels', answering: 3, all: 3 }, nodes: [] };
+test.each([
+  [{ sets: [SET], storage: { usedBytes: 80, limitBytes: 100 }, holding: { webhooks: 0 } }, []],
+  [{ storage: { usedBytes: 81, limitBytes: 100 } }, ['memory null']],
+  [{ storage: { usedBytes: 81, limitBytes: null } }, []],
+  [{ sets: [{ ...SET, nodes: [{ address: 'b:1', state: 'down' }] }] }, ['redis-node b:1']],
+  [{ sets: [{ ...SET, voters: { ...SET.voters, answering: 2 } }] }, ['redis-node sentinels']],
+  [{ sets: [{ ...SET, master: null }], holding: { webhooks: 2 } }, ['redis-away null', 'webhooks-held null']],
+  [{ instances: [{ state: 'store-unreachable', silentMs: 0 }] }, ['redis-away null']],
+  [{ instances: [{ name: 'a', state: 'ready', silentMs: 4_000 }] }, ['instance-silent a']],
+])('the service with %j has the problems %j', (figures, keys) => {
+  expect(keysOf(listsOf(figures).openProblems)).toEqual(keys);
+});
+
+describe('a source', () => {
+  const hoursAgo = (hours: number): number => NOW_MS - hours * HOUR_MS;
+  const wrong = (hours: number) => ({ atMs: hoursAgo(hours), reason: 'signature-wrong', isOfSender: true });
+  const scan = { atMs: NOW_MS, reason: 'signature-missing', isOfSender: false };
+  const SHOP: SourceFacts = {
+    name: 'shop',
+    lastEventMs: hoursAgo(8),
+    expected: null,
+    rejections: [],
+    rejectedLastHour: 0,
+    savedLateLastHour: 0,
+    differingLastDay: 0,
+    kept: { count: 0, valid: 0 },
+  };
+  const of = (facts: Partial<SourceFacts>) => problemsOfSource({ ...SHOP, ...facts }, NOW_MS);
+
+  test.each<[string, Partial<SourceFacts>, string[]]>([
+    ['no rejection', {}, []],
+    ['one rejected webhook, and none accepted since', { rejections: [wrong(5)] }, ['source-rejected']],
+    ['the same, and never an event', { rejections: [wrong(5)], lastEventMs: null }, ['source-rejected']],
+    ['the same behind a scan', { rejections: [scan, wrong(5)], rejectedLastHour: 1 }, ['source-rejected']],
+    ['an event since then', { rejections: [wrong(9)], kept: { count: 1, valid: 0 } }, []],
+    ['a rejection of last week', { rejections: [wrong(170)], lastEventMs: null }, []],
+    ['only a scan', { rejections: [scan], rejectedLastHour: 9 }, ['source-rejections']],
+    ['rejections that were all saved', { rejectedLastHour: 9, savedLateLastHour: 9 }, []],
+    ['a corrected secret', { rejections: [wrong(5)], kept: { count: 1, valid: 1 } }, ['webhooks-kept']],
+    [
+      'a secret that is right for some',
+      { rejections: [wrong(5)], kept: { count: 2, valid: 1 } },
+      ['source-rejected', 'webhooks-kept'],
+    ],
+    ['repeats that differ', { differingLastDay: 2 }, ['source-repeats']],
+    ['a pause within its limit', { expected: { sinceMs: 0, everyMs: 8 * HOUR_MS } }, []],
+    ['no event since it was added', { lastEventMs: null, expected: { sinceMs: 0, everyMs: 1 } }, ['source-quiet']],
+  ])('with %s', (_name, facts, kinds) => {
+    expect(of(facts).map(({ kind }) => kind)).toEqual(kinds);
+  });
+
+  test('says how many webhooks a corrected secret brings back, and then how many are valid', () => {
+    const texts = [0, 214].map((valid) => of({ rejections: [wrong(1)], kept: { count: 214, valid } })[0]?.text);
+    expect(texts).toEqual([
+      "Source shop has rejected its last webhook (wrong signature). Compare its secret with the sender's, to get up to 214 webhooks back.",
+      'Source shop: 214 of 214 rejected webhooks are valid now. Accept them before the seven days are over.',
+    ]);
+  });
+
+  test.each([
+    [119, '119 s'],
+    [120, '2 min'],
+    [7_199, '119 min'],
+    [7_200, '2 h'],
+    [172_799, '47 h'],
+    [172_800, '2 days'],
+  ])('that is overdue after %i s says so', (seconds, time) => {
+    const ofSources = of({ lastEventMs: NOW_MS - seconds * 1_000, expected: { sinceMs: 0, everyMs: 60_000 } });
+    const text = `Source shop: no webhook has come for ${time}.`;
+    expect(listsOf({ ofSources }).problems).toEqual([{ kind: 'source', name: 'shop', text }]);
+  });
 });

@@ -57,6 +57,8 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'POST /v1/subscriptions/{name}/drop': 'subscriptions:manage',
   'GET /v1/setup/sealed': 'items:deliver',
   'GET /v1/status': 'subscriptions:manage',
+  'POST /v1/notices/test': 'subscriptions:manage',
+  'GET /v1/notices/outage': 'subscriptions:manage',
 };
 /** It tells each key what its scopes are. */
 const FOR_EVERY_KEY = 'GET /v1/access';

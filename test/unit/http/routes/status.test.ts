@@ -72,8 +72,10 @@ test('events arrive in order, each with the complete state', async () => {
 
 test('other instances can read a report with a very long problem', async () => {
   const deps = aggregatorDeps('b');
-  const { promise: published, resolve: publish } = Promise.withResolvers<string>();
-  const measure = async () => ({ ...(await deps.measure()), problems: ['x'.repeat(2_000)] });
+  const { promise: published, resolve } = Promise.withResolvers<string>();
+  const publish = (text: string): void => void (text.includes('"problems"') && resolve(text));
+  const findings = [{ kind: 'setup', name: null, text: 'x'.repeat(2_000) }] as const;
+  const measure = async () => ({ ...(await deps.measure()), findings });
   const other = new StatusAggregator({ ...deps, measure, channel: { ...deps.channel, publish } });
   const text = await published;
   other.stop();

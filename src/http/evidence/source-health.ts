@@ -1,0 +1,109 @@
+// Reads what Redis has kept about a source, for its state and for the list of problems.
+import { type Counts, DIFFERING, type Rejection, SAVED_LATE, type Series } from '../../evidence/store.ts';
+import { inSpace } from '../../items/space.ts';
+import { fieldOf } from '../../sources/signing/auth-scheme.ts';
+import type { Source } from '../../sources/source.ts';
+import { spellingsOf } from '../../sources/webhook.ts';
+import type { Problem } from '../../status/report.ts';
+import { problemsOfSource } from '../../status/source-problems.ts';
+import type { AppDeps } from '../app-deps.ts';
+import { KeptStates } from '../webhooks/kept-states.ts';
+
+const RENEW_EVERY_MS = 86_400_000;
+/** Anybody can cause these, or they are problems of Redis or of an instance. */
+const NOT_OF_SOURCE: ReadonlySet<string> = new Set([
+  'signature-missing',
+  'method-not-allowed',
+  'not-found',
+  'rate-limited',
+  'request-timeout',
+  'store-unavailable',
+  'not-replicated',
+  'overloaded',
+  'draining',
+  'storage-full',
+]);
+
+export const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
+
+type Deps = Pick<AppDeps, 'evidence' | 'kept' | 'maxContentBytes' | 'metrics'>;
+
+export class SourceHealth {
+  readonly #deps: Deps;
+  readonly #keptStates: KeptStates;
+  /** Monotonic. */
+  readonly #renewedMs = new WeakMap<Source, number>();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#keptStates = new KeptStates(deps);
+  }
+
+  /** Throws `ServiceFailure`. */
+  async problemsOf(sources: Iterable<Source>): Promise<Problem[]> {
+    const all = await Promise.all(Array.from(sources, (source) => this.read(source)));
+    return all.flatMap(({ problems }) => problems);
+  }
+
+  /** Throws `ServiceFailure`. */
+  async read(source: Source) {
+    const { store } = this.#deps.evidence;
+    const series = seriesOf(source);
+    const nowMs = Date.now();
+    const [{ points, lastEventMs }, rejections, kept, day] = await Promise.all([
+      store.read(series, 'hour', nowMs),
+      store.rejectionsOf(series.name),
+      this.#keptStates.of(source),
+      source.hasEventId ? null : store.read(series, 'day', nowMs),
+    ]);
+    const lastHour = { saved: sumAt(0, points), duplicate: sumAt(1, points), rejected: sumAt(2, points) };
+    const [savedLateLastHour, differingLastDay] = [sumAt(SAVED_LATE, points), day && sumAt(DIFFERING, day.points)];
+    const { name, expectEveryMs: everyMs } = source;
+    const facts = {
+      name,
+      lastEventMs,
+      expected: everyMs === null ? null : { everyMs, sinceMs: await this.#quietSinceMs(source, lastEventMs) },
+      rejections: rejections.map((one) => ({ ...one, isOfSender: isOfSender(one, source) })),
+      rejectedLastHour: lastHour.rejected,
+      savedLateLastHour,
+      differingLastDay: differingLastDay ?? 0,
+      kept,
+    };
+    const problems = problemsOfSource(facts, nowMs);
+    return { points, lastEventMs, lastHour, savedLateLastHour, differingLastDay, rejections, kept, problems };
+  }
+
+  /** A source that has never had an event is quiet since it was first seen. A series of its own keeps that time. */
+  async #quietSinceMs(source: Source, lastEventMs: number | null): Promise<number> {
+    const { evidence, metrics } = this.#deps;
+    const own = seriesOf(source);
+    const series = lastEventMs === null ? { ...own, name: `${own.name}:seen` } : own;
+    const sinceMs = lastEventMs ?? (await evidence.store.read(series, 'hour', Date.now())).lastEventMs;
+    if (sinceMs === null) {
+      const seen = (await metrics.sourceLastWebhook.get()).values.find(({ labels }) => labels.source === source.name);
+      const seenMs = seen === undefined ? Date.now() : Math.round(1_000 * seen.value);
+      evidence.recorder.count(series, [], true, seenMs);
+      return seenMs;
+    }
+    // A series expires unless it is written, and the silence would seem to be over.
+    if (performance.now() - (this.#renewedMs.get(source) ?? -Infinity) > RENEW_EVERY_MS) {
+      this.#renewedMs.set(source, performance.now());
+      evidence.recorder.count(series, []);
+    }
+    return sinceMs;
+  }
+}
+
+const sumAt = (i: number, points: readonly { readonly counts: Counts }[]): number =>
+  points.reduce((total, { counts }) => total + (counts[i] ?? 0), 0);
+
+/** Whether a rejected request had the proof that its source asks for, be it right or wrong. */
+function isOfSender({ reason, method, headerNames }: Rejection, { signer }: Source): boolean {
+  if (reason === 'signature-wrong' || reason === 'signature-stale') return true;
+  if (NOT_OF_SOURCE.has(reason) || !['POST', 'PUT', 'PATCH'].includes(method)) return false;
+  if (reason === 'unauthorized') return headerNames.includes('authorization');
+  const fields = signer?.ways.map(fieldOf) ?? [];
+  const isSent = (at: (typeof fields)[number]): boolean =>
+    at.place !== 'header' || spellingsOf(at.name).some((name) => headerNames.includes(name));
+  return fields.length === 0 || fields.some(isSent);
+}

@@ -1,0 +1,196 @@
+// Saves the notices and heartbeats that are due. It does nothing unless a subscription names them.
+import { randomUUID } from 'node:crypto';
+import { identityOf, type NewItem } from '../items/content.ts';
+import { ServiceFailure } from '../items/errors.ts';
+import { type ItemPosition, parseItemId } from '../items/log-id.ts';
+import { requestToken } from '../items/request-token.ts';
+import type { SaveOutcome, SaveRequest } from '../items/save.ts';
+import { PollLoop } from '../poll-loop.ts';
+import { redisAway } from '../status/problems.ts';
+import type { Problem } from '../status/report.ts';
+import { wants } from '../subscriptions/selection.ts';
+import type { Consumer } from '../subscriptions/subscription-file.ts';
+import { withTimeout } from '../timeout.ts';
+import { bestOrigin, isLoopbackOrigin } from './console-origin.ts';
+import { EMPTY_LEDGER, keyOf, type Ledger, nextLedger, type Outgoing, type Round } from './ledger.ts';
+import { HEARTBEAT, itemOf, NOTICES, noticeOf, type Outage } from './notice.ts';
+
+export const ROUND_MS = 15_000;
+const HEARTBEAT_MS = 300_000;
+/** Longer than a save may take by default. */
+const ROUND_LIMIT_MS = 25_000;
+/** So that the next round of the same instance finds the turn free. */
+const TURN_SHARE = 0.9;
+
+/** All methods throw `ServiceFailure`. `names` are the subscriptions that keep the ledger. */
+export interface NoticeStore {
+  /** Whether no other instance has had the turn within this time. It only saves work. */
+  takeTurn(forMs: number): Promise<boolean>;
+  /** `text` is empty at first. Null until the store knows one of the subscriptions. */
+  read(names: readonly string[]): Promise<{ readonly version: number; readonly text: string } | null>;
+  /** Writes the version after this one. False if somebody else has. */
+  write(names: readonly string[], version: number, text: string): Promise<boolean>;
+  /** Leaves a saved item out of the counts of items and backlogs. Repeating it is safe. */
+  exclude(position: ItemPosition): Promise<void>;
+}
+
+export type ReporterDeps = {
+  readonly store: NoticeStore;
+  readonly consumers: () => ReadonlyMap<string, Consumer>;
+  /** Those of all instances. Null during a shutdown. Throws unless Redis has answered. */
+  readonly problems: () => Promise<readonly Problem[] | null>;
+  /** Those that this instance knows without Redis. Rejections count from this time. */
+  readonly ownProblems: (sinceMs: number) => readonly Problem[];
+  readonly canSave: () => boolean;
+  readonly save: (request: Omit<SaveRequest, 'deadlineMs'>) => Promise<SaveOutcome>;
+  /** From the settings. */
+  readonly consoleOrigin: string | null;
+  readonly onFailure: (error: Error) => void;
+  readonly intervalMs: number;
+};
+
+export class Reporter {
+  readonly #deps: ReporterDeps;
+  readonly #rounds: PollLoop;
+  /** As last read or written. */
+  #ledger = EMPTY_LEDGER;
+  #handedIn: Round['handedIn'] = null;
+  /** The addresses of the last request of an operator, until it is stored, and of a push worker on this machine. */
+  #operatorOrigin: string | null = null;
+  #localOrigin: string | null = null;
+  /** Why the last round has left notices unsaved. */
+  #failure: 'away' | 'full' | null = null;
+  /** When the last round began that had no failure, since 1970. */
+  #soundMs = Date.now();
+
+  constructor(deps: ReporterDeps) {
+    this.#deps = deps;
+    this.#rounds = new PollLoop(() => this.#tick(), deps.intervalMs);
+  }
+
+  stop(): void {
+    this.#rounds.close();
+  }
+
+  /** `sinceMs`: when the oldest one arrived. */
+  handedIn(webhooks: number, sinceMs: number): void {
+    if (this.#subscribedTo(NOTICES).length === 0) return;
+    const known = this.#handedIn ?? { webhooks: 0, sinceMs };
+    this.#handedIn = { webhooks: known.webhooks + webhooks, sinceMs: known.sinceMs };
+    void this.#rounds.now();
+  }
+
+  reachedAt(origin: string | null, by: 'operator' | 'push'): void {
+    if (origin === null) return;
+    if (by === 'push') this.#localOrigin = isLoopbackOrigin(origin) ? origin : null;
+    else if (origin !== this.#ledger.consoleOrigin) this.#operatorOrigin = origin;
+  }
+
+  outage(): Outage {
+    const consoleOrigin = this.#consoleOrigin;
+    if (this.#deps.canSave() && this.#failure === null) return { problems: [], consoleOrigin };
+    const { open, outbox } = this.#ledger;
+    const isTold = (one: Problem): boolean =>
+      open[keyOf(one)]?.toldDay !== undefined &&
+      !outbox.some(({ notice }) => notice.kind === one.kind && notice.name === one.name);
+    const untold = this.#deps.ownProblems(this.#soundMs - 4 * this.#deps.intervalMs).filter((one) => !isTold(one));
+    return { problems: [redisAway(this.#failure === 'full'), ...untold], consoleOrigin };
+  }
+
+  /** Saves a harmless notice. Null if no subscription would get it. Throws `ServiceFailure`. */
+  async test(): Promise<{ readonly id: string; readonly subscriptions: string[] } | null> {
+    const text = 'This is a test. Notices about problems of the service arrive here.';
+    const subject = { kind: 'test', name: null, sinceMs: Date.now(), text, path: '/console/overview' } as const;
+    const notice = noticeOf(subject, 'open', this.#consoleOrigin);
+    const item = itemOf(notice, `test:${randomUUID()}`);
+    const asSaved = { ...item, id: '', source: NOTICES, createdAt: notice.since };
+    const subscriptions = this.#subscribedTo(NOTICES).filter((one) => wants(one, asSaved));
+    if (subscriptions.length === 0) return null;
+    return { id: await this.#save(item, NOTICES), subscriptions: subscriptions.map(({ name }) => name) };
+  }
+
+  get #consoleOrigin(): string | null {
+    return bestOrigin(this.#operatorOrigin, this.#ledger.consoleOrigin, this.#deps.consoleOrigin, this.#localOrigin);
+  }
+
+  #subscribedTo(source: string): Consumer[] {
+    return [...this.#deps.consumers().values()].filter(({ sources }) => sources?.includes(source) === true);
+  }
+
+  async #tick(): Promise<void> {
+    const [listeners = [], monitors = []] = [NOTICES, HEARTBEAT].map((source) =>
+      this.#subscribedTo(source).map(({ name }) => name),
+    );
+    if (listeners.length + monitors.length === 0) this.#failure = null;
+    if (listeners.length + monitors.length === 0 || !this.#deps.canSave()) return;
+    const startedMs = Date.now();
+    try {
+      const tooLate = () => new ServiceFailure('store-unavailable', 'Redis did not answer in time');
+      await withTimeout(this.#round(listeners, monitors), ROUND_LIMIT_MS, tooLate);
+      if (this.#failure === null) this.#soundMs = startedMs;
+    } catch (error) {
+      if (this.#failure === null && !this.#rounds.isClosed) this.#deps.onFailure(error as Error);
+      this.#failure = error instanceof ServiceFailure && error.code === 'storage-full' ? 'full' : 'away';
+    }
+  }
+
+  async #round(listeners: readonly string[], monitors: readonly string[]): Promise<void> {
+    const { store, intervalMs } = this.#deps;
+    const names = [...listeners, ...monitors];
+    const isOurs = (await store.takeTurn(TURN_SHARE * intervalMs)) || this.#handedIn !== null;
+    const problems = isOurs && listeners.length > 0 ? await this.#deps.problems() : [];
+    const stored = await store.read(names);
+    if (stored === null || problems === null) return;
+    let { version, text } = stored;
+    this.#ledger = { ...EMPTY_LEDGER, ...(text !== '' && (JSON.parse(text) as Partial<Ledger>)) };
+    const write = async (next: Ledger): Promise<boolean> => {
+      const nextText = JSON.stringify(next);
+      if (nextText !== text && !(await store.write(names, version++, nextText))) return false;
+      [this.#ledger, text] = [next, nextText];
+      return true;
+    };
+    const flush = async (): Promise<boolean> => {
+      for (const { notice, dedupKey } of this.#ledger.outbox)
+        await this.#save(itemOf(notice, dedupKey), notice.kind === 'heartbeat' ? HEARTBEAT : NOTICES);
+      return write({ ...this.#ledger, outbox: [] });
+    };
+
+    if (!isOurs) {
+      // The instance that has the turn cannot save them, or is about to.
+      this.#failure = this.#ledger.outbox.length === 0 ? null : (this.#failure ?? 'away');
+      if (this.#operatorOrigin !== null && (await write({ ...this.#ledger, consoleOrigin: this.#consoleOrigin })))
+        this.#operatorOrigin = null;
+      return;
+    }
+    // First, so that the outbox cannot grow while nothing is saved.
+    if (this.#ledger.outbox.length > 0 && !(await flush())) return;
+    const [handedIn, nowMs] = [this.#handedIn, Date.now()];
+    const before = { ...this.#ledger, consoleOrigin: this.#consoleOrigin };
+    const next = listeners.length === 0 ? before : nextLedger(before, { problems, handedIn, listeners, nowMs });
+    if (!(await write(monitors.length === 0 ? next : withHeartbeat(next, nowMs)))) return;
+    this.#operatorOrigin = null;
+    const left = (this.#handedIn?.webhooks ?? 0) - (handedIn?.webhooks ?? 0);
+    this.#handedIn = left > 0 ? { webhooks: left, sinceMs: nowMs } : null;
+    await flush();
+    this.#failure = null;
+  }
+
+  /** Returns the id of the item. */
+  async #save(item: NewItem, source: string): Promise<string> {
+    const identity = identityOf(item, source);
+    const outcome = await this.#deps.save({ identity, item, source, ...requestToken({ source }) });
+    if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this notice');
+    const position = parseItemId(outcome.item.id);
+    if (position !== null) await this.#deps.store.exclude(position);
+    return outcome.item.id;
+  }
+}
+
+function withHeartbeat(ledger: Ledger, nowMs: number): Ledger {
+  const beat = Math.floor(nowMs / HEARTBEAT_MS);
+  if (beat === ledger.beat) return ledger;
+  const text = 'The service saves and delivers.';
+  const subject = { kind: 'heartbeat', name: null, sinceMs: nowMs, text, path: '/console/overview' } as const;
+  const outgoing: Outgoing = { notice: noticeOf(subject, 'open', ledger.consoleOrigin), dedupKey: String(beat) };
+  return { ...ledger, beat, outbox: [...ledger.outbox, outgoing] };
+}

@@ -1,0 +1,43 @@
+// Starts the reporter of notices.
+import type { AppDeps } from '../http/app-deps.ts';
+import type { SaveOutcome } from '../items/save.ts';
+import { originAt } from '../notices/console-origin.ts';
+import { Reporter, type ReporterDeps, ROUND_MS } from '../notices/reporter.ts';
+import { problemsOfSubscription, webhooksHeld } from '../status/problems.ts';
+import type { SubscriptionCounts } from '../status/report.ts';
+import { sourceRejected } from '../status/source-problems.ts';
+import type { Config } from './config.ts';
+
+/** Longer than one failed ping. */
+const SILENT_STORE_MS = 2_000;
+
+type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'problems'> &
+  Pick<AppDeps, 'readiness' | 'logger' | 'submit' | 'sourceWatch'> & {
+    readonly counts: () => readonly SubscriptionCounts[];
+    readonly heldWebhooks: () => number;
+  };
+
+export function openNotices({ ALLOWED_HOSTS: hosts = [], SAVE_DEADLINE_MS }: Config, needs: Needs): Reporter {
+  const { readiness, logger, submit, sourceWatch, counts, heldWebhooks } = needs;
+  const host = hosts.find((name) => name !== '*');
+  return new Reporter({
+    ...needs,
+    canSave: () => readiness.canServe && !readiness.isStoreSilentFor(SILENT_STORE_MS),
+    async save(request) {
+      const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
+      const result = await new Promise<SaveOutcome | Error>((resolve) => submit({ ...request, deadlineMs }, resolve));
+      if (result instanceof Error) throw result;
+      return result;
+    },
+    ownProblems: (sinceMs) => [
+      ...(heldWebhooks() > 0 ? [webhooksHeld(heldWebhooks())] : []),
+      ...sourceWatch.withWrongSignature(sinceMs).map((name) => sourceRejected(name, 'signature-wrong')),
+      ...counts()
+        .flatMap(problemsOfSubscription)
+        .filter(({ kind }) => kind === 'items-parked'),
+    ],
+    consoleOrigin: host === undefined ? null : originAt(host, false),
+    onFailure: ({ message }) => logger.warn({ reason: message }, 'notices cannot be saved now'),
+    intervalMs: ROUND_MS,
+  });
+}

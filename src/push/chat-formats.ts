@@ -1,0 +1,84 @@
+// Writes a notice as the message of a chat. Its text can have the names of files, so no chat may read it as markup or a mention.
+import type { Notice } from '../notices/notice.ts';
+import type { ChatFormat } from '../subscriptions/push-target.ts';
+import { type Destination, type Prepared, requestFor } from './outgoing-request.ts';
+import type { PulledItem } from './pulled-items.ts';
+
+/** With every character escaped, and with a link, it fits into the 2,000 characters of Discord and the 4,096 bytes of ntfy. */
+const MAX_TEXT_LENGTH = 750;
+const MAX_URL_LENGTH = 450;
+/** The flag SUPPRESS_EMBEDS of Discord. */
+const NO_PREVIEW = 4;
+
+const TITLES: Readonly<Record<Notice['state'], string>> = {
+  open: 'Problem',
+  reminder: 'Still a problem',
+  resolved: 'Resolved',
+};
+
+/** `link` is null while the address of the console is unknown. The text then names the path. */
+type Message = { readonly title: string; readonly text: string; readonly link: string | null };
+type Written = { readonly body: string; readonly headers?: Readonly<Record<string, string>> };
+
+const SLACK_ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
+const linesOf = (...lines: readonly (string | null)[]): string => lines.filter((line) => line !== null).join('\n');
+
+const WRITERS: Readonly<Record<ChatFormat, (message: Message) => Written>> = {
+  slack({ title, text, link }) {
+    const escaped = linesOf(`${title}: ${text}`, link).replaceAll(/[&<>]/g, (sign) => SLACK_ESCAPES[sign] ?? sign);
+    return { body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
+  },
+  discord({ title, text, link }) {
+    const content = linesOf(`**${title}:** ${text.replaceAll(/[\\*_~`|<>[\]@]/g, String.raw`\$&`)}`, link);
+    return { body: JSON.stringify({ content, allowed_mentions: { parse: [] }, flags: NO_PREVIEW }) };
+  },
+  teams({ title, text, link }) {
+    // A TextBlock reads Markdown, and a TextRun does not. Both replace {{DATE(…)}}.
+    const run = { type: 'TextRun', text: text.replaceAll(/\{(?=\{)/g, '{ ') };
+    const content = {
+      $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
+      type: 'AdaptiveCard',
+      version: '1.2',
+      body: [
+        { type: 'TextBlock', text: title, weight: 'Bolder', wrap: true },
+        { type: 'RichTextBlock', inlines: [run] },
+      ],
+      actions: link === null ? [] : [{ type: 'Action.OpenUrl', title: 'Open the console', url: link }],
+    };
+    const attachments = [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }];
+    return { body: JSON.stringify({ type: 'message', attachments }) };
+  },
+  text: ({ title, text, link }) => ({
+    body: linesOf(`${title}: ${text}`, link),
+    headers: {
+      'content-type': 'text/plain; charset=utf-8',
+      title: 'Item integration',
+      ...(link !== null && { click: link }),
+    },
+  }),
+};
+
+/** `item` is one of the service's own. `nowMs` is the time of day. */
+export function chatRequestFor(format: ChatFormat, item: PulledItem, to: Destination, nowMs: number): Prepared {
+  const { content } = JSON.parse(item.json.toString()) as { readonly content: Notice };
+  const { body, headers } = WRITERS[format](messageOf(content));
+  const url = new URL(to.url);
+  // Otherwise Discord also answers with a success if it has not kept the message.
+  if (format === 'discord') url.searchParams.set('wait', 'true');
+  return requestFor(
+    { ...item, json: Buffer.from(body) },
+    { ...to, url, headers: { ...headers, ...to.headers } },
+    nowMs,
+  );
+}
+
+function messageOf({ kind, state, text, url }: Notice): Message {
+  const href = url.length > MAX_URL_LENGTH ? undefined : URL.parse(url)?.href;
+  const line = text.replaceAll(/[\p{Cc}\u2028\u2029]+/gu, ' ');
+  const whole = url.startsWith('/') ? `${line} See ${url}` : line;
+  return {
+    title: kind === 'test' ? 'Test' : kind === 'heartbeat' ? 'Heartbeat' : TITLES[state],
+    text: whole.length > MAX_TEXT_LENGTH ? `${whole.slice(0, MAX_TEXT_LENGTH - 1).toWellFormed()}…` : whole,
+    link: href ?? null,
+  };
+}

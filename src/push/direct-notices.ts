@@ -1,0 +1,103 @@
+// Posts the notices that cannot be saved, because Redis or all instances are away. Only this process remembers them.
+import { randomUUID } from 'node:crypto';
+import { type Item, itemJson } from '../items/item.ts';
+import { nameIn } from '../items/space.ts';
+import { keyOf } from '../notices/ledger.ts';
+import { itemOf, type Notice, NOTICES, noticeOf, type Outage, type Subject } from '../notices/notice.ts';
+import { PollLoop } from '../poll-loop.ts';
+import { durationText, problem } from '../status/problems.ts';
+import { type Condition, meets } from '../subscriptions/item-filter.ts';
+import type { PulledItem } from './pulled-items.ts';
+
+const INTERVAL_MS = 10_000;
+/** Longer than a failover or a restart. */
+const TOLD_AFTER_MS = 45_000;
+/** It doubles with each outage that follows soon, so one that flaps stays open. */
+const CALM = { firstMs: 15_000, maxMs: 1_800_000, soonMs: 3_600_000 };
+const DAY_MS = 86_400_000;
+/** In one outage. */
+const MAX_PROBLEMS = 12;
+
+const NO_INSTANCE = problem(
+  'redis-away',
+  null,
+  '/console/overview',
+  'No instance answers: Redis or all instances are away, so nothing is saved or delivered.',
+  'Start them, or read their logs.',
+);
+
+type Deps = {
+  /** Null if no instance answers. */
+  readonly outage: () => Promise<Outage | null>;
+  /** The filter of the subscription. */
+  readonly where: readonly Condition[];
+  /** Resolves with whether the receiver has taken it. */
+  readonly post: (item: PulledItem) => Promise<boolean>;
+};
+
+/** Times are in ms since 1970. `told` has the day of the last notice about each problem. */
+type Episode = { readonly sinceMs: number; readonly told: Map<string, number>; goneMs: number | null };
+
+export class DirectNotices {
+  readonly #deps: Deps;
+  readonly #polls: PollLoop;
+  #episode: Episode | null = null;
+  #last = { endMs: -Infinity, calmMs: 0 };
+  #consoleOrigin: string | null = null;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#polls = new PollLoop(() => this.#poll(), INTERVAL_MS);
+  }
+
+  close(): void {
+    this.#polls.close();
+  }
+
+  /** What the receiver has not taken is due again in the next poll. */
+  async #poll(): Promise<void> {
+    const askedMs = Date.now();
+    const { problems, consoleOrigin } = (await this.#deps.outage()) ?? { problems: [NO_INSTANCE], consoleOrigin: null };
+    this.#consoleOrigin = consoleOrigin ?? this.#consoleOrigin;
+    if (problems.length === 0) return this.#recovered(askedMs);
+    const episode = (this.#episode ??= { sinceMs: askedMs, told: new Map<string, number>(), goneMs: null });
+    const { sinceMs, told } = episode;
+    episode.goneMs = null;
+    if (Date.now() - sinceMs < TOLD_AFTER_MS) return;
+    const day = Math.floor((Date.now() - sinceMs) / DAY_MS);
+    for (const one of problems) {
+      const toldDay = told.get(keyOf(one));
+      if (toldDay === undefined ? told.size >= MAX_PROBLEMS : day <= toldDay) continue;
+      if (!(await this.#post({ ...one, sinceMs }, toldDay === undefined ? 'open' : 'reminder'))) return;
+      told.set(keyOf(one), day);
+    }
+  }
+
+  /** The other problems of the outage are saved as usual from now on. */
+  async #recovered(nowMs: number): Promise<void> {
+    if (this.#episode?.told.size === 0) this.#episode = null;
+    if (this.#episode === null) return;
+    const { sinceMs } = this.#episode;
+    const goneMs = (this.#episode.goneMs ??= nowMs);
+    const isSoon = sinceMs - this.#last.endMs < CALM.soonMs;
+    const calmMs = isSoon ? Math.min(CALM.maxMs, 2 * this.#last.calmMs) : CALM.firstMs;
+    if (nowMs - goneMs < calmMs) return;
+    const text = `Redis and the instances are back after ${durationText(goneMs - sinceMs)}. Items are saved and delivered again.`;
+    if (!(await this.#post({ ...NO_INSTANCE, sinceMs, text }, 'resolved'))) return;
+    this.#episode = null;
+    this.#last = { endMs: nowMs, calmMs };
+  }
+
+  async #post(subject: Subject, state: Notice['state']): Promise<boolean> {
+    if (this.#polls.isClosed) return false;
+    const notice = noticeOf(subject, state, this.#consoleOrigin);
+    const item: Item = {
+      ...itemOf(notice, `${notice.problem}:${state}`),
+      id: `direct-${randomUUID()}`,
+      source: NOTICES,
+      createdAt: new Date().toISOString(),
+    };
+    if (!meets(this.#deps.where, item)) return true;
+    return this.#deps.post({ id: item.id, source: nameIn(NOTICES), json: Buffer.from(itemJson(item)) });
+  }
+}

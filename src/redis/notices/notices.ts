@@ -1,0 +1,64 @@
+// See `NoticeStore` and notices.lua. The ledger and the turn are in the first partition.
+import { readFileSync } from 'node:fs';
+import { ServiceFailure } from '../../items/errors.ts';
+import { idOf, type ItemPosition } from '../../items/log-id.ts';
+import type { NoticeStore } from '../../notices/reporter.ts';
+import { countsKey, keysOfSubscription, ownItemsKey, partitionLockKey, subscriptionsKey } from '../data/keys.ts';
+import type { Shards } from '../data/shards.ts';
+import { EvidenceScript } from '../evidence/script.ts';
+import { ContentLocks } from '../save/content-locks.ts';
+
+const SOURCE = readFileSync(new URL('notices.lua', import.meta.url), 'utf8');
+
+type Calls = {
+  read: { args: { states: string[] }; reply: [] | [version: number, text: string] };
+  write: { args: { states: string[]; version: number; text: string }; reply: 0 | 1 };
+  exclude: { args: { own: string; counts: string; id: string; ms: string }; reply: 1 };
+};
+
+export class RedisNoticeStore implements NoticeStore {
+  readonly #shards: Shards;
+  readonly #script: EvidenceScript;
+  /** The metrics of locks are about those of contents. */
+  readonly #locks = new ContentLocks({ lockAttempted: () => {} });
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
+    this.#script = new EvidenceScript(shards, SOURCE);
+  }
+
+  /** The lock is left to expire. */
+  async takeTurn(forMs: number): Promise<boolean> {
+    const key = `${partitionLockKey(this.#shards.keyspace, 0)}:notices`;
+    const result = (await this.#locks.acquire(this.#shards.shardOf(0).commands, [[key]], Math.ceil(forMs))).get(key);
+    if (result?.outcome !== 'unavailable') return result?.outcome === 'acquired';
+    const isFull = /\bOOM\b/.test(result.error.message);
+    throw new ServiceFailure(isFull ? 'storage-full' : 'store-unavailable', `Redis is ${isFull ? 'full' : 'away'}`);
+  }
+
+  async read(names: readonly string[]): ReturnType<NoticeStore['read']> {
+    const reply = await this.#run(0, 'read', { states: this.#statesOf(names) });
+    return reply.length === 0 ? null : { version: reply[0], text: reply[1] };
+  }
+
+  async write(names: readonly string[], version: number, text: string): Promise<boolean> {
+    return (await this.#run(0, 'write', { states: this.#statesOf(names), version, text: text.toWellFormed() })) === 1;
+  }
+
+  async exclude(position: ItemPosition): Promise<void> {
+    const { keyspace } = this.#shards;
+    const { partition, ms } = position;
+    const keys = { own: ownItemsKey(keyspace, partition), counts: countsKey(keyspace, partition) };
+    await this.#run(partition, 'exclude', { ...keys, id: idOf(position), ms: String(ms) });
+  }
+
+  #statesOf(names: readonly string[]): string[] {
+    return names.map((name) => keysOfSubscription(this.#shards.keyspace, 0, name).state);
+  }
+
+  async #run<K extends keyof Calls>(partition: number, kind: K, args: Calls[K]['args']): Promise<Calls[K]['reply']> {
+    const { keyspace } = this.#shards;
+    const call = JSON.stringify({ kind, start: subscriptionsKey(keyspace, partition), ...args });
+    return (await this.#script.run(partition, [partitionLockKey(keyspace, partition)], [call])) as Calls[K]['reply'];
+  }
+}

@@ -1,0 +1,160 @@
+// The rounds of the reporter, while its store fails and others report, too.
+import fc from 'fast-check';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { ServiceFailure } from '../../../src/items/errors.ts';
+import { itemAt } from '../../../src/items/item.ts';
+import { bestOrigin, originAt } from '../../../src/notices/console-origin.ts';
+import type { Notice } from '../../../src/notices/notice.ts';
+import { Reporter, type ReporterDeps, ROUND_MS } from '../../../src/notices/reporter.ts';
+import { problem } from '../../../src/status/problems.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+
+const PARKED = problem('items-parked', 'crm', '/console/subscriptions/crm', 'Parked.');
+const OPS = { ops: { space: '_service' } };
+const minutes = (count: number) => vi.advanceTimersByTimeAsync(count * 60_000);
+const consumersOf = (subscriptions: object) => readSubscriptions(JSON.stringify({ subscriptions }));
+
+beforeEach(useFakeTime);
+
+/** Every reporter gets the turn. `fault` decides about each call: it fails before or after its effect. */
+function world(subscriptions: object = OPS) {
+  const consumers = consumersOf(subscriptions);
+  const state = {
+    problems: [PARKED],
+    stored: { version: 0, text: '' },
+    items: new Map<string, Notice>(),
+    calls: 0,
+    fault: (_call: string): 'before' | 'after' | null => null,
+  };
+  const call = async <T>(name: string, effect: () => T): Promise<T> => {
+    state.calls++;
+    const fault = state.fault(name);
+    const result = fault === 'before' ? null : effect();
+    if (fault !== null) throw new ServiceFailure(name === 'save' ? 'storage-full' : 'store-unavailable', 'a fault');
+    return result as T;
+  };
+  const start = (more: Partial<ReporterDeps> = {}): Reporter => {
+    const reporter = new Reporter({
+      store: {
+        takeTurn: () => call('turn', () => true),
+        read: () => call('read', () => state.stored),
+        write: (_names, version, text) =>
+          call(
+            'write',
+            () => version === state.stored.version && Boolean((state.stored = { version: version + 1, text })),
+          ),
+        exclude: () => call('exclude', () => {}),
+      },
+      consumers: () => consumers,
+      problems: () => call('problems', () => state.problems),
+      ownProblems: () => state.problems,
+      canSave: () => true,
+      save: ({ identity, item, source }) =>
+        call('save', () => {
+          if (!state.items.has(identity.hex)) state.items.set(identity.hex, JSON.parse(item.content.text) as Notice);
+          return { kind: 'saved', item: itemAt({ ms: 1, seq: 0, partition: 0 }, item, source) };
+        }),
+      consoleOrigin: null,
+      onFailure() {},
+      intervalMs: ROUND_MS,
+      ...more,
+    });
+    onTestFinished(() => reporter.stop());
+    return reporter;
+  };
+  return { state, start, told: () => [...state.items.values()].map(({ kind, state: is }) => `${kind} ${is}`) };
+}
+
+test('without a subscription of the space, the store is not even asked', async () => {
+  const { state, start } = world({ all: {}, named: { sources: ['notices'] } });
+  const reporter = start();
+  reporter.handedIn(3, Date.now());
+  await minutes(10);
+  expect([await reporter.test(), state.calls]).toEqual([null, 0]);
+});
+
+test('whichever calls fail, two reporters tell a problem and its end once', async () => {
+  const faults = fc.array(fc.constantFrom('before' as const, 'after' as const, null, null), { maxLength: 40 });
+  await fc.assert(
+    fc.asyncProperty(faults, faults, async (first, second) => {
+      const { state, start, told } = world();
+      let left = [...first];
+      state.fault = () => left.shift() ?? null;
+      const reporters = [start(), start()];
+      await minutes(8);
+      [state.problems, left] = [[], [...second]];
+      await minutes(8);
+      for (const reporter of reporters) reporter.stop();
+      expect(told()).toEqual(['items-parked open', 'items-parked resolved']);
+    }),
+    { numRuns: 50 },
+  );
+});
+
+test('a failover that loses the last versions of the ledger causes no second notice', async () => {
+  const { state, start, told } = world();
+  start();
+  await minutes(0.2);
+  const early = state.stored;
+  await minutes(5);
+  state.stored = early;
+  await minutes(5);
+  expect(told()).toEqual(['items-parked open']);
+});
+
+test('a heartbeat is saved every five minutes, and no notice for those who only want that', async () => {
+  vi.setSystemTime(1_800_000_000_000);
+  const { start, told } = world({ monitor: { space: '_service', sources: ['heartbeat'] } });
+  for (const _ of [1, 2]) start();
+  await minutes(14);
+  expect(told()).toEqual(Array<string>(3).fill('heartbeat open'));
+});
+
+test('while nothing can be saved, the push workers learn of it and of the problems that were not told', async () => {
+  const { state, start } = world();
+  const reporter = start();
+  state.fault = (call) => (call === 'save' ? 'before' : null);
+  await minutes(1);
+  expect(reporter.outage().problems).toMatchObject([{ kind: 'redis-away' }, PARKED]);
+  expect(reporter.outage().problems[0]?.text).toContain('Redis is full');
+  state.fault = () => null;
+  await minutes(1);
+  expect(reporter.outage().problems).toEqual([]);
+  state.fault = () => 'before';
+  await minutes(1);
+  expect(reporter.outage().problems).toMatchObject([{ text: expect.stringContaining('Redis is away') }]);
+});
+
+test('links lead to the address of an operator, also after a restart and a visit on localhost', async () => {
+  const { state, start } = world();
+  const first = start();
+  first.reachedAt('https://hooks.example.com', 'operator');
+  await minutes(0.1);
+  first.stop();
+  const second = start();
+  second.reachedAt('http://localhost:8080', 'operator');
+  second.reachedAt('http://api:3000', 'push');
+  await minutes(1);
+  expect([...state.items.values()]).toMatchObject([{ url: 'https://hooks.example.com/console/subscriptions/crm' }]);
+});
+
+test.each([
+  ['hooks.example.com', false, 'https://hooks.example.com'],
+  ['hooks.example.com:8080', false, 'http://hooks.example.com:8080'],
+  ['10.0.0.1:8443', true, 'https://10.0.0.1:8443'],
+  ['[::1]:8080', false, 'http://[::1]:8080'],
+  ['user@evil.example/path', false, null],
+  ['', false, null],
+])('the Host %j (TLS: %s) is the origin %s', (host, isSecure, origin) => {
+  expect(bestOrigin(null, originAt(host, isSecure))).toBe(origin);
+});
+
+test.each([
+  [{ push: { url: 'https://a.example', as: 'slack' } }, 'only for notices'],
+  [{ space: '_service', sources: ['notice'] }, 'only "notices" and "heartbeat"'],
+  [{ space: '_service', push: { url: 'https://a.example', as: 'original' } }, 'no original request'],
+  [{ space: '_other' }, 'begin with a letter or digit'],
+])('the subscription %j is a mistake', (ops, message) => {
+  expect(() => consumersOf({ ops })).toThrow(message);
+});

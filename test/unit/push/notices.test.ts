@@ -1,0 +1,139 @@
+// Notices as messages of chats, and those that a push worker posts without Redis.
+import fc from 'fast-check';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type Notice, noticeOf, type Outage } from '../../../src/notices/notice.ts';
+import { chatRequestFor } from '../../../src/push/chat-formats.ts';
+import { DirectNotices } from '../../../src/push/direct-notices.ts';
+import { redisAway, webhooksHeld } from '../../../src/status/problems.ts';
+import { where } from '../../../src/subscriptions/item-filter.ts';
+import type { ChatFormat } from '../../../src/subscriptions/push-target.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+
+const ORIGIN = 'https://hooks.example';
+const LINK = `${ORIGIN}/console/sources/my_shop`;
+const MARKUP = '<!channel> @everyone *a* [b](c) & {{DATE(x)}}\n# ü';
+
+function requestIn(format: ChatFormat, text: string, origin: string | null = ORIGIN) {
+  const subject = { kind: 'setup', name: null, sinceMs: 0, text, path: '/console/sources/my_shop' } as const;
+  const json = Buffer.from(JSON.stringify({ content: noticeOf(subject, 'open', origin) }));
+  const url = new URL('https://chat.example/hook?thread_id=7');
+  const to = { url, keys: [], headers: { authorization: 'Bearer t' }, signerOf: () => null };
+  const { body, ...rest } = chatRequestFor(format, { id: '1-0-0', source: 'notices', json }, to, 0);
+  return { ...rest, body: body.toString(), json: () => JSON.parse(body.toString()) as Record<string, unknown> };
+}
+
+test('Slack gets its three signs escaped, and no markup', () => {
+  const { json, headers } = requestIn('slack', MARKUP);
+  const text = `Problem: &lt;!channel&gt; @everyone *a* [b](c) &amp; {{DATE(x)}} # ü\n${LINK}`;
+  expect(json()).toEqual({ text, mrkdwn: false, unfurl_links: false });
+  expect(headers).toMatchObject({ 'content-type': 'application/json', authorization: 'Bearer t' });
+});
+
+test('Discord gets escaped Markdown and no mentions, and is asked to confirm', () => {
+  const { json, url } = requestIn('discord', MARKUP);
+  const content = `${String.raw`**Problem:** \<!channel\> \@everyone \*a\* \[b\](c) & {{DATE(x)}} # ü`}\n${LINK}`;
+  expect(json()).toEqual({ content, allowed_mentions: { parse: [] }, flags: 4 });
+  expect(url.search).toBe('?thread_id=7&wait=true');
+});
+
+test('Teams gets an Adaptive Card with the text in a run, which has no Markdown', () => {
+  const inlines = [{ type: 'TextRun', text: '<!channel> @everyone *a* [b](c) & { {DATE(x)}} # ü' }];
+  const content = {
+    type: 'AdaptiveCard',
+    body: [{ text: 'Problem' }, { type: 'RichTextBlock', inlines }],
+    actions: [{ type: 'Action.OpenUrl', url: LINK }],
+  };
+  const attachments = [{ contentType: 'application/vnd.microsoft.card.adaptive', content }];
+  expect(requestIn('teams', MARKUP).json()).toMatchObject({ type: 'message', attachments });
+});
+
+test('text is sent as it is, with the headers of ntfy, and names the path if the console has no known address', () => {
+  expect(requestIn('text', 'a < ü')).toMatchObject({
+    body: `Problem: a < ü\n${LINK}`,
+    headers: { 'content-type': 'text/plain; charset=utf-8', title: 'Item integration', click: LINK },
+  });
+  const { body, headers } = requestIn('text', 'Wrong.', null);
+  expect([body, headers['click']]).toEqual(['Problem: Wrong. See /console/sources/my_shop', undefined]);
+});
+
+test('every text stays within the limits of the chats, and keeps its link', () => {
+  const texts = fc
+    .tuple(fc.constantFrom('*', '&', '€', '😀', '"', 'a'), fc.nat(3_000))
+    .map(([sign, n]) => sign.repeat(n));
+  const origin = `https://${'a.'.repeat(120)}example`;
+  fc.assert(
+    fc.property(texts, (text) => {
+      const content = String(requestIn('discord', text, origin).json()['content']);
+      expect([content.length <= 2_000, content.isWellFormed(), content.includes(origin)]).toEqual([true, true, true]);
+      expect(Buffer.byteLength(requestIn('text', text, origin).body)).toBeLessThanOrEqual(4_096);
+      expect(Buffer.byteLength(requestIn('teams', text, origin).body)).toBeLessThan(28_000);
+    }),
+  );
+});
+
+describe('without Redis', () => {
+  const seconds = (count: number) => vi.advanceTimersByTimeAsync(count * 1_000);
+  const outageOf = (...problems: Outage['problems']): Outage => ({ problems, consoleOrigin: ORIGIN });
+
+  function watching(first: Outage | null, filter: object = {}) {
+    useFakeTime();
+    const state = { outage: first, isChatUp: true, posted: [] as Notice[] };
+    const direct = new DirectNotices({
+      outage: async () => state.outage,
+      where: where.parse(filter),
+      async post({ json }) {
+        if (state.isChatUp) state.posted.push((JSON.parse(json.toString()) as { content: Notice }).content);
+        return state.isChatUp;
+      },
+    });
+    onTestFinished(() => direct.close());
+    return { state, told: () => state.posted.map(({ kind, state: is }) => `${kind} ${is}`) };
+  }
+
+  test('a failover is not told', async () => {
+    const { state, told } = watching(outageOf(redisAway()));
+    await seconds(40);
+    state.outage = outageOf();
+    await seconds(600);
+    expect(told()).toEqual([]);
+  });
+
+  test('an outage is told within a minute, each further problem once, and then the recovery', async () => {
+    const { state, told } = watching(outageOf(redisAway()));
+    await seconds(60);
+    expect(state.posted).toMatchObject([{ kind: 'redis-away', url: `${ORIGIN}/console/overview/redis` }]);
+    for (const count of [1, 2]) {
+      state.outage = outageOf(redisAway(), webhooksHeld(count));
+      await seconds(3_600);
+    }
+    state.outage = outageOf();
+    await seconds(600);
+    expect(told()).toEqual(['redis-away open', 'webhooks-held open', 'redis-away resolved']);
+    expect(state.posted.at(-1)?.problem).toBe(state.posted[0]?.problem);
+  });
+
+  test('a worker that has never reached an instance says so when its chat is back, and again each day', async () => {
+    const { state, told } = watching(null);
+    state.isChatUp = false;
+    await seconds(600);
+    state.isChatUp = true;
+    await seconds(86_400);
+    expect(told()).toEqual(['redis-away open', 'redis-away reminder']);
+    expect(state.posted[0]?.text).toMatch(/^No instance answers/);
+  });
+
+  test('an outage that comes and goes for hours is told only a few times', async () => {
+    const { state } = watching(null);
+    for (let n = 0; n < 200; n++) {
+      state.outage = n % 2 === 0 ? outageOf(redisAway()) : outageOf();
+      await seconds(70);
+    }
+    expect(state.posted.map((notice) => notice.state).join()).toMatch(/^(open,resolved,){1,3}open$/);
+  });
+
+  test('the filter of the subscription applies', async () => {
+    const { told } = watching(outageOf(redisAway(), webhooksHeld(1)), { '/kind': 'webhooks-held' });
+    await seconds(600);
+    expect(told()).toEqual(['webhooks-held open']);
+  });
+});
