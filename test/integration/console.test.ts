@@ -92,7 +92,7 @@ test('all events with one error are retried together', async () => {
   const { page } = await openPage(`${url}/console/overview`);
   const { parked, done } = await client.subscription('billing').state();
   await cardOf(page, 'Problems')
-    .getByRole('link', { name: `${parked} events parked in billing` })
+    .getByRole('link', { name: `billing: ${parked} items are parked` })
     .click();
   const errors = cardOf(page, 'Errors');
   await buttonOf(errors, 'Show events').click();
@@ -171,7 +171,7 @@ test('a request that got a success without an event is shown as a check', async 
 
 test('the first page names a source that rejects, and the sources name their senders', async () => {
   const { page } = await openPage(url);
-  await page.getByRole('link', { name: 'shopify has rejected 1 request' }).click();
+  await page.getByRole('link', { name: 'shopify has rejected' }).click();
   await expectText(page.getByRole('main'), 'Shopify, checked by signature');
 });
 
@@ -181,7 +181,7 @@ test('a repeat that may be another event is among the problems, and marked in th
   await expectText(problems, 'warehouse has sent 1 repeat with another content');
   // Stripe has an id for each event, so its repeats are the same event.
   expect(await problems.innerText()).not.toContain('stripe has sent');
-  await problems.getByRole('link', { name: /^warehouse has sent/ }).click();
+  await problems.getByRole('link', { name: /^Source warehouse has sent/ }).click();
   await expect.poll(() => rowsOf(page).allInnerTexts()).toEqual([expect.stringMatching(/Repeat differed[^]*4712/)]);
 });
 

@@ -3,13 +3,11 @@ import { useState } from 'preact/hooks';
 import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { HeldNotice } from '../overview/holding.tsx';
-import { problemsOfService } from '../overview/problems.ts';
+import { problemsIn, problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { connectPath, isOwn } from '../setup/use-setup.tsx';
-import { troublesOf } from '../sources/source-texts.ts';
-import { isSetUp } from '../subscriptions/backlog.tsx';
 import { Heading, Notice } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
@@ -93,12 +91,6 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
   );
 }
 
-function troubleOf({ name, state, parked, waiting, lastFailure }: SubscriptionState): string | null {
-  if (state === 'stopped' || state === 'blocked') return `${name} is ${state}`;
-  if (parked > 0) return `${counted(parked, 'event')} parked in ${name}`;
-  return waiting > 0 && lastFailure !== null ? `${counted(waiting, 'event')} waiting in ${name}` : null;
-}
-
 type AttentionProps = {
   readonly subscriptions: readonly SubscriptionState[];
   readonly sources: readonly SourceState[];
@@ -107,15 +99,10 @@ type AttentionProps = {
 
 /** The first thing that somebody sees should be what waits for them. The service and sources come first: they can lose events. */
 function Attention({ subscriptions, sources, serviceProblems }: AttentionProps) {
-  const troubled = [
-    ...sources.flatMap((source) =>
-      troublesOf(source).map(({ brief }) => ({ text: brief, href: pathTo('sources', source.name) })),
-    ),
-    ...subscriptions
-      .filter(isSetUp)
-      .toSorted((a, b) => b.parked - a.parked)
-      .map((state) => ({ text: troubleOf(state), href: pathTo('subscriptions', state.name) })),
-  ].filter(({ text }) => text !== null);
+  // These two stay for a day or for ever, so they are only in the overview.
+  const troubled = [...problemsIn(sources), ...problemsIn(subscriptions.toSorted((a, b) => b.parked - a.parked))]
+    .filter(({ kind }) => kind !== 'source-repeats' && kind !== 'items-missed')
+    .map(({ summary, path }) => ({ text: summary, href: path }));
   if (troubled.length + serviceProblems === 0) return null;
   return (
     <Notice tone="warn">

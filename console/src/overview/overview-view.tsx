@@ -1,7 +1,7 @@
 // The state of everything, problems first.
 import type { ComponentChildren } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
-import type { SourceState } from '../../../client/index.ts';
+import type { OpenProblem, SourceState } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
 import { duration, number, sum } from '../format.ts';
 import { eventsPath } from '../router.ts';
@@ -14,7 +14,7 @@ import { Badge, Card, Figure, HasLinks, Heading, Loading, Notice } from '../ui/p
 import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { HeldNotice, NoHoldingNote } from './holding.tsx';
-import { type Problem, problemsOf } from './problems.ts';
+import { problemsOf, toneOf, type WithProblems } from './problems.ts';
 import { InstancesCard, RatesCard, RedisCard, SourceCountsCard, StorageFigures } from './service-cards.tsx';
 import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
 
@@ -39,6 +39,7 @@ export function OverviewView() {
           <Overview
             snapshot={snapshot}
             backlogs={loaded}
+            subscriptions={subscriptions.value ?? null}
             sources={sources.value ?? null}
             isLoadingStatus={access.may.watch && status.value === undefined && status.error === null}
             isKnown={error === null && sources.value !== undefined && status.value !== undefined}
@@ -111,6 +112,7 @@ function watchStatus(onSnapshot: (snapshot: Snapshot) => void): () => void {
 type Props = {
   readonly snapshot: Snapshot | null;
   readonly backlogs: readonly Backlog[];
+  readonly subscriptions?: readonly WithProblems[] | null;
   readonly sources: readonly SourceState[] | null;
   /** All is loaded and fresh. Only then does the absence of problems mean anything. */
   readonly isKnown: boolean;
@@ -118,8 +120,8 @@ type Props = {
   readonly isLoadingStatus?: boolean;
 };
 
-function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = false }: Props) {
-  const problems = problemsOf(snapshot, backlogs, sources);
+function Overview({ snapshot, backlogs, subscriptions = null, sources, isKnown, isLoadingStatus = false }: Props) {
+  const problems = problemsOf(snapshot, subscriptions, sources);
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
     const count = sum(backlogs.filter(isSetUp).map((backlog) => backlog[state]));
     return (
@@ -173,24 +175,24 @@ function Overview({ snapshot, backlogs, sources, isKnown, isLoadingStatus = fals
   );
 }
 
-const row = ({ tone, text }: Problem, end?: ComponentChildren) => (
+const row = (problem: OpenProblem, end?: ComponentChildren) => (
   <>
-    <span class={`dot ${tone}`}>
+    <span class={`dot ${toneOf(problem)}`}>
       <Icon name="alert" />
     </span>
-    <span>{text}</span>
+    <span>{problem.text}</span>
     {end}
   </>
 );
 
-function Problems({ problems }: { readonly problems: readonly Problem[] }) {
+function Problems({ problems }: { readonly problems: readonly OpenProblem[] }) {
   const hasLinks = useContext(HasLinks);
   return (
     <Card title="Problems">
       <ul class="problems">
         {problems.map((problem, index) => (
           <li key={index}>
-            {hasLinks ? <a href={problem.href}>{row(problem, <Icon name="next" />)}</a> : <div>{row(problem)}</div>}
+            {hasLinks ? <a href={problem.path}>{row(problem, <Icon name="next" />)}</a> : <div>{row(problem)}</div>}
           </li>
         ))}
       </ul>

@@ -1,84 +1,48 @@
-// What needs a person, the most urgent first.
-import type { SourceState } from '../../../client/index.ts';
+// Which of the service's problems the console shows, the most urgent first. The service writes their texts.
+import type { OpenProblem } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
-import { counted } from '../format.ts';
-import { eventsPath, pathTo } from '../router.ts';
-import { quietTrouble, type SourceTrouble, troublesOf } from '../sources/source-texts.ts';
-import { type Backlog, isSetUp } from '../subscriptions/backlog.tsx';
-import { errorText } from '../ui/answer.tsx';
-import { meaningPath } from './meanings.tsx';
-
-export type Problem = { readonly tone: 'bad' | 'warn'; readonly text: string; readonly href: string };
 
 /** Instances that are silent for longer are not in the sums. */
 export const SILENT_MS = 3_500;
 
+/** During an update, an older instance omits them. */
+export type WithProblems = { readonly problems?: readonly OpenProblem[] | undefined };
+
+const isOfSubscription = ({ kind }: OpenProblem): boolean => /^(subscription|items)-/.test(kind);
+/** Only the instances know that a source loses events. */
+const isOfSource = ({ kind }: OpenProblem): boolean =>
+  kind === 'webhooks-kept' || (kind.startsWith('source-') && kind !== 'source-loses-events');
+
+const WARNINGS: ReadonlySet<string> = new Set([
+  'source-rejections',
+  'source-repeats',
+  'source-quiet',
+  'webhooks-kept',
+  'subscription-paused',
+  'items-failing',
+  'items-missed',
+]);
+export const toneOf = ({ kind }: OpenProblem): 'bad' | 'warn' => (WARNINGS.has(kind) ? 'warn' : 'bad');
+
+/** Held webhooks have a notice of their own. */
+const listedIn = (snapshot: Snapshot | null): readonly OpenProblem[] =>
+  snapshot?.openProblems?.filter(({ kind }) => kind !== 'webhooks-held') ?? [];
+
+export const problemsOfService = (snapshot: Snapshot | null): OpenProblem[] =>
+  listedIn(snapshot).filter((one) => !isOfSubscription(one) && !isOfSource(one));
+
+export const problemsIn = (states: readonly WithProblems[]): OpenProblem[] =>
+  states.flatMap(({ problems = [] }) => problems).toSorted((a, b) => toneOf(a).localeCompare(toneOf(b)));
+
+/** The states of subscriptions and sources are newer than the status, and also come with keys that may not see that. */
 export function problemsOf(
   snapshot: Snapshot | null,
-  backlogs: readonly Backlog[],
-  sources: readonly SourceState[] | null,
-): Problem[] {
-  const all = [
-    ...(snapshot === null ? [] : problemsOfService(snapshot)),
-    ...backlogs.filter(isSetUp).flatMap(ofSubscription),
-    ...(sources?.flatMap(ofSource) ?? (snapshot === null ? [] : ofQuietSources(snapshot))),
-  ];
-  return all.toSorted((a, b) => a.tone.localeCompare(b.tone));
+  subscriptions: readonly WithProblems[] | null,
+  sources: readonly WithProblems[] | null,
+): OpenProblem[] {
+  return problemsIn([
+    { problems: problemsOfService(snapshot) },
+    ...(sources ?? [{ problems: listedIn(snapshot).filter(isOfSource) }]),
+    ...(subscriptions ?? [{ problems: listedIn(snapshot).filter(isOfSubscription) }]),
+  ]);
 }
-
-export function problemsOfService({ instances, sets }: Snapshot): Problem[] {
-  // By text, because many instances report the same problem.
-  const links = new Map<string, string>();
-  for (const text of instances.flatMap(({ problems }) => problems)) links.set(text, pathTo('overview', 'instances'));
-  for (const { master, nodes } of sets) {
-    if (master === null) links.set('Redis has no master. Saves wait for a new one.', meaningPath('redis', 'master'));
-    for (const { address, state } of nodes)
-      if (state === 'down' || state === 'absent')
-        links.set(`The Redis node ${address} is away.`, meaningPath('redis', 'node'));
-  }
-  for (const { name, silentMs } of instances)
-    if (silentMs > SILENT_MS) links.set(`The instance ${name} is silent.`, meaningPath('instances', 'state'));
-  return [...links].map(([text, href]) => ({ tone: 'bad', text, href }));
-}
-
-function ofSubscription({ name, problem, parked, missed, waiting, lastFailure }: Backlog): Problem[] {
-  const href = pathTo('subscriptions', name);
-  const problems: Problem[] = [];
-  if (problem !== null) problems.push({ tone: 'bad', text: `${name}: ${problem}`, href });
-  if (parked > 0) problems.push({ tone: 'bad', text: `${counted(parked, 'event')} parked in ${name}.`, href });
-  if (missed)
-    problems.push({
-      tone: 'warn',
-      text: `${name} has missed ${counted(missed, 'event')}, whose contents expired or were lost.`,
-      href,
-    });
-  if (waiting > 0 && lastFailure) {
-    problems.push({
-      tone: 'warn',
-      text: `${counted(waiting, 'event')} waiting in ${name}. Its last error: ${errorText(lastFailure.error)}`,
-      href,
-    });
-  }
-  return problems;
-}
-
-const atSource = (name: string, { text }: SourceTrouble): Problem => ({
-  tone: 'warn',
-  text,
-  href: pathTo('sources', name),
-});
-
-function ofSource(source: SourceState): Problem[] {
-  const { name, differingLastDay: count } = source;
-  const problems = troublesOf(source).map((one) => atSource(name, one));
-  if (!count) return problems;
-  const doubt =
-    count === 1 ? 'It was not saved, and may be another event' : 'They were not saved, and may be other events';
-  const text = `${name} has sent ${counted(count, 'repeat')} with another content in the last day. ${doubt}.`;
-  return [...problems, { tone: 'warn', text, href: eventsPath({ source: name, repeat: 'differs' }) }];
-}
-
-const ofQuietSources = ({ sources, at }: Snapshot): Problem[] =>
-  sources.flatMap(({ name, lastAt = at, expectEveryMs = Infinity }) =>
-    at - lastAt > expectEveryMs ? [atSource(name, quietTrouble(name, at - lastAt))] : [],
-  );
