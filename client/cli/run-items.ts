@@ -9,6 +9,7 @@ import { exportItems, tail } from './flow-commands.ts';
 import { importItems } from './import-command.ts';
 import { erase, find, get, post, stats } from './item-commands.ts';
 import { listen } from './listen-command.ts';
+import { notices } from './notices-command.ts';
 import { Output } from './output.ts';
 import { search } from './search-command.ts';
 import { deliveries, parked, pause, resend, resume, seek, subscriptions } from './subscription-commands.ts';
@@ -34,6 +35,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   resume,
   listen,
   accept,
+  notices,
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 
