@@ -1,0 +1,153 @@
+// `npm run up` with a chat listening, in real time: a wrong secret, a dead handler, a dead Redis, and a rebuild.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { ItemsClient } from '../../client/index.ts';
+import { Ports } from '../../stack/ports.ts';
+import { ROOT } from '../../stack/root.ts';
+import { archiveStack, loseAllData } from '../support/archive-stack.ts';
+import { openStack } from '../support/open-stack.ts';
+import { startReceiver } from '../support/push.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+const PROMISED = { timeout: 120_000, interval: 500 };
+const PATIENT = { timeout: 240_000, interval: 500 };
+const ALLOW = ['127.0.0.1'];
+const TOKEN = 'the-token-of-the-shop';
+
+async function startUp(flags: readonly string[]) {
+  const cwd = temporaryFolder('up');
+  const chat = await startReceiver();
+  const dead = await startReceiver();
+  dead[Symbol.dispose]();
+  const verify = { scheme: 'token', in: 'header:x-token', secretFile: 'shop.secret' };
+  const push = { url: dead.url, as: 'original', allow: ALLOW };
+  const files = {
+    'shop.secret': TOKEN,
+    'slack.url': `${chat.url}/slack`,
+    'sources.json': JSON.stringify({
+      sources: { shop: { verify }, scanned: { verify }, late: { verify }, orders: { verify, hold: true } },
+    }),
+    'subscriptions.json': JSON.stringify({
+      subscriptions: {
+        ops: { space: '_service', sources: ['notices'], push: { urlFile: 'slack.url', as: 'slack', allow: ALLOW } },
+        monitor: { space: '_service', sources: ['heartbeat'], push: { url: chat.url, as: 'text', allow: ALLOW } },
+        erp: { sources: ['orders'], parkAfter: 1, push },
+      },
+    }),
+  };
+  mkdirSync(join(cwd, 'keys'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, 'keys', name), text);
+  const ports = await Ports.reserve(join(cwd, 'ports.json'));
+  const port = await ports.get('up');
+  const up = spawn(process.execPath, [join(ROOT, 'stack/up.ts'), '--port', `${port}`, ...flags], { cwd });
+  const ended = once(up, 'exit');
+  let output = '';
+  const signalRedis = (signal: NodeJS.Signals): void => {
+    for (const [, pid] of output.matchAll(/^ {2}redis\S* +(\d+)/gm)) process.kill(Number(pid), signal);
+  };
+  onTestFinished(async () => {
+    signalRedis('SIGCONT');
+    up.kill();
+    await ended;
+    chat[Symbol.dispose]();
+    await ports[Symbol.asyncDispose]();
+  });
+  for (const stream of [up.stdout, up.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
+  await expect.poll(() => output, PATIENT).toContain('Ctrl-C');
+  const url = `http://127.0.0.1:${port}`;
+  const bodiesAt = (path: string) => chat.received.filter((one) => one.url === path).map(({ body }) => String(body));
+  return {
+    url,
+    signalRedis,
+    heartbeats: () => bodiesAt('/hooks'),
+    messages: () => bodiesAt('/hooks/slack').map((body) => (JSON.parse(body) as { text: string }).text),
+    async post(source: string, token: string | null): Promise<number> {
+      const init = {
+        method: 'POST',
+        headers: token === null ? {} : { 'x-token': token },
+        body: `order ${Math.random()}`,
+      };
+      return (await fetch(`${url}/v1/sources/${source}`, init)).status;
+    },
+  };
+}
+
+test.each([[[]]])(
+  'a wrong secret, a dead handler and a dead Redis are each told once: up %j',
+  async (flags: string[]) => {
+    const { url, post, messages, heartbeats, signalRedis } = await startUp(flags);
+    const expected: RegExp[] = [];
+    /** The chat has these further messages, in any order, and no others. */
+    const told = async (options: typeof PROMISED, ...more: RegExp[]): Promise<void> => {
+      expected.push(...more);
+      const startedMs = performance.now();
+      const counts = () => expected.map((pattern) => messages().filter((text) => pattern.test(text)).length);
+      await expect
+        .poll(() => [counts(), messages()], options)
+        .toEqual([expected.map(() => 1), expected.map(() => expect.any(String))]);
+      console.log(`after ${Math.round((performance.now() - startedMs) / 1_000)} s:`, messages().slice(-more.length));
+    };
+
+    expect([await post('shop', TOKEN), await post('shop', 'wrong'), await post('scanned', null)]).toEqual([
+      201, 401, 401,
+    ]);
+    for (const _ of [1, 2, 3]) expect(await post('orders', TOKEN)).toBe(201);
+    await told(
+      PROMISED,
+      new RegExp(`^Problem: Source shop has rejected.*secret.*\n${url}/console/sources/shop$`),
+      new RegExp(`^Problem: Subscription erp: 3 items are parked.*\n${url}/console/subscriptions/erp$`),
+    );
+    expect(heartbeats()[0]).toMatch(/^Heartbeat: /);
+
+    signalRedis('SIGSTOP');
+    expect([await post('orders', TOKEN), await post('late', 'wrong')]).toEqual([200, 401]);
+    await told(
+      PROMISED,
+      /^Problem: Redis is away/,
+      /^Problem: 1 webhook is held/,
+      /^Problem: Source late has rejected/,
+    );
+
+    signalRedis('SIGCONT');
+    await expect.poll(() => post('late', TOKEN), PATIENT).toBe(201);
+    expect(await post('shop', TOKEN)).toBe(201);
+    await told(
+      PATIENT,
+      /^Resolved: Redis and the instances are back/,
+      /^Resolved: 1 webhook was held/,
+      /^Resolved: .*Source shop/,
+    );
+  },
+  900_000,
+);
+
+test('a rebuild from the archive tells no problem again, and still tells its end', async () => {
+  const subscriptions = { ops: { space: '_service' }, billing: {} };
+  const stack = await openStack({ ...archiveStack('64mb', subscriptions), instances: 2 });
+  const client = new ItemsClient({ baseUrl: stack.url });
+  const { item } = await client.save('an order');
+  for await (const delivery of client.subscription('billing').deliveries()) {
+    delivery.park('no currency');
+    break;
+  }
+  const told = async (): Promise<string[]> => {
+    const { events } = await client.events({ subscription: 'ops' });
+    const contents = await Promise.all(events.map(async ({ id }) => (await client.get(id))?.content));
+    return (contents as { kind: string; state: string }[])
+      .filter(({ kind }) => kind === 'items-parked')
+      .map(({ state }) => state);
+  };
+  await expect.poll(told, PROMISED).toEqual(['open']);
+  // The journal is written every ten seconds.
+  await sleep(15_000);
+  await loseAllData(stack.redis);
+  await expect.poll(() => client.get(item.id).catch(() => null), PATIENT).not.toBeNull();
+  // A problem that seemed new would be told by now.
+  await sleep(60_000);
+  await client.subscription('billing').drop([item.id]);
+  await expect.poll(told, PATIENT).toEqual(['resolved', 'open']);
+}, 900_000);
