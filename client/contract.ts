@@ -1,5 +1,4 @@
 // The types of requests and responses. The OpenAPI document has the rules.
-import type { OpenProblem } from './evidence-types.ts';
 
 /**
  * Anything that `JSON.stringify` turns into a JSON value. A string is identified by its exact bytes, other values by
@@ -288,4 +287,17 @@ export type ItemDelivery = {
     /** As in `ParkedItem`. */
     readonly answer?: string;
   }[];
+};
+
+/** Something that needs a person. `kind` and `name` stay the same while it lasts. */
+export type OpenProblem = {
+  /** Such as `items-parked` or `source-rejected`. Later versions can add kinds. */
+  readonly kind: string;
+  /** Of the source, subscription, node, instance or setting. */
+  readonly name: string | null;
+  /** What is wrong. `text` adds the cure. */
+  readonly summary: string;
+  readonly text: string;
+  /** Its page in the console. */
+  readonly path: string;
 };

@@ -1,4 +1,5 @@
 // The types of timelines, error groups, traffic and sources. Times are ISO 8601 in UTC. More values may follow in each list.
+import type { OpenProblem } from './contract.ts';
 import type { EventDelivery } from './events.ts';
 
 /** What an API key is and may do. */
@@ -17,19 +18,6 @@ export type Access = {
     /** Whether `client.setup` is allowed, with this key and from here. 0.4.0 lacks it. */
     readonly setup?: boolean;
   };
-};
-
-/** Something that needs a person. `kind` and `name` stay the same while it lasts. */
-export type OpenProblem = {
-  /** Such as `items-parked` or `source-rejected`. Later versions can add kinds. */
-  readonly kind: string;
-  /** Of the source, subscription, node, instance or setting. */
-  readonly name: string | null;
-  /** What is wrong. `text` adds the cure. */
-  readonly summary: string;
-  readonly text: string;
-  /** Its page in the console. */
-  readonly path: string;
 };
 
 /** The id of its item, and the subscriptions that get it. */

@@ -22,6 +22,8 @@ const ROUND_LIMIT_MS = 25_000;
 /** So that the next round of the same instance finds the turn free. */
 const TURN_SHARE = 0.9;
 
+const tooLate = () => new ServiceFailure('store-unavailable', 'Redis did not answer in time');
+
 /** All methods throw `ServiceFailure`. `names` are the subscriptions that keep the ledger. */
 export interface NoticeStore {
   /** Whether no other instance has had the turn within this time. It only saves work. */
@@ -125,7 +127,6 @@ export class Reporter {
     if (listeners.length + monitors.length === 0 || !this.#deps.canSave()) return;
     const startedMs = Date.now();
     try {
-      const tooLate = () => new ServiceFailure('store-unavailable', 'Redis did not answer in time');
       await withTimeout(this.#round(listeners, monitors), ROUND_LIMIT_MS, tooLate);
       if (this.#failure === null) this.#soundMs = startedMs;
     } catch (error) {

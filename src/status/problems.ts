@@ -29,12 +29,13 @@ type Figures = Pick<Snapshot, 'instances' | 'subscriptions' | 'holding' | 'sets'
   readonly ofSources: readonly Problem[];
 };
 
+const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKind[]): boolean =>
+  some.some((one) => one.name === name && kinds.includes(one.kind));
+
 /** Both lists of a snapshot. The service and sources come first, because they can lose events. */
 export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openProblems'> {
   const { findings, ofSources, subscriptions } = figures;
   const found = [...new Map(findings.map((one) => [one.text, problemOfFinding(one)])).values()];
-  const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKind[]): boolean =>
-    some.some((one) => one.name === name && kinds.includes(one.kind));
   const others = [
     ...problemsOfService(figures).filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
     ...ofSources,

@@ -83,11 +83,12 @@ test('no list, search, count or subscription of a user has a notice or a heartbe
   expect(await client.subscription('ops').state()).toMatchObject({ warnings: [] });
 });
 
+const kindsAt = async (reader: ItemsClient) =>
+  (await reader.sources()).flatMap(({ problems = [] }) => problems.map(({ kind, name }) => `${kind} ${name}`));
+
 test('another instance knows of one rejected webhook and of a silent source, and only keys of operators see notices', async () => {
   expect([await post('shop', SECRET), await post('shop', 'another secret')]).toEqual([201, 401]);
   expect([await post('mended', 'another secret'), await post('scanned', null)]).toEqual([401, 401]);
-  const kindsAt = async (reader: ItemsClient) =>
-    (await reader.sources()).flatMap(({ problems = [] }) => problems.map(({ kind, name }) => `${kind} ${name}`));
   await expect.poll(() => kindsAt(client)).toContain('source-rejected mended');
   expect(await post('mended', SECRET)).toBe(201);
   const kinds = ['source-rejections mended', 'source-quiet never', 'source-rejections scanned', 'source-rejected shop'];

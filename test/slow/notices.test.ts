@@ -65,7 +65,7 @@ async function startUp(flags: readonly string[]) {
     signalRedis,
     heartbeats: () => bodiesAt('/hooks'),
     messages: () => bodiesAt('/hooks/slack').map((body) => (JSON.parse(body) as { text: string }).text),
-    async post(source: string, token: string | null): Promise<number> {
+    post: async (source: string, token: string | null): Promise<number> => {
       const init = {
         method: 'POST',
         headers: token === null ? {} : { 'x-token': token },
@@ -76,7 +76,7 @@ async function startUp(flags: readonly string[]) {
   };
 }
 
-test.each([[[]]])(
+test.each([[[]], [['--small']]])(
   'a wrong secret, a dead handler and a dead Redis are each told once: up %j',
   async (flags: string[]) => {
     const { url, post, messages, heartbeats, signalRedis } = await startUp(flags);

@@ -10,7 +10,7 @@ const one = (kind: ProblemKind, name = 'crm'): Problem => problem(kind, name, '/
 const PARKED = one('items-parked');
 
 /** Runs a round every 15 s, and returns the notices with their second. */
-function run(seconds: number, at: (second: number) => readonly Problem[] | Partial<Round>) {
+function run(seconds: number, at: (second: number) => Problem[] | Partial<Round>) {
   let ledger: Ledger = { ...EMPTY_LEDGER, consoleOrigin: 'https://hooks.example' };
   const told: (Outgoing['notice'] & { second: number; dedupKey: string })[] = [];
   for (let second = 0; second <= seconds; second += 15) {
@@ -42,8 +42,9 @@ test('a problem is told once, then daily, and when it is over', () => {
   expect([ledger.open, ledger.closed]).toEqual([{}, {}]);
 });
 
+const parked = (second: number) => [{ ...PARKED, summary: `${second} items`, text: `${second} items` }];
+
 test('the ledger stays the same while the figures of a problem change, so that the archive writes nothing', () => {
-  const parked = (second: number) => [{ ...PARKED, summary: `${second} items`, text: `${second} items` }];
   expect(run(HOUR, parked).ledger).toEqual(run(MINUTE, parked).ledger);
 });
 

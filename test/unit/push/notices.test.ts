@@ -71,25 +71,25 @@ test('every text stays within the limits of the chats, and keeps its link', () =
   );
 });
 
+const seconds = (count: number) => vi.advanceTimersByTimeAsync(count * 1_000);
+const outageOf = (...problems: Outage['problems']): Outage => ({ problems, consoleOrigin: ORIGIN });
+
+function watching(first: Outage | null, filter: object = {}) {
+  useFakeTime();
+  const state = { outage: first, isChatUp: true, posted: [] as Notice[] };
+  const direct = new DirectNotices({
+    outage: async () => state.outage,
+    where: where.parse(filter),
+    async post({ json }) {
+      if (state.isChatUp) state.posted.push((JSON.parse(json.toString()) as { content: Notice }).content);
+      return state.isChatUp;
+    },
+  });
+  onTestFinished(() => direct.close());
+  return { state, told: () => state.posted.map(({ kind, state: is }) => `${kind} ${is}`) };
+}
+
 describe('without Redis', () => {
-  const seconds = (count: number) => vi.advanceTimersByTimeAsync(count * 1_000);
-  const outageOf = (...problems: Outage['problems']): Outage => ({ problems, consoleOrigin: ORIGIN });
-
-  function watching(first: Outage | null, filter: object = {}) {
-    useFakeTime();
-    const state = { outage: first, isChatUp: true, posted: [] as Notice[] };
-    const direct = new DirectNotices({
-      outage: async () => state.outage,
-      where: where.parse(filter),
-      async post({ json }) {
-        if (state.isChatUp) state.posted.push((JSON.parse(json.toString()) as { content: Notice }).content);
-        return state.isChatUp;
-      },
-    });
-    onTestFinished(() => direct.close());
-    return { state, told: () => state.posted.map(({ kind, state: is }) => `${kind} ${is}`) };
-  }
-
   test('a failover is not told', async () => {
     const { state, told } = watching(outageOf(redisAway()));
     await seconds(40);

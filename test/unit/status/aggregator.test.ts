@@ -111,9 +111,10 @@ test('the forecast takes the average rate of saves at all instances', async () =
   expect((await after(1)).fullInSeconds).toBe(100);
 });
 
+const problemsOfSources = async () => [sourceRejected('shop', 'signature-wrong')];
+
 test('the problems are those of all instances, sources and subscriptions', async () => {
   const crm = { name: 'crm', behindSeconds: 0, problem: null, unread: 0, leased: 0, waiting: 0, parked: 1, missed: 0 };
-  const problemsOfSources = async () => [sourceRejected('shop', 'signature-wrong')];
   open('b', () => ({ findings: findingsOf(['Redis evicts keys.']) }));
   const { problems, subscriptions } = await view(
     open('a', undefined, { subscriptions: () => [crm], problemsOfSources }),
