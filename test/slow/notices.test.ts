@@ -46,11 +46,12 @@ async function startUp(flags: readonly string[]) {
   const up = spawn(process.execPath, [join(ROOT, 'stack/up.ts'), '--port', `${port}`, ...flags], { cwd });
   const ended = once(up, 'exit');
   let output = '';
-  const signalRedis = (signal: NodeJS.Signals): void => {
-    for (const [, pid] of output.matchAll(/^ {2}redis\S* +(\d+)/gm)) process.kill(Number(pid), signal);
+  const signal = (name: string, what: NodeJS.Signals): void => {
+    for (const [, pid] of output.matchAll(new RegExp(`^ {2}${name}\\S* +(\\d+)`, 'gm')))
+      process.kill(Number(pid), what);
   };
   onTestFinished(async () => {
-    signalRedis('SIGCONT');
+    signal('redis', 'SIGCONT');
     up.kill();
     await ended;
     chat[Symbol.dispose]();
@@ -62,7 +63,9 @@ async function startUp(flags: readonly string[]) {
   const bodiesAt = (path: string) => chat.received.filter((one) => one.url === path).map(({ body }) => String(body));
   return {
     url,
-    signalRedis,
+    signal,
+    chatUrl: chat.url,
+    bodiesAt,
     heartbeats: () => bodiesAt('/hooks'),
     messages: () => bodiesAt('/hooks/slack').map((body) => (JSON.parse(body) as { text: string }).text),
     post: async (source: string, token: string | null): Promise<number> => {
@@ -76,54 +79,65 @@ async function startUp(flags: readonly string[]) {
   };
 }
 
-test.each([[[]], [['--small']]])(
-  'a wrong secret, a dead handler and a dead Redis are each told once: up %j',
-  async (flags: string[]) => {
-    const { url, post, messages, heartbeats, signalRedis } = await startUp(flags);
-    const expected: RegExp[] = [];
-    /** The chat has these further messages, in any order, and no others. */
-    const told = async (options: typeof PROMISED, ...more: RegExp[]): Promise<void> => {
-      expected.push(...more);
-      const startedMs = performance.now();
-      const counts = () => expected.map((pattern) => messages().filter((text) => pattern.test(text)).length);
-      await expect
-        .poll(() => [counts(), messages()], options)
-        .toEqual([expected.map(() => 1), expected.map(() => expect.any(String))]);
-      console.log(`after ${Math.round((performance.now() - startedMs) / 1_000)} s:`, messages().slice(-more.length));
-    };
+test('a wrong secret, a dead handler and a dead Redis are each told once: up []', async () => {
+  const { url, post, messages, heartbeats, signal } = await startUp([]);
+  const expected: RegExp[] = [];
+  /** The chat has these further messages, in any order, and no others. */
+  const told = async (options: typeof PROMISED, ...more: RegExp[]): Promise<void> => {
+    expected.push(...more);
+    const startedMs = performance.now();
+    const counts = () => expected.map((pattern) => messages().filter((text) => pattern.test(text)).length);
+    await expect
+      .poll(() => [counts(), messages()], options)
+      .toEqual([expected.map(() => 1), expected.map(() => expect.any(String))]);
+    console.log(`after ${Math.round((performance.now() - startedMs) / 1_000)} s:`, messages().slice(-more.length));
+  };
 
-    expect([await post('shop', TOKEN), await post('shop', 'wrong'), await post('scanned', null)]).toEqual([
-      201, 401, 401,
-    ]);
-    for (const _ of [1, 2, 3]) expect(await post('orders', TOKEN)).toBe(201);
-    await told(
-      PROMISED,
-      new RegExp(`^Problem: Source shop has rejected.*secret.*\n${url}/console/sources/shop$`),
-      new RegExp(`^Problem: Subscription erp: 3 items are parked.*\n${url}/console/subscriptions/erp$`),
-    );
-    expect(heartbeats()[0]).toMatch(/^Heartbeat: /);
+  expect([await post('shop', TOKEN), await post('shop', 'wrong'), await post('scanned', null)]).toEqual([
+    201, 401, 401,
+  ]);
+  for (const _ of [1, 2, 3]) expect(await post('orders', TOKEN)).toBe(201);
+  await told(
+    PROMISED,
+    new RegExp(`^Problem: Source shop has rejected.*secret.*\n${url}/console/sources/shop$`),
+    new RegExp(`^Problem: Subscription erp: 3 items are parked.*\n${url}/console/subscriptions/erp$`),
+  );
+  expect(heartbeats()[0]).toMatch(/^Heartbeat: /);
 
-    signalRedis('SIGSTOP');
-    expect([await post('orders', TOKEN), await post('late', 'wrong')]).toEqual([200, 401]);
-    await told(
-      PROMISED,
-      /^Problem: Redis is away/,
-      /^Problem: 1 webhook is held/,
-      /^Problem: Source late has rejected/,
-    );
+  signal('redis', 'SIGSTOP');
+  expect([await post('orders', TOKEN), await post('late', 'wrong')]).toEqual([200, 401]);
+  await told(PROMISED, /^Problem: Redis is away/, /^Problem: 1 webhook is held/, /^Problem: Source late has rejected/);
 
-    signalRedis('SIGCONT');
-    await expect.poll(() => post('late', TOKEN), PATIENT).toBe(201);
-    expect(await post('shop', TOKEN)).toBe(201);
-    await told(
-      PATIENT,
-      /^Resolved: Redis and the instances are back/,
-      /^Resolved: 1 webhook was held/,
-      /^Resolved: .*Source shop/,
-    );
-  },
-  900_000,
-);
+  signal('redis', 'SIGCONT');
+  await expect.poll(() => post('late', TOKEN), PATIENT).toBe(201);
+  expect(await post('shop', TOKEN)).toBe(201);
+  await told(
+    PATIENT,
+    /^Resolved: Redis and the instances are back/,
+    /^Resolved: 1 webhook was held/,
+    /^Resolved: .*Source shop/,
+  );
+}, 900_000);
+
+test('the small set-up tells a stored chat of a dead Redis, also if its process starts during the outage', async () => {
+  const { url, post, signal, chatUrl, bodiesAt } = await startUp(['--small']);
+  const client = new ItemsClient({ baseUrl: url });
+  await client.setup.put('subscriptions', 'team', { space: '_service', push: { as: 'discord' } });
+  await client.setup.setSecrets('subscriptions', 'team', { url: `${chatUrl}/discord` });
+  const messages = () =>
+    bodiesAt('/hooks/discord?wait=true').map((body) => (JSON.parse(body) as { content: string }).content);
+  await client.testNotice();
+  await expect.poll(messages, PROMISED).toEqual([expect.stringContaining(`${url}/console/overview`)]);
+
+  signal('redis', 'SIGSTOP');
+  expect(await post('orders', TOKEN)).toBe(200);
+  signal('service', 'SIGKILL');
+  const away = [expect.stringContaining('Redis is away'), expect.stringContaining('1 webhook is held')];
+  await expect.poll(() => messages().slice(1), PROMISED).toEqual(away);
+  signal('redis', 'SIGCONT');
+  const back = [expect.stringContaining('are back'), expect.stringContaining('1 webhook was held')];
+  await expect.poll(() => messages().slice(3), PROMISED).toEqual(expect.arrayContaining(back));
+}, 900_000);
 
 test('a rebuild from the archive tells no problem again, and still tells its end', async () => {
   const subscriptions = { ops: { space: '_service' }, billing: {} };

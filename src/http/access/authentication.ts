@@ -114,6 +114,12 @@ export const sourceOf = (caller: Caller | null): string => caller?.client ?? ANO
 /** The space of the client; empty if it has none. */
 export const spaceIn = ({ caller }: Pick<FastifyRequest, 'caller'>): string => spaceOf(sourceOf(caller));
 
+/** The scope of a route that also serves the push workers before Redis has said whether API keys are required. */
+export const unlessPush =
+  (keys: AppDeps['keys'], scope: Scope) =>
+  ({ headers }: FastifyRequest): Scope | null =>
+    keys?.callerOf(headers.authorization) === PUSH_CALLER ? null : scope;
+
 /** Whether it manages all subscriptions, and has no space. Without API keys, everybody does. */
 export const isOperator = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean =>
   caller === null ||

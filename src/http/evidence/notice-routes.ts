@@ -1,28 +1,30 @@
 // POST /v1/notices/test saves a harmless notice. GET /v1/notices/outage tells the push workers what cannot be saved.
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import { PUSH_CALLER } from '../../access/keyring.ts';
+import { unlessPush } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
+import { lookAgain } from '../setup/look-again.ts';
 import { originOf, rejectUnlessOperator } from './access-routes.ts';
 import { sendFresh } from './responses.ts';
 
 const NOBODY = 'no subscription would get it: add one with "space": "_service" and "sources": ["notices"]';
 
-export function noticeRoutes(app: FastifyInstance, { notices, keys, corsOrigins }: AppDeps): void {
+export function noticeRoutes(app: FastifyInstance, { notices, keys, corsOrigins, setup }: AppDeps): void {
   const statusCodes = [201, 400, 401, 403, 404, 413, 415, 429, 500, 503];
   app.post('/v1/notices/test', { config: { scope: 'subscriptions:manage', statusCodes } }, async (request, reply) => {
     rejectOtherWebsites(request, corsOrigins);
     rejectUnlessOperator(request);
     notices?.reachedAt(originOf(request), 'operator');
+    // Another instance may have stored the subscription just now.
+    if (setup.isOn()) await lookAgain(setup);
     const saved = (await notices?.test()) ?? null;
     if (saved === null) throw new ProblemError('not-found', NOBODY);
     return sendFresh(reply.code(201), saved);
   });
 
-  // Without a scope, so that the push workers are also served before Redis has said whether API keys are required.
-  const scope = ({ headers }: FastifyRequest) =>
-    keys?.callerOf(headers.authorization) === PUSH_CALLER ? null : 'subscriptions:manage';
+  const scope = unlessPush(keys, 'subscriptions:manage');
   const config = { scope, statusCodes: [200, 401, 403, 429, 500, 503], worksWithoutStore: true };
   app.get('/v1/notices/outage', { config }, async (request, reply) => {
     if (request.caller === PUSH_CALLER) notices?.reachedAt(originOf(request), 'push');

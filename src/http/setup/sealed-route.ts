@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { PUSH_CALLER } from '../../access/keyring.ts';
+import { unlessPush } from '../access/authentication.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
 import { sendFresh } from '../evidence/responses.ts';
 import { parseQuery } from '../request/validation.ts';
+import { lookAgain } from './look-again.ts';
 import { forbidden, whyNotSetup } from './setup-access.ts';
 
 /** Below the time that nginx waits. */
@@ -30,15 +32,19 @@ export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
   app.addHook('preClose', async () => {
     for (const wait of waiting) wait.abort();
   });
-  const config = { scope: 'items:deliver' as const, statusCodes: [200, 401, 403, 422, 429, 500, 503] };
+  const config = {
+    scope: unlessPush(deps.keys, 'items:deliver'),
+    statusCodes: [200, 401, 403, 422, 429, 500, 503],
+    worksWithoutStore: true,
+  };
   app.get('/v1/setup/sealed', { config }, async (request, reply) => {
     // Without PUSH_KEY and API keys, the push workers are clients like any other.
     const isOpen = deps.subscriptions?.pushMark === null && request.caller === null;
     if (request.caller !== PUSH_CALLER && !(isOpen && whyNotSetup(request, deps) === null))
       throw forbidden('this is only for the push workers, which need the PUSH_KEY of the instances');
     const { known } = parseQuery(sealedQuery, request.query);
-    // An instance that is behind must not take the workers back.
-    await setup.known.refresh();
+    // An instance that is behind must not take the workers back. Those that start while Redis is away need the chat for notices.
+    await (!known && setup.known.snapshot.stamp !== '' ? lookAgain(setup) : setup.known.refresh());
     if (sealedOf(setup).version === known && !deps.readiness.isDraining) {
       const wait = new AbortController();
       const timer = setTimeout(() => wait.abort(), WAIT_MS);
