@@ -5,7 +5,7 @@
 --   1 asked  for each subscription a line: what to count (due, ready or leased), the key of its state in one partition, and the
 --            keys of its open items
 --
--- Returns for each subscription the count, and how often `seek` was used.
+-- Returns for each subscription the count, how often `seek` was used, and the number of all its open items.
 
 local asked = ARGV[1]
 
@@ -18,8 +18,11 @@ local function numberOr0(...) return tonumber(redis.pcall(...) or 0) or 0 end
 
 local found = {}
 for kind, state, keys in asked:gmatch('(%a+) (%S+) ([^\n]+)') do
-  local count = 0
-  for key in keys:gmatch('%S+') do count = count + numberOr0('ZCOUNT', key, unpack(SCORES[kind])) end
-  found[#found + 1] = { count, numberOr0('HGET', state, 'replay') }
+  local count, all = 0, 0
+  for key in keys:gmatch('%S+') do
+    local open = numberOr0('ZCARD', key)
+    if open > 0 then count, all = count + numberOr0('ZCOUNT', key, unpack(SCORES[kind])), all + open end
+  end
+  found[#found + 1] = { count, numberOr0('HGET', state, 'replay'), all }
 end
 return found

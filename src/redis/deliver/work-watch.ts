@@ -13,6 +13,14 @@ const DUE_SCRIPT = readFileSync(new URL('find-due.lua', import.meta.url), 'utf8'
 const MAX_KEYS_IN_SCRIPT = 256;
 /** How long a read waits for new items, and how often to count open ones. */
 const LOOK_EVERY_MS = 200;
+/**
+ * Both are slower after so many looks in vain. A new entry still ends a read at once. Counts are slower only without open
+ * items, when just an operator can make one due.
+ */
+const IDLE_AFTER_LOOKS = 5;
+/** Well below the timeout of the connection. */
+const IDLE_READ_MS = 800;
+const IDLE_COUNT_MS = 1_000;
 const ENTRIES_OF_A_LOG = 8;
 /** A Redis Cluster allows no read that waits for several partitions. */
 const CLUSTER_PAUSE_MS = 10;
@@ -42,6 +50,8 @@ export class WorkWatch {
   readonly #waiting = new Set<Waiting>();
   #isReading = false;
   #isCounting = false;
+  #emptyReads = 0;
+  #emptyCounts = 0;
 
   constructor(shards: Shards, shard: Shard, cache: LogCache) {
     this.#shards = shards;
@@ -53,6 +63,7 @@ export class WorkWatch {
   add(awaited: Awaited, wake: Waiting['wake']): () => void {
     const waiting = { ...awaited, wake };
     this.#waiting.add(waiting);
+    this.#emptyReads = this.#emptyCounts = 0;
     // The running read may have begun after entries that were read for another subscription.
     const isCached = (at: LogPosition): boolean =>
       endsAfter(this.#cache.pageAfter(positionOf(at.id, at.partition)), at);
@@ -70,7 +81,8 @@ export class WorkWatch {
     this.#isReading = true;
     for (let positions = this.#earliest(); positions.length > 0; positions = this.#earliest()) {
       try {
-        const pages = await this.#cache.readWaiting(positions, ENTRIES_OF_A_LOG, LOOK_EVERY_MS);
+        const blockMs = this.#emptyReads++ < IDLE_AFTER_LOOKS ? LOOK_EVERY_MS : IDLE_READ_MS;
+        const pages = await this.#cache.readWaiting(positions, ENTRIES_OF_A_LOG, blockMs);
         for (const waiting of this.#waiting) {
           if (waiting.newAfter.some((at) => pages.some((page) => endsAfter(page, at)))) this.#wake(waiting, true);
         }
@@ -100,7 +112,10 @@ export class WorkWatch {
   async #countWhileNeeded(): Promise<void> {
     this.#isCounting = true;
     while (this.#waiting.size > 0) {
+      // In steps, so that a new pull ends the longer pause.
       await sleep(LOOK_EVERY_MS);
+      const looks = this.#emptyCounts++;
+      if (looks > IDLE_AFTER_LOOKS && looks % (IDLE_COUNT_MS / LOOK_EVERY_MS) !== 0) continue;
       const all = [...this.#waiting].filter(({ logs }) => logs.length > 0);
       const atOnce = Math.ceil(MAX_KEYS_IN_SCRIPT / (all[0]?.logs.length ?? 1));
       for (let from = 0; from < all.length; from += atOnce) {
@@ -116,9 +131,10 @@ export class WorkWatch {
       const keys = logs.map(({ partition }) => keysOfSubscription(this.#shards.keyspace, partition, name));
       return keyLine([typeof open === 'string' ? open : 'leased', keys[0]?.state ?? '', ...keys.map((of) => of.open)]);
     });
-    const found = (await this.#shard.commands.eval(DUE_SCRIPT, 0, lines.join('\n'))) as [number, number][];
+    const found = (await this.#shard.commands.eval(DUE_SCRIPT, 0, lines.join('\n'))) as number[][];
     for (const [i, waiting] of some.entries()) {
-      const [count = 0, replay = 0] = found[i] ?? [];
+      const [count = 0, replay = 0, allOpen = 0] = found[i] ?? [];
+      if (allOpen > 0) this.#emptyCounts = 0;
       const { open, logs } = waiting;
       const hasWork = typeof open === 'string' ? count > 0 : count < open.leasedBelow;
       if (hasWork || replay !== logs[0]?.replay) this.#wake(waiting, false);

@@ -126,6 +126,19 @@ test('subscriptions share one read and one count, five times a second, and none 
   expect(vi.getTimerCount()).toBe(0);
 });
 
+test.each([
+  ['without open items', 0, 10],
+  ['with an item that will be due', 1, 50],
+])('a long wait %s is counted so often in ten seconds', async (_what, open, expected) => {
+  const { count, read, add } = watching();
+  count.mockResolvedValue([[0, 0, open]]);
+  add('billing', after(5));
+  await vi.advanceTimersByTimeAsync(5_000);
+  for (const mock of [count, read]) mock.mockClear();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect([count.mock.calls.length, read.mock.calls.length]).toEqual([expected, 12]);
+});
+
 test('the count is of the kind of items that each subscription waits for', async () => {
   const { count, add } = watching();
   for (const open of ['due', 'ready', { leasedBelow: 0 }] as const) add('billing', { open });
