@@ -9,15 +9,20 @@ export type NginxPorts = {
   readonly instances: readonly string[];
   readonly streams: readonly string[];
   readonly metrics: readonly string[];
-  /** By default, those of production. */
-  readonly workers?: number | undefined;
+  /** One worker with fewer connections, whose tables take 14 MB less. */
+  readonly isSmall?: boolean | undefined;
   /** For TLS: the certificates, the files of ops/nginx/tls, and the port that redirects plain HTTP. */
   readonly tls?: { readonly dir: string; readonly server: string; readonly http: string; readonly plain: number };
 };
 
+const SMALL = [
+  [/worker_processes \d+;/, 'worker_processes 1;'],
+  [/worker_connections \d+;/, 'worker_connections 4096;'],
+] as const;
+
 /** Returns the adapted text of nginx.conf. Throws if it does not find the parts to replace. */
 export function renderNginxConfig(production: string, ports: NginxPorts): string {
-  const { listen, status, operators, instances, streams, metrics, tls, workers } = ports;
+  const { listen, status, operators, instances, streams, metrics, tls, isSmall = false } = ports;
   const entry = tls === undefined ? `listen 127.0.0.1:${listen};` : tlsServer(tls, listen);
   return replaceAll(production, [
     [/# upstream begin[^]*?# upstream end/, serversOf(instances)],
@@ -25,7 +30,7 @@ export function renderNginxConfig(production: string, ports: NginxPorts): string
     [/# operators begin[^]*?# operators end/, serversOf(metrics)],
     [/include entry\/server\.conf;/, entry],
     [/include entry\/http\*\.conf;/, tls === undefined ? '' : tlsHttp(tls, listen)],
-    ...(workers === undefined ? [] : [[/worker_processes \d+;/, `worker_processes ${workers};`] as const]),
+    ...(isSmall ? SMALL : []),
     [/listen 8082;/, `listen 127.0.0.1:${operators};`],
     [/listen 8081;/, `listen 127.0.0.1:${status};`],
   ]);

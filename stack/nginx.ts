@@ -17,7 +17,7 @@ export type NginxOptions = {
   readonly port?: number | undefined;
   /** The directory of the certificates. Turns TLS on. */
   readonly tls?: string | undefined;
-  readonly workers?: number;
+  readonly isSmall?: boolean;
   readonly instances: readonly (Pick<Instance, 'host' | 'port' | 'streamPort'> & { readonly metricsPort?: number })[];
 };
 
@@ -80,7 +80,7 @@ export class Nginx extends Part {
       listen,
       status,
       operators,
-      workers: options.workers,
+      isSmall: options.isSmall,
       instances: instances.map(({ host, port }) => `${host}:${port}`),
       streams: instances.map(({ host, streamPort }) => `${host}:${streamPort}`),
       metrics: instances.map(({ host, port, metricsPort = port }) => `${host}:${metricsPort}`),

@@ -15,4 +15,4 @@ export const COLLECTOR_FLAGS = [
 ];
 
 /** For the one process of the small set-up, which spends CPU to save memory, see docs/decisions.md. */
-export const SMALL_FLAGS = ['--optimize-for-size', '--liftoff-only'];
+export const SMALL_FLAGS = ['--max-semi-space-size=2', '--heap-growing-percent=30', '--liftoff-only'];

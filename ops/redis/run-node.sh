@@ -121,7 +121,8 @@ is_unchanged() {
   done
 }
 
-# run_node LINES [ARGUMENT…]: replaces this process with the server, with these lines in its configuration file.
+# run_node LINES [ARGUMENT…]: replaces this process with the server, with these lines in its configuration file. With
+# $syncs_itself, nothing flushes for it.
 run_node() {
   lines=$1
   shift
@@ -143,6 +144,6 @@ run_node() {
   mv "$dir/node.conf.new" "$dir/node.conf"
   touch "$dir/alive" 2>/dev/null || true
   until flush; do wait_because "the disk of $dir rejects data: $error"; done
-  flush_while_alive "$$" &
+  if [ -z "${syncs_itself:-}" ]; then flush_while_alive "$$" & fi
   exec "$engine" "$dir/node.conf" "$@"
 }

@@ -35,6 +35,8 @@ fi
 
 # Redis writes the file before it sends the replies of a turn, and ends if the disk rejects it. So no WAITAOF is needed,
 # which Redis 7.0 lacks.
+# shellcheck disable=SC2034 # read by run_node
+syncs_itself=yes
 say "the only node starts with $memory"
 run_node "appendfsync always
 maxmemory $memory" "$@"

@@ -11,8 +11,8 @@ import type { Sealer } from './seal.ts';
 
 /** The first trim needs some seconds of preparation, see steps.lua. Under a burst, it begins this long before. */
 const LOOK_AHEAD_MS = 6_000;
-/** More than a burst brings in that time. */
-const ROOM_BYTES = 256 * 1024 * 1024;
+/** More than a burst brings in three seconds. */
+const ROOM_BYTES = 56 * 1024 * 1024;
 const MIN_SEGMENT_BYTES = 32 * 1024;
 
 type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Sealer; readonly damage: Damage };
@@ -20,7 +20,7 @@ type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Se
 export class Trimmer {
   /** Why memory is short and nothing can be trimmed; null otherwise. */
   obstacle: string | null = null;
-  /** Whether every master is far from its share. */
+  /** Whether every master has room for a burst, and none is about to reach its share. */
   hasRoom = false;
   readonly #context: Context;
   readonly #deps: TrimmerDeps;
@@ -37,9 +37,9 @@ export class Trimmer {
   /** Does one step for each master whose memory is short. Returns whether it has done any. */
   async relieve(): Promise<boolean> {
     const masters = await this.#limitedMasters();
-    this.hasRoom = masters.every((memory) => !this.#isShort(memory, memory.usedBytes + ROOM_BYTES));
     const short = masters.filter((memory) => this.#isShort(memory, memory.usedBytes));
     const willBeShort = masters.filter((memory) => this.#isShort(memory, this.#forecast(memory))).length > 0;
+    this.hasRoom = !willBeShort && masters.every(({ usedBytes, limitBytes }) => limitBytes - usedBytes >= ROOM_BYTES);
     if (short.length === 0) this.obstacle = null;
     if (short.length === 0 && (this.#isRaised || !willBeShort)) return false;
 

@@ -50,7 +50,7 @@ test('a node that was idle still writes a change to the disk', () => {
     while [ "$(wc -l <"$DIR/syncs")" = "$count" ]; do sleep 0.1; done
     echo "$count flushes before the change"`;
   const programs = { 'redis-server': server, sync: 'echo >>"$DIR/syncs"' };
-  const { stdout } = start('start-small.sh', '', programs, {}, { 'data/appendonlydir/1.aof': '' });
+  const { stdout } = start('start-redis.sh', MASTER, programs, SENTINELS, { 'data/appendonlydir/1.aof': '' });
   expect(stdout).toMatch(/^[2-5] flushes before the change$/m);
 });
 

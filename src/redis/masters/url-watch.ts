@@ -10,6 +10,8 @@ import { isReplicaIn, listedIn, nodeIdIn, sightingIn } from './replication-info.
 import { UrlConnections } from './url-connections.ts';
 
 const INTERVAL_MS = 1_000;
+/** In the small set-up, the address never moves, and a restart closes the connections. */
+const SMALL_INTERVAL_MS = 10_000;
 const INTERVAL_WITHOUT_MASTER_MS = 250;
 /** Only a new connection shows where the address leads now. */
 const NEW_CONNECTION_AFTER_MS = 5_000;
@@ -101,7 +103,10 @@ export class UrlWatch {
 
   async #poll(atMs: number): Promise<number> {
     try {
-      if (await this.#look(await this.#client(atMs))) return INTERVAL_MS;
+      const { target } = this.#options.access;
+      const isSmall = target.kind === 'standalone' && target.isSmall === true;
+      if (await this.#look(await this.#client(atMs)))
+        return isSmall && this.awaited === 0 ? SMALL_INTERVAL_MS : INTERVAL_MS;
     } catch {
       // The setup check and the other connections report why.
     }
