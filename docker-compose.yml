@@ -373,6 +373,8 @@ services:
     environment:
       SHARDS: 1
       SHARDS_FILE: /secrets/operator/shards
+      SMALL: ${SMALL:-}
+      PROFILES: ${COMPOSE_PROFILES:-}
       # The addresses that the exporter sends its password to.
       EXPORTER_TARGETS: redis-1:6379,redis-2:6379,redis-3:6379,redis-4:6379,sentinel-1:26379,sentinel-2:26379,sentinel-3:26379
     volumes:

@@ -3,7 +3,8 @@
 #
 #   sh check-settings.sh DIR      the directory of docker-compose.yml
 #
-# SHARDS is the number of masters in the compose files, or "managed".
+# SHARDS is the number of masters in the compose files, or "managed" or "small". SMALL and PROFILES are from .env.
+# SMALL_MARK is the file that marks the data of the small set-up, see ops/redis/start-small.sh.
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
 # From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL,
@@ -12,10 +13,34 @@ set -eu
 cd "$1"
 refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
 
+case ${SMALL:-}:${SHARDS:-} in
+  :* | 1:small) ;;
+  1:*) refuse 'SMALL in .env has no effect, because COMPOSE_FILE lacks docker-compose.override.yml' ;;
+  *) refuse "SMALL in .env is $SMALL: set it to 1, or remove the line" ;;
+esac
+
 # Another number starts an empty set beside the one with the items.
 if [ -n "${SHARDS_FILE:-}" ]; then
   [ -s "$SHARDS_FILE" ] || printf '%s\n' "$SHARDS" >"$SHARDS_FILE"
   stored=$(cat "$SHARDS_FILE")
+  # The small set-up can become a Sentinel set, and return until its Redis has started as a node of that set.
+  case $stored:$SHARDS in
+    small:small) ;;
+    small:1)
+      case ",${PROFILES:-}," in
+        *,push,*) ;;
+        *) refuse 'SMALL=1 is missing in .env. To grow to the Sentinel set, set COMPOSE_PROFILES=push, or nothing would be pushed (docs/small.md)' ;;
+      esac
+      echo 'check-settings: the small set-up becomes a Sentinel set, with all its data'
+      stored=1 && echo 1 >"$SHARDS_FILE"
+      ;;
+    small:*) refuse 'the items of this project are in the small set-up: set SMALL=1 in .env, or grow to the Sentinel set first (docs/small.md)' ;;
+    *:small)
+      grep -qsx small "${SMALL_MARK:-}" ||
+        refuse 'SMALL is set in .env, but the items of this project are not in the small set-up: remove it, or use another COMPOSE_PROJECT_NAME (docs/small.md)'
+      stored=small && echo small >"$SHARDS_FILE"
+      ;;
+  esac
   [ "$stored" != managed ] || [ "$SHARDS" = managed ] ||
     refuse 'REDIS_URL is missing in .env, but the items of this project are in a managed Redis'
   [ "$stored" = managed ] || [ "$SHARDS" != managed ] ||
@@ -53,7 +78,7 @@ fi
 [ -f .env ] || exit 0
 files=$(find . -maxdepth 1 -name '*compose*.y*ml')
 if [ -n "${HOSTS:-}" ]; then kind=hosts; else kind=shards; fi
-if [ "${SHARDS:-}" = managed ]; then SHARDS=1-managed; fi
+case ${SHARDS:-} in managed | small) SHARDS=1-$SHARDS ;; esac
 files="$files ops/compose/$kind-${SHARDS:-1}.yml"
 
 # Ignore variables of Compose and Docker.

@@ -86,6 +86,8 @@ go_back() {
   case ${is_managed:+managed}:$release in
     managed:0.[123].0) fail "the compose files of $release cannot use REDIS_URL; nothing was changed" ;;
   esac
+  [ -z "$is_small" ] || git cat-file -e "$commit:ops/redis/start-small.sh" 2>/dev/null ||
+    fail "$1 has no small set-up; nothing was changed"
   check_redis
   check_data
   protected_by=$(protections)

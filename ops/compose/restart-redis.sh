@@ -7,7 +7,8 @@
 #
 # --changed: only those that run with another image, other settings or other files than this directory has.
 #
-# In a Redis Cluster, the replicas of all shards come first, then each former master.
+# In a Redis Cluster, the replicas of all shards come first, then each former master. In the small set-up, webhooks are held
+# while its only node restarts, and other requests wait or get 503.
 #
 # Continues only when the set is healthy (ops/redis/settled.sh), and stops otherwise. Run it again to continue.
 set -eu
@@ -21,7 +22,9 @@ trap 'fail "stopped; to go on, run it again"' INT TERM HUP
 operator() { docker compose run --rm -T --no-deps operator sh "$@" </dev/null 2>&1; }
 # ask HOST:PORT COMMAND…: the lines of the reply.
 ask() { docker compose run --rm -T --no-deps operator sh /ops/redis/cli.sh "$@" </dev/null 2>/dev/null | tr -d '\r'; }
-settle() { operator /ops/redis/settled.sh || fail 'the set is not whole: nothing else is restarted; mend that and run this again'; }
+settle() {
+  [ -n "$is_small" ] || operator /ops/redis/settled.sh || fail 'the set is not whole: nothing else is restarted; mend that and run this again'
+}
 port_of() { case $1 in sentinel-*) echo 26379 ;; *) echo 6379 ;; esac; }
 # is_current SERVICE: whether a restart would change nothing. The server itself says which files it has read, see version.sh.
 is_current() {
@@ -69,6 +72,7 @@ is_out() { ask "$1:6379" info replication | grep -qx 'master_link_status:down'; 
 
 only=${1:-}
 case $only in '' | --changed) ;; *) fail "unknown argument $only" ;; esac
+is_small=$(docker compose config --environment | sed -n 's/^SMALL=//p')
 services=$(docker compose config --services | sort)
 sentinels=
 # Those of a Redis Cluster on one machine have two numbers. There, the others are in the compose file, but do not run.
@@ -81,6 +85,10 @@ fi
 # Empty in the first releases, whose servers are always restarted.
 version=
 if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi
+if [ -n "$is_small" ]; then
+  is_current redis-1 || renew redis-1
+  exit
+fi
 settle
 for service in $sentinels; do is_current "$service" || renew "$service"; done
 # The master comes last. Ask each time who it is, because a failover can change it meanwhile.

@@ -52,8 +52,10 @@ check_settings() {
 
 check_redis() {
   [ -z "$is_managed" ] || return 0
-  say 'waiting until all Redis nodes are in sync'
-  docker compose run --rm -T --no-deps operator sh /ops/redis/settled.sh </dev/null || fail 'nothing was changed'
+  if [ -z "$is_small" ]; then
+    say 'waiting until all Redis nodes are in sync'
+    docker compose run --rm -T --no-deps operator sh /ops/redis/settled.sh </dev/null || fail 'nothing was changed'
+  fi
   nodes=$(service_names | grep -E '^redis-[0-9]+(-[0-9]+)?$' | sort -r) || fail 'no Redis node runs here'
   (umask 077 && mkdir -p "$backups")
   # The backup is as large as the data of a node. A node that restarts copies its data from the master.
@@ -115,7 +117,7 @@ replace_redis() {
 replace_instances() {
   say 'replacing the instances'
   sh "$scripts/restart-instances.sh" || fail 'the old version continues; correct the cause and run this again'
-  [ -n "$is_managed" ] || quietly 'the keepers did not start' docker compose up --detach --wait --no-deps keeper
+  [ -n "$is_managed$is_small" ] || quietly 'the keepers did not start' docker compose up --detach --wait --no-deps keeper
 }
 
 replace_others() {
@@ -158,6 +160,7 @@ case $#:${1:-} in
 esac
 service_names | grep -qx api || fail 'no instance runs here; "docker compose up --wait" starts the version of this directory'
 is_managed=$(setting REDIS_URL)
+is_small=$(setting SMALL)
 if [ $# -eq 0 ]; then
   update
 else

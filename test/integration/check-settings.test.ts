@@ -9,7 +9,9 @@ const ROOT = join(import.meta.dirname, '../..');
 const dir = temporaryFolder('check-settings');
 beforeAll(() => {
   mkdirSync(join(dir, 'ops/compose'), { recursive: true });
-  const others = ['hosts-1', 'shards-1', 'shards-1-managed', 'shards-3'].map((name) => `ops/compose/${name}.yml`);
+  const others = ['hosts-1', 'shards-1', 'shards-1-managed', 'shards-1-small', 'shards-3'].map(
+    (name) => `ops/compose/${name}.yml`,
+  );
   for (const file of ['docker-compose.yml', ...others]) copyFileSync(join(ROOT, file), join(dir, file));
   writeFileSync(join(dir, 'docker-compose.override.yml'), 'services:\n  own:\n    profiles:\n      - mine\n');
 });
@@ -53,6 +55,22 @@ test('another number of shards than at the first start is rejected', () => {
     'SHARDS in .env is 3, but the items of this project are in 1',
   );
   expect(check('', { SHARDS: '1', SHARDS_FILE })).toBe('');
+});
+
+test('the small set-up grows only into a Sentinel set that pushes, and no set starts as the small one', () => {
+  const files = { SHARDS_FILE: join(dir, 'shards-of-small'), SMALL_MARK: join(dir, 'mark') };
+  const small = { ...files, SHARDS: 'small', SMALL: '1' };
+  const grown = { ...files, SHARDS: '1', PROFILES: 'push' };
+  expect(check('SMALL=1\nREDIS_MAXMEMORY=256mb', small)).toBe('');
+  expect(check('', { ...small, SMALL: '0' })).toContain('set it to 1, or remove the line');
+  expect(check('', { ...grown, SMALL: '1' })).toContain('has no effect');
+  for (const SHARDS of ['3', 'managed']) expect(check('', { ...grown, SHARDS })).toContain('are in the small set-up');
+  expect(check('', { ...grown, PROFILES: '' })).toContain('or nothing would be pushed');
+  expect(check('', grown)).toBe('');
+  expect(check('', small)).toContain('are not in the small set-up');
+  // Its Redis has not started as a node of the set yet.
+  writeFileSync(files.SMALL_MARK, 'small\n');
+  expect(check('', small)).toBe('');
 });
 
 const MACHINES = {

@@ -14,7 +14,11 @@ const { services } = parse(COMPOSE, { merge: true }) as { services: { api: { env
 const passedOn = [...COMPOSE.matchAll(/^ +([A-Z_]+):$/gm)].map(([, name = '']) => [name, ''] as const);
 /** Name and default of all variables in the file, except those that people need not know. */
 const taken = new Map(
-  [...(COMPOSE + read('ops/compose/shards-1-managed.yml')).matchAll(/(?<!\$)\$\{(\w+):-([^}]*)\}/g)]
+  [
+    ...(COMPOSE + read('ops/compose/shards-1-managed.yml') + read('ops/compose/shards-1-small.yml')).matchAll(
+      /(?<!\$)\$\{(\w+):-([^}]*)\}/g,
+    ),
+  ]
     // A default that is another variable has no value of its own.
     .map(([, name = '', value = '']) => [name, value.startsWith('${') ? '' : value] as const)
     .concat(passedOn)

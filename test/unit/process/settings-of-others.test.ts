@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/process/config.ts';
 import * as limits from '../../../src/http/limits/limits.ts';
 import { commonOptions } from '../../../src/redis/connection/connection-options.ts';
-import { COLLECTOR_FLAGS } from '../../../stack/root.ts';
+import { COLLECTOR_FLAGS, SMALL_FLAGS } from '../../../stack/root.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 const NGINX = read('nginx.conf');
@@ -80,6 +80,7 @@ test('Node has the same flags everywhere', () => {
   expect(flags).toHaveLength(3);
   expect(read('Dockerfile')).toContain(`CMD ["node", ${flags.map((flag) => `"${flag}"`).join(', ')}, "src/main.ts"]`);
   expect(COLLECTOR_FLAGS).toEqual(flags);
+  expect(read('ops/compose/shards-1-small.yml')).toContain(`[node, ${SMALL_FLAGS.join(', ')}, src/small/main.ts]`);
   for (const file of ['docker-compose.yml', 'ops/kubernetes/templates/push.yaml'])
     expect(read(file)).toContain(`[node, ${flags.join(', ')}, src/push/main.ts]`);
 });
