@@ -1,4 +1,5 @@
 // Reads everything back: each node, the files of the archive, and what the API shows.
+import { SingleRedis } from '../../stack/single-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { type ChaosStack, shardsOf } from '../system/servers.ts';
 import type { Stored } from './checker.ts';
@@ -26,14 +27,17 @@ export async function awaitSweep(
 /** Call it after the last save. Throws if a node cannot be read. */
 export async function readStack(stack: ChaosStack, archive: ArchiveReader | null): Promise<ReadStack> {
   // They write even if there is nothing to do. An archiver ends with a journal file that has all items.
-  const writers = [...stack.push, ...stack.archivers];
+  const isSmall = stack.redis instanceof SingleRedis;
+  const writers = isSmall ? stack.instances : [...stack.push, ...stack.archivers];
   await Promise.all(writers.map((part) => part.stop()));
-  const nodes = await readQuietly(stack, () => readNodes(stack));
+  const nodes = await (isSmall ? readNodes(stack) : readQuietly(stack, () => readNodes(stack)));
   const files = archive?.read() ?? null;
   const copies = files === null ? nodes : nodes.map((copy) => withArchived(copy, files));
   const all = copies[0]?.entries ?? [];
   const trimmed = all.slice(nodes[0]?.entries.length).map(({ id }) => id);
 
+  // Its writers are also its only instance.
+  if (isSmall) await Promise.all(writers.map((part) => part.start().then(() => part.ready())));
   const unreadable: string[] = [];
   const note = (error: Error): null => (unreadable.push(error.message), null);
   const listing = await readListing(stack.url).catch(note);
@@ -50,7 +54,7 @@ export async function readStack(stack: ChaosStack, archive: ArchiveReader | null
       if (items !== null) otherListings.set(name, { items });
     }
   }
-  await Promise.all(writers.map((part) => part.start()));
+  if (!isSmall) await Promise.all(writers.map((part) => part.start()));
   return { copies, listing, otherListings, files, unreadable, trimmed };
 }
 

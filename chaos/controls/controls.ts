@@ -16,6 +16,7 @@ export const CONTROLS = [
   'archive-no-sync',
   'hold-answer-first',
   'hold-delete-first',
+  'small-no-sync',
   'versions-not-raised',
   'versions-unconfirmed',
 ] as const;

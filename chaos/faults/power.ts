@@ -21,8 +21,8 @@ export function neighboursOf(chaos: Chaos, node: RedisNode): readonly Part[] {
   return [...chaos.sentinels, ...chaos.keepers].filter(({ name }) => name.split('-').at(-1) === number);
 }
 
-/** Returns a function that removes what was written to the log since. It returns the number of bytes. */
-export function noteLogSize({ dir }: RedisNode): () => number {
+/** The append-only file that the node writes to. */
+export function newestLogOf({ dir }: RedisNode): string {
   const logs = join(dir, 'appendonlydir');
   const newest = readdirSync(logs)
     .filter((name) => name.endsWith('.incr.aof'))
@@ -30,6 +30,12 @@ export function noteLogSize({ dir }: RedisNode): () => number {
     .toSorted((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)
     .at(-1);
   if (newest === undefined) throw new Error(`${logs} has no log.`);
+  return newest;
+}
+
+/** Returns a function that removes what was written to the log since. It returns the number of bytes. */
+export function noteLogSize(node: RedisNode): () => number {
+  const newest = newestLogOf(node);
   const before = statSync(newest).size;
   return () => {
     const { size } = statSync(newest);

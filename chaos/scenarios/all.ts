@@ -16,6 +16,7 @@ import { ROLLING } from './rolling.ts';
 import type { Scenario } from './scenario.ts';
 import { SENTINELS } from './sentinels.ts';
 import { SHARDS } from './shards.ts';
+import { SMALL } from './small.ts';
 import { STORES } from './stores.ts';
 import { VERSIONS } from './versions.ts';
 
@@ -39,4 +40,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...HAND_INS,
   ...HOLDING_IN_BUCKET,
   ...MANAGED,
+  ...SMALL,
 ];

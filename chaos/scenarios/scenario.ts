@@ -16,6 +16,8 @@ export type Scenario = {
   readonly needs?: readonly Need[];
   /** It runs at an imitated provider of managed Redis, with this plan. */
   readonly plan?: Plan;
+  /** It runs in the small set-up, and needs `holds`. */
+  readonly isSmall?: boolean;
   /**
    * Two archivers move every content out of Redis within seconds, half of the load are real events, and items are erased and
    * read meanwhile. The run is void unless its own items were trimmed.

@@ -16,7 +16,7 @@ const RETRIES_OF_VOID = 2;
 const MAX_ATTEMPTS = { usual: 30_000, trimming: 7_000 };
 
 /** Scenarios share a system if they agree in these. */
-const SET_UP = ['plan', 'trims', 'holds', 'shuffles', 'lacksArchive'] as const;
+const SET_UP = ['plan', 'isSmall', 'trims', 'holds', 'shuffles', 'lacksArchive'] as const;
 
 /** Consumers would wait in vain for the items that a control has lost. */
 const CONTROL_RECOVERY_MS = 15_000;
@@ -80,13 +80,24 @@ export class Campaign implements AsyncDisposable {
 
   async #start(first: Scenario): Promise<Current> {
     const { control, shards, say, signal } = this.#options;
-    const { plan, trims, holds, shuffles, lacksArchive } = first;
+    const { plan, isSmall, trims, holds, shuffles, lacksArchive } = first;
     // An archive could bring back what a control loses.
     const usual = control === undefined && lacksArchive !== true ? 'usual' : undefined;
     const archivers = trims === true ? 'trimming' : usual;
     const dir = mkdtempSync(join(tmpdir(), 'items-chaos-'));
     try {
-      const system = await System.start({ dir, control, shards, plan, archivers, holds, shuffles, say, signal });
+      const system = await System.start({
+        dir,
+        control,
+        shards,
+        plan,
+        isSmall,
+        archivers,
+        holds,
+        shuffles,
+        say,
+        signal,
+      });
       return {
         system,
         journal: new Journal(),

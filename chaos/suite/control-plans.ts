@@ -105,6 +105,11 @@ export function planOf(control: Control): ControlPlan {
         scenario: quietlyShuffled,
         red: (result) => counted(result, 'suppressed', 'items outdated by no confirmed version'),
       };
+    case 'small-no-sync':
+      return {
+        scenario: named('small-power-cut'),
+        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
+      };
     case 'no-replay':
       return {
         scenario: named('reply-lost'),

@@ -59,9 +59,9 @@ function wantedControls({ controls, withControls, shards }: ChaosFlags): readonl
   return shards === 1 ? CONTROLS : IN_CLUSTER;
 }
 
-function unmetNeed({ plan, holds, needs = [] }: Scenario, shards: number): string | null {
+function unmetNeed({ plan, isSmall, holds, needs = [] }: Scenario, shards: number): string | null {
   const all: (keyof typeof NEEDS)[] = [...needs];
-  if (plan !== undefined) all.push('managed');
+  if (plan !== undefined || isSmall === true) all.push('managed');
   if (holds === 'bucket') all.push('bucket');
   return all.map((need) => NEEDS[need]).find((need) => !need.isMet(shards))?.what ?? null;
 }

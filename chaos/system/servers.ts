@@ -1,13 +1,14 @@
-// What Sentinel sets, Redis Clusters and providers do differently. Only a cluster has several shards.
+// What Sentinel sets, Redis Clusters, providers and the small set-up do differently. Only a cluster has several shards.
 import { askRedis, fields } from '../../stack/ask-redis.ts';
 import { ManagedRedis } from '../../stack/managed-redis.ts';
 import { RedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import type { RedisSet } from '../../stack/redis-set.ts';
+import { SingleRedis } from '../../stack/single-redis.ts';
 import type { Stack } from '../../stack/stack.ts';
 
-export type Servers = RedisSet | RedisCluster | ManagedRedis;
-export type ChaosStack = Stack | Stack<RedisCluster> | Stack<ManagedRedis>;
+export type Servers = RedisSet | RedisCluster | ManagedRedis | SingleRedis;
+export type ChaosStack = Stack | Stack<RedisCluster> | Stack<ManagedRedis> | Stack<SingleRedis>;
 
 const QUERY_TIMEOUT_MS = 1_000;
 
@@ -18,13 +19,14 @@ export function shardsOf(redis: Servers): readonly (readonly RedisNode[])[] {
 
 /** The master that a majority names. Throws if there is none for `timeoutMs`. */
 export function masterOf(redis: Servers, shard: number, timeoutMs: number): Promise<RedisNode> {
+  if (redis instanceof SingleRedis) return Promise.resolve(redis.node);
   if (redis instanceof ManagedRedis) return Promise.resolve(redis.master);
   return redis instanceof RedisCluster ? redis.masterNode(shard, timeoutMs) : redis.masterNode(timeoutMs);
 }
 
 /** Those who elect a new master of this shard: the Sentinels, or the masters of the other shards. */
 export async function electorsOf(redis: Servers, shard: number): Promise<readonly RedisNode[]> {
-  if (redis instanceof ManagedRedis) return [];
+  if (redis instanceof ManagedRedis || redis instanceof SingleRedis) return [];
   if (!(redis instanceof RedisCluster)) return redis.sentinelNodes;
   const others = [...redis.members.keys()].filter((other) => other !== shard);
   return [...redis.voters, ...(await Promise.all(others.map((other) => redis.masterNode(other))))];
@@ -32,6 +34,7 @@ export async function electorsOf(redis: Servers, shard: number): Promise<readonl
 
 /** Starts a planned failover. In a Sentinel set, a Sentinel chooses the replica. */
 export async function promote(redis: Servers, replica: RedisNode): Promise<void> {
+  if (redis instanceof SingleRedis) throw new Error('There is no replica.');
   if (redis instanceof ManagedRedis) return redis.promote(replica);
   const [node, command]: [RedisNode, [string, ...string[]]] =
     redis instanceof RedisCluster
@@ -42,6 +45,7 @@ export async function promote(redis: Servers, replica: RedisNode): Promise<void>
 
 /** The configuration epochs of all masters. Each failover makes a new one. */
 export async function epochsOf(redis: Servers): Promise<number[]> {
+  if (redis instanceof SingleRedis) return [0];
   if (redis instanceof ManagedRedis) return [redis.failovers];
   const replies = await Promise.allSettled(
     redis instanceof RedisCluster

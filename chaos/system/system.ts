@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plan } from '../../stack/managed-redis.ts';
+import { startSmallStack } from '../../stack/small-stack.ts';
 import { startClusterStack, startManagedStack, type StackOptions, startStack } from '../../stack/stack.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { type Control, OF_INSTANCES } from '../controls/controls.ts';
@@ -24,6 +25,8 @@ export type SystemOptions = {
   readonly shards: number;
   /** Starts an imitated provider instead of our own Redis. */
   readonly plan?: Plan | undefined;
+  /** Starts the small set-up. */
+  readonly isSmall?: boolean | undefined;
   /** `usual`: one archiver with its defaults. `trimming`: two that trim at once and can have faults. By default, there is none. */
   readonly archivers?: 'usual' | 'trimming' | undefined;
   /** Where the instances hold webhooks. By default, they hold none. */
@@ -85,8 +88,9 @@ export class System implements AsyncDisposable {
     const trims = archivers === 'trimming';
     const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims), receiver, given.shuffles);
     const archive = archivers === undefined ? null : new ArchiveDisk(dir);
-    // The faults of a provider need neither addresses nor disks.
-    const isolated = isInNamespace() && plan === undefined;
+    const { isSmall = false } = given;
+    // The faults of a provider and of the small set-up need neither addresses nor disks.
+    const isolated = isInNamespace() && plan === undefined && !isSmall;
     if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
     const holding = await openHolding(given.holds, dir, cleanup);
     const options: StackOptions = {
@@ -96,7 +100,7 @@ export class System implements AsyncDisposable {
       keepers: control === 'no-marks' ? 0 : 2,
       downAfterMs: given.downAfterMs ?? downAfterMs(control, shards),
       // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
-      redisArgs: ['--enable-debug-command', 'local'],
+      redisArgs: ['--enable-debug-command', 'local', ...(control === 'small-no-sync' ? ['--appendfsync', 'no'] : [])],
       env: {
         ...preloads(dir),
         SHUTDOWN_GRACE_MS: '5000',
@@ -111,12 +115,13 @@ export class System implements AsyncDisposable {
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
       ...(holding === null ? {} : { main: 'chaos/system/holding-instance.ts' }),
+      ...(isSmall ? { main: 'chaos/system/small-main.ts' } : {}),
       ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),
       ...(isolated ? { hostOf } : {}),
       say,
       signal,
     };
-    const stack = cleanup.use(await startStackOf(options, shards, plan));
+    const stack = cleanup.use(await (isSmall ? startSmallStack(options) : startStackOf(options, shards, plan)));
     // It accepts requests earlier, but without a promotable replica.
     await stack.redis.settled(LONGEST_MS, signal);
     return new System({ stack, receiver, archive, holding }, dir, cleanup.move());
