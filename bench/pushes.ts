@@ -62,7 +62,7 @@ async function replay(url: string): Promise<void> {
   if (!response.ok) throw new Error(`seek returned ${response.status}: ${await response.text()}`);
 }
 
-async function startReceiver(workshop: Workshop): Promise<{ readonly url: string; received(): number }> {
+export async function startReceiver(workshop: Workshop): Promise<{ readonly url: string; received(): number }> {
   let received = 0;
   const server = createServer((request, response) => {
     request.resume().on('end', () => {

@@ -9,6 +9,7 @@ import type { Scenario } from './scenario.ts';
 import { archive } from './scenarios/archive.ts';
 import { disk } from './scenarios/disk.ts';
 import { failover } from './scenarios/failover.ts';
+import { footprint } from './scenarios/footprint.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
 import { shards } from './scenarios/shards.ts';
@@ -30,6 +31,7 @@ const SCENARIOS: readonly Scenario[] = [
   archive,
   rebuild,
   failover,
+  footprint,
 ];
 
 const HELP = `npm run bench -- [options]
