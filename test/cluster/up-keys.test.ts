@@ -1,13 +1,12 @@
 // `npm run up` uses the API keys of `npm run key` and the files that appear while it runs, and holds webhooks.
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { Ports } from '../../stack/ports.ts';
+import { expect, test } from 'vitest';
 import { waitFor } from '../../stack/wait.ts';
 import { startReceiver } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { startUp } from '../support/up.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const statusOf = async (url: string, headers = {}): Promise<number> => (await fetch(url, { headers })).status;
@@ -15,29 +14,6 @@ const statusOf = async (url: string, headers = {}): Promise<number> => (await fe
 const keyCommand = (cwd: string, ...args: string[]): string =>
   execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { cwd, encoding: 'utf8' });
 const createKey = (cwd: string): string => keyCommand(cwd, 'create', '--client', 'acme').split('\n')[0] ?? '';
-
-async function startUp(cwd: string) {
-  const ports = await Ports.reserve(join(cwd, 'ports.json'));
-  const port = await ports.get('up');
-  const up = spawn(process.execPath, [join(ROOT, 'stack/up.ts'), '--instances', '1', '--port', `${port}`], { cwd });
-  const ended = once(up, 'exit');
-  onTestFinished(async () => {
-    up.kill();
-    await ended;
-    await ports[Symbol.asyncDispose]();
-  });
-  let output = '';
-  for (const stream of [up.stdout, up.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
-  /** Waits for this text, and returns what is new since the last call. */
-  const said = async (text: string): Promise<string> => {
-    await waitFor(() => output.includes(text) || up.exitCode !== null, { what: `it did not say "${text}"` });
-    const fresh = output;
-    output = '';
-    expect(fresh).toContain(text);
-    return fresh;
-  };
-  return { url: `http://127.0.0.1:${port}`, said };
-}
 
 const statusPageIn = (output: string): string => /http:\S+\/status$/m.exec(output)?.[0] ?? '';
 
