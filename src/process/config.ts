@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import { noFile } from '../access/json-file.ts';
 import { trustedProxies } from '../http/access/trusted-proxy.ts';
 import type { StoreAccess, StoreTarget } from '../redis/connection/connection-options.ts';
+import type { Site } from '../site/site-watch.ts';
 import { SECRET_SETTINGS, settingsSchema } from './settings.ts';
 
 type Settings = z.output<typeof settingsSchema>;
@@ -85,8 +86,17 @@ function findContradiction(config: Config): string | null {
   if (config.REDIS_SENTINELS !== undefined && config.ACKS === 0) {
     return 'ACKS=0 needs REDIS_URL: with Sentinels an unreplicated save is lost in the next failover';
   }
-  if ((config.HOLD_ACCESS_KEY_ID === undefined) !== (config.HOLD_SECRET_ACCESS_KEY === undefined)) {
-    return 'HOLD_ACCESS_KEY_ID and HOLD_SECRET_ACCESS_KEY belong together: set both or neither';
+  for (const place of ['HOLD', 'STANDBY'] as const) {
+    if ((config[`${place}_ACCESS_KEY_ID`] === undefined) !== (config[`${place}_SECRET_ACCESS_KEY`] === undefined))
+      return `${place}_ACCESS_KEY_ID and ${place}_SECRET_ACCESS_KEY belong together: set both or neither`;
+  }
+  if (config.SITE !== undefined && (config.ARCHIVE_URL === undefined || config.HOLD_URL === undefined)) {
+    return 'SITE needs ARCHIVE_URL, and the HOLD_URL that both sites share';
+  }
+  if (config.STANDBY_OF !== undefined) {
+    if (config.SITE === undefined) return 'STANDBY_OF needs SITE: give this site a name';
+    if ([config.ARCHIVE_URL, config.HOLD_URL].some((place) => isDeepStrictEqual(place, config.STANDBY_OF)))
+      return 'STANDBY_OF must name the archive of the other site, and ARCHIVE_URL and HOLD_URL two other places';
   }
   if (config.HOLD_URL !== undefined && isDeepStrictEqual(config.HOLD_URL, config.ARCHIVE_URL)) {
     return 'HOLD_URL and ARCHIVE_URL are the same: choose another folder or prefix for HOLD_URL';
@@ -112,6 +122,10 @@ function findContradiction(config: Config): string | null {
   }
   return null;
 }
+
+/** Null without SITE. */
+export const siteOf = ({ SITE, STANDBY_OF }: Config): Site | null =>
+  SITE === undefined ? null : { name: SITE, isStandby: STANDBY_OF !== undefined };
 
 /** The setting that defines where clients connect, with its value. */
 export const reachedAt = ({ PUBLISH, HOST }: Pick<Config, 'PUBLISH' | 'HOST'>): string =>

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
 import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
+import { SITE_NAME } from '../site/site-files.ts';
 import { isPushTarget } from '../setup/push-targets.ts';
 
 const integer = (min: number, max: number) =>
@@ -162,6 +163,17 @@ export const settingsSchema = z.object({
     .optional()
     .describe('Access key of that bucket. Unset: the same access as for the archive.'),
   HOLD_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
+  SITE: z
+    .string()
+    .regex(SITE_NAME, 'must be up to 32 small letters, digits or -')
+    .optional()
+    .describe('Name of this site, if there is a second one that can take over, see docs/second-site.md.'),
+  STANDBY_OF: place.optional().describe('At a standby: the archive of the other site, which it copies.'),
+  STANDBY_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
+  STANDBY_ACCESS_KEY_ID: nonEmpty
+    .optional()
+    .describe('Access key that may read that bucket. Unset: the same access as for the archive.'),
+  STANDBY_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
     'Most open feeds at one instance. One client can have them all, but loses up to a quarter when other clients connect.',
   ),
@@ -270,6 +282,8 @@ export const SECRET_SETTINGS = [
   'ARCHIVE_SECRET_ACCESS_KEY',
   'HOLD_ACCESS_KEY_ID',
   'HOLD_SECRET_ACCESS_KEY',
+  'STANDBY_ACCESS_KEY_ID',
+  'STANDBY_SECRET_ACCESS_KEY',
 ] as const;
 
 function isOneNode(text: string): boolean {

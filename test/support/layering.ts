@@ -21,6 +21,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     packages: ['@aws-sdk/client-s3', 'lru-cache', 'p-limit'],
   },
   holding: { ours: ['archive', 'items', 'setup'], packages: ['p-limit'] },
+  site: { ours: ['archive', 'items'], packages: [] },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['ipaddr.js', 'zod'] },
@@ -30,7 +31,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   status: { ours: [], packages: ['zod'] },
   notices: { ours: ['items', 'status', 'subscriptions'], packages: [] },
   redis: {
-    ours: ['evidence', 'archive', 'holding', 'items', 'notices', 'search', 'setup', 'status', 'subscriptions'],
+    ours: ['evidence', 'archive', 'holding', 'items', 'notices', 'search', 'setup', 'site', 'status', 'subscriptions'],
     packages: ['ioredis', 'p-limit', 'redlock'],
   },
   http: {
@@ -62,6 +63,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'redis',
       'search',
       'setup',
+      'site',
       'sources',
       'status',
       'subscriptions',
@@ -86,7 +88,10 @@ const RULES: Readonly<Record<string, Rule>> = {
     ],
     packages: ['client', 'ipaddr.js', 'zod'],
   },
-  archiver: { ours: ['archive', 'http', 'items', 'observability', 'process', 'redis'], packages: ['p-limit'] },
+  archiver: {
+    ours: ['archive', 'holding', 'http', 'items', 'observability', 'process', 'redis', 'site'],
+    packages: ['p-limit'],
+  },
   small: { ours: ['archiver', 'observability', 'process', 'push'], packages: [] },
   check: { ours: ['access', 'push', 'sources', 'subscriptions'], packages: ['zod'] },
   reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },

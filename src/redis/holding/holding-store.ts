@@ -14,7 +14,8 @@ const TURN_TTL_MS = 3_000;
 const TAKEN_OVER = 'held for ';
 const USED = 'holds in ';
 
-const ownerOf = (id: string): string => hash('sha256', id).slice(0, 12);
+/** The owner of held files for the id of an archive or of data. */
+export const ownerOf = (id: string): string => hash('sha256', id).slice(0, 12);
 
 export class RedisHoldingStore implements HoldingStore {
   readonly #shards: Shards;

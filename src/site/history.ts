@@ -1,0 +1,32 @@
+// Each takeover forks the history of items. After the cut, both sites give ids of their own, and even the same ones.
+import { earliest, isAfter, type LogId, MAX_ID, splitItemId } from '../items/log-id.ts';
+import type { Cut } from './site-files.ts';
+
+/** The last id of a partition that two archives have in common. */
+export type SharedUpTo = (partition: number) => LogId;
+
+/** The cuts from an archive back to the first one. */
+function pathOf(cuts: readonly Cut[], archive: string): Cut[] {
+  const path: Cut[] = [];
+  for (let id = archive; ;) {
+    const cut = cuts.find((one) => one.archive === id);
+    if (cut === undefined || path.includes(cut)) return path;
+    path.push(cut);
+    id = cut.from;
+  }
+}
+
+/** The archive that had no takeover before it. */
+export const firstOf = (cuts: readonly Cut[], archive: string): string => pathOf(cuts, archive).at(-1)?.from ?? archive;
+
+/** Null if no cuts lead from one to the other. */
+export function sharedUpTo(cuts: readonly Cut[], a: string, b: string): SharedUpTo | null {
+  if (firstOf(cuts, a) !== firstOf(cuts, b)) return null;
+  const between = [...new Set(pathOf(cuts, a)).symmetricDifference(new Set(pathOf(cuts, b)))];
+  return (partition) => earliest(...between.map(({ lastIds }) => lastIds[partition] ?? MAX_ID));
+}
+
+export function isShared(upTo: SharedUpTo, itemId: string): boolean {
+  const { id, partition } = splitItemId(itemId);
+  return !isAfter(id, upTo(partition));
+}
