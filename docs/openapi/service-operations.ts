@@ -1,6 +1,7 @@
 // Documentation pages, health checks and metrics.
 import type { ZodOpenApiOperationObject, ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
+import { ROLES } from '../../src/site/site-watch.ts';
 import { problemCodes } from './problem-schemas.ts';
 import { bodyOf, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
@@ -10,6 +11,13 @@ import { problemResponses } from './problem-responses.ts';
 const { 'X-Request-Id': requestId, 'If-None-Match': ifNoneMatch } = REQUEST_HEADERS;
 const CACHED = headersOf(['ETag']);
 const NOT_MODIFIED = { description: 'Not changed since the ETag in If-None-Match.', headers: CACHED };
+
+const site = z
+  .strictObject({
+    role: z.enum(ROLES).meta({ description: 'Any other site than the `active` one takes only webhooks.' }),
+    standbyLagSeconds: z.int().min(0).nullable().meta({ description: 'Null if there is no standby.' }),
+  })
+  .meta({ description: 'Only with `SITE`, see docs/second-site.md.' });
 
 const page = (operationId: string, summary: string, path?: z.ZodObject): ZodOpenApiOperationObject => ({
   operationId,
@@ -112,9 +120,12 @@ export const serviceOperations: ZodOpenApiPathsObject = {
         200: {
           description: 'The instance accepts traffic.',
           headers: headersOf(['Cache-Control']),
-          content: jsonOf(z.strictObject({ status: z.literal('ready'), storeReachable: z.boolean() }), {
-            ready: { status: 'ready', storeReachable: true },
-          }),
+          content: jsonOf(
+            z.strictObject({ status: z.literal('ready'), storeReachable: z.boolean(), site: site.optional() }),
+            {
+              ready: { status: 'ready', storeReachable: true },
+            },
+          ),
         },
         ...problemResponses('not-ready'),
       },

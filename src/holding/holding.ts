@@ -27,6 +27,8 @@ export type HoldingDeps = {
   readonly store: HoldingStore;
   /** Whether Redis answers, and has data that this instance may save into. */
   readonly canSave: () => boolean;
+  /** Whether another site saves what this one holds. */
+  readonly isPassive?: () => boolean;
   /** Throws unless all items are confirmed. */
   readonly save: (webhook: LateWebhook) => Promise<unknown>;
   /** The most items that the save queue can spare. */
@@ -94,6 +96,10 @@ export class Holding {
     this.#checks.close();
   }
 
+  get #isPassive(): boolean {
+    return this.#deps.isPassive?.() === true;
+  }
+
   get #obstacle(): string | null {
     const isHung = this.#checkBeganMs !== null && performance.now() - this.#checkBeganMs > HUNG_AFTER_MS;
     return isHung ? 'it does not respond' : (this.#place.failure ?? this.#place.whyFull);
@@ -101,7 +107,8 @@ export class Holding {
 
   #problems(files: readonly HeldFile[], obstacle: string | null): string[] {
     const { place } = this.#deps.files;
-    const foreign = webhooksIn(files.filter((file) => this.#owners !== null && !this.#isOurs(file)));
+    const isForeign = (file: HeldFile): boolean => this.#owners !== null && !this.#isPassive && !this.#isOurs(file);
+    const foreign = webhooksIn(files.filter(isForeign));
     const [fault, ...others] = this.#handIn.faultsOf(files);
     return [
       obstacle !== null && `Webhooks cannot be held in ${place}: ${obstacle}.`,
@@ -119,7 +126,8 @@ export class Holding {
 
   async #tick(nowMs: number): Promise<void> {
     const canSave = this.#deps.canSave();
-    const isBusy = !canSave || !this.#place.isEmpty || this.#owners === null || this.#obstacle !== null;
+    const awaitsRedis = !this.#isPassive && (!canSave || this.#owners === null);
+    const isBusy = awaitsRedis || !this.#place.isEmpty || this.#obstacle !== null;
     const pauseMs = Math.max(isBusy ? BUSY_LIST_MS : IDLE_LIST_MS, this.#listTookMs / LIST_SHARE);
     if (nowMs - this.#listedMs < pauseMs && (this.#couldSave || !canSave)) return;
     this.#couldSave = canSave;
@@ -139,7 +147,7 @@ export class Holding {
     const isFailing = this.#place.failure !== null || label === 'lost' || label === 'unknown';
     const isProbeDue = nowMs - this.#probedMs > (isFailing ? FAILED_PROBE_MS : PROBE_MS);
     // Until Redis has answered, a new place has no label, and that is no fault.
-    if (this.#owners !== null && label !== 'unwritable' && isProbeDue) {
+    if ((this.#owners !== null || this.#isPassive) && label !== 'unwritable' && isProbeDue) {
       this.#probedMs = nowMs;
       await this.#place.probe();
     }

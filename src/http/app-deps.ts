@@ -28,6 +28,7 @@ import type { Snapshot } from '../status/report.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
 import type { ENDLESS_TIMES } from './limits/limits.ts';
 import type { RateLimit } from './limits/rate-limit.ts';
+import type { ItemHistory } from './request/cursors.ts';
 
 /** For metrics and health checks. */
 export type OpsDeps = {
@@ -85,6 +86,8 @@ export type AppDeps = OpsDeps &
     readonly partitions: () => number;
     /** Of all instances, see `cursorsFor`. */
     readonly cursorSecret: () => Promise<Buffer>;
+    /** Only with SITE. */
+    readonly history?: ItemHistory | undefined;
     readonly saveDeadlineMs: number;
     /** The limit of a content in UTF-8. */
     readonly maxContentBytes: number;

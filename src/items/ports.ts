@@ -140,8 +140,9 @@ export interface ItemErasure {
   /**
    * Erases the item and confirms it like a save. Throws `ServiceFailure` if that is not confirmed by the deadline: then
    * the item may or may not be erased, and the call can be repeated. Items of other spaces are absent, as without `space` those of all spaces.
+   * With null, the space does not matter.
    */
-  erase(position: ItemPosition, space?: string): Promise<EraseOutcome>;
+  erase(position: ItemPosition, space?: string | null): Promise<EraseOutcome>;
 }
 
 /** Totals since the beginning; `stored` is the current number. */

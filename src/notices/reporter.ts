@@ -44,6 +44,8 @@ export type ReporterDeps = {
   /** Those that this instance knows without Redis. Rejections count from this time. */
   readonly ownProblems: (sinceMs: number) => readonly Problem[];
   readonly canSave: () => boolean;
+  /** Whether another site is the active one. That it saves nothing is then no outage. */
+  readonly isPassive?: () => boolean;
   readonly save: (request: Omit<SaveRequest, 'deadlineMs'>) => Promise<SaveOutcome>;
   /** From the settings. */
   readonly consoleOrigin: string | null;
@@ -90,7 +92,8 @@ export class Reporter {
 
   outage(): Outage {
     const consoleOrigin = this.#consoleOrigin;
-    if (this.#deps.canSave() && this.#failure === null) return { problems: [], consoleOrigin };
+    const isWell = this.#deps.canSave() && this.#failure === null;
+    if (isWell || this.#deps.isPassive?.() === true) return { problems: [], consoleOrigin };
     const { open, outbox } = this.#ledger;
     const isTold = (one: Problem): boolean =>
       open[keyOf(one)]?.toldDay !== undefined &&

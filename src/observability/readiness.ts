@@ -5,6 +5,8 @@ export type ReadinessReport = {
   readonly storeReachable: boolean;
   /** Problems of the Redis setup, one sentence each. */
   readonly reasons: readonly string[];
+  /** Only with SITE. */
+  readonly site?: { readonly role: string; readonly standbyLagSeconds: number | null };
 };
 
 /** A problem of the Redis setup. With the effect `forbids`, Redis could lose items, so the process is never ready. */
@@ -27,6 +29,9 @@ export class Readiness {
   #obstacles: readonly Obstacle[] = [];
   /** While there is one, the process is not ready, but serves the requests that it gets. */
   impairments: readonly Impairment[] = [];
+  /** Why the site is not the active one, for clients; else null. The process is ready then, because it needs no Redis. */
+  passiveBecause: string | null = null;
+  site: (() => NonNullable<ReadinessReport['site']>) | null = null;
 
   constructor(toleranceMs: number, nowMs: () => number = () => performance.now()) {
     this.#toleranceMs = toleranceMs;
@@ -51,7 +56,7 @@ export class Readiness {
 
   /** Whether it can serve requests. Stays true during a shutdown. */
   get canServe(): boolean {
-    return this.#hasStarted && !this.#isForbidden && !this.#hasLostStore;
+    return this.#hasStarted && !this.#isForbidden && !this.#hasLostStore && this.passiveBecause === null;
   }
 
   /** Whether Redis has failed its last ping, and has not responded for this long. */
@@ -80,12 +85,14 @@ export class Readiness {
       status: this.#status(),
       storeReachable: this.#storeReachable,
       reasons: [...this.#obstacles, ...this.impairments].map(({ text }) => text),
+      ...(this.site !== null && { site: this.site() }),
     };
   }
 
   #status(): ReadinessReport['status'] {
     if (this.#isDraining) return 'draining';
     if (this.#isForbidden) return 'misconfigured';
+    if (this.passiveBecause !== null) return 'ready';
     if (!this.#hasStarted) return 'starting';
     if (this.#hasLostStore) return 'store-unreachable';
     return this.impairments.length > 0 ? 'misconfigured' : 'ready';

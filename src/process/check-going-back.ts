@@ -1,19 +1,14 @@
 // Process entry: `node src/process/check-going-back.ts VERSION`, with the settings of an instance. Ends with 1, and says why,
 // if that earlier release would expose or misread the stored data. `update.sh --back` runs it.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { listHeld, reasonOf } from '../holding/holding-place.ts';
 import { LABEL, readLabel } from '../holding/label.ts';
-import { createLogger } from '../observability/logger.ts';
-import { createMetrics, observeStore } from '../observability/metrics.ts';
 import { isBefore } from '../redis/data/going-back.ts';
-import { openStore, type RedisStore } from '../redis/store.ts';
+import type { RedisStore } from '../redis/store.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
+import { openCommandStore, readLayout } from './open-command-store.ts';
 import { openHoldingFiles } from './open-holding.ts';
 import { storeSettings } from './runtime.ts';
-
-/** Longer than a failover. */
-const CONNECT_TIMEOUT_MS = 60_000;
 
 const [version = ''] = process.argv.slice(2);
 if (/^\d+\.\d+\.\d+$/.test(version)) {
@@ -28,10 +23,8 @@ if (/^\d+\.\d+\.\d+$/.test(version)) {
 }
 
 async function reasonsAgainst(config: Config): Promise<string[]> {
-  const labels = { connections: [], unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 };
-  const metrics = createMetrics({ ...labels, buildInfo: { version, node: process.version } });
-  const settings = { ...storeSettings(config), contentRetentionMs: undefined };
-  const store = openStore(settings, observeStore(metrics, createLogger('silent')));
+  const settings = storeSettings(config);
+  const store = openCommandStore(settings);
   try {
     await readLayout(store);
     const obstacles = await store.obstaclesFor({ version, layout: settings.keyspace });
@@ -59,16 +52,5 @@ async function heldWebhooksIn(config: Config, { holding }: RedisStore): Promise<
     return [`Held webhooks could not be looked for: ${reasonOf(error)}`];
   } finally {
     files.close();
-  }
-}
-
-async function readLayout(store: RedisStore): Promise<void> {
-  const deadlineMs = performance.now() + CONNECT_TIMEOUT_MS;
-  for (;;) {
-    const result = await store.checkDataVersion().catch((error: Error) => error);
-    if (result === null) return;
-    if (typeof result === 'string') throw new Error(result);
-    if (performance.now() > deadlineMs) throw result;
-    await sleep(100);
   }
 }

@@ -49,6 +49,7 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
     files,
     store,
     canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
+    isPassive: () => readiness.passiveBecause !== null,
     save: (webhook) => saveLater(webhook, appDeps()),
     maxItems: admission.batchWindow,
     limits: LIMITS,

@@ -23,6 +23,7 @@ export function openNotices({ ALLOWED_HOSTS: hosts = [], SAVE_DEADLINE_MS }: Con
   return new Reporter({
     ...needs,
     canSave: () => readiness.canServe && !readiness.isStoreSilentFor(SILENT_STORE_MS),
+    isPassive: () => readiness.passiveBecause !== null,
     async save(request) {
       const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
       const result = await new Promise<SaveOutcome | Error>((resolve) => submit({ ...request, deadlineMs }, resolve));

@@ -28,6 +28,8 @@ type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> & {
   readonly subscriptions: BothOrigins<Consumer>;
   /** The holding place. */
   readonly files: FileStore | undefined;
+  /** Whether another site is the active one, and writes the copy. */
+  readonly isPassive?: () => boolean;
   /** Emits `change` when other entries are in force, also because of a file. */
   readonly changes?: EventEmitter;
 };
@@ -64,7 +66,14 @@ export async function openSetup(
   const isOn = (): boolean => config.SETUP_KEY_FILE !== undefined || known.snapshot.stamp !== '';
   if (isOn()) await waitAtMost(syncCopy(), COPY_WAIT_MS);
   // Apart from the reads, so that a place that hangs delays no change.
-  const copying = copy && new PollLoop(syncCopy, 5 * INTERVAL_MS);
+  const copying =
+    copy &&
+    new PollLoop(async () => {
+      if (needs.isPassive?.() !== true) return syncCopy();
+      const found = await copy.read().catch(() => null);
+      if (found !== null && needs.isPassive()) known.followCopy(found);
+      return undefined;
+    }, 5 * INTERVAL_MS);
 
   let logged: readonly string[] = [];
   const polls = new PollLoop(async () => {

@@ -30,6 +30,7 @@ import { openKeys } from './open-keys.ts';
 import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
 import { openSetup } from './open-setup.ts';
+import { type OpenSite, openSite } from './open-site.ts';
 import { openSources, watchSources } from './open-sources.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
 import { LOCK_OUTCOMES } from '../redis/save/content-locks.ts';
@@ -116,8 +117,13 @@ export async function start(
   undo.defer(async () => auditLog?.close());
   const archive = config.ARCHIVE_URL && (await openArchiveFiles(config.ARCHIVE_URL, config));
   undo.defer(() => archive?.close());
-  const store = openStore({ ...storeSettings(config), archive }, observeStore(metrics, logger), hooks);
+  let site: OpenSite | null = null;
+  const isSiteActive = config.SITE === undefined ? undefined : () => site?.isActive() === true;
+  const store = openStore({ ...storeSettings(config), archive, isSiteActive }, observeStore(metrics, logger), hooks);
   undo.defer(() => store.close(REDIS_GRACE_MS));
+  site = await openSite(config, { store: store.site, readiness, metrics, logger });
+  undo.defer(() => site?.close());
+  const isPassive = (): boolean => readiness.passiveBecause !== null;
   addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);
   undo.defer(subscriptions.stop);
@@ -127,7 +133,17 @@ export async function start(
   const { definitions, deliveries } = store;
   const setup = await openSetup(
     config,
-    { store: definitions, deliveries, sources, subscriptions, files, changes, senders, clients: keys.clients },
+    {
+      store: definitions,
+      deliveries,
+      sources,
+      subscriptions,
+      files,
+      changes,
+      senders,
+      clients: keys.clients,
+      isPassive,
+    },
     reporting,
   );
   undo.defer(setup.stop);
@@ -144,7 +160,14 @@ export async function start(
   const admission = new BatchAdmission(config.MAX_PENDING_SAVES);
   const holding = await openHolding(
     config,
-    { store: store.holding, readiness, admission, metrics, logger, onHandedIn: (...held) => notices.handedIn(...held) },
+    {
+      store: site?.holdingIn(store.holding) ?? store.holding,
+      readiness,
+      admission,
+      metrics,
+      logger,
+      onHandedIn: (...held) => notices.handedIn(...held),
+    },
     () => deps,
   );
   undo.defer(() => holding?.close());
@@ -166,6 +189,7 @@ export async function start(
         ...setupProblems().map(findingOfStore),
         ...findingsOf('holding', holding?.state().problems),
         ...findingsOf('setup', setup.problems()),
+        ...(site?.problems() ?? []),
         ...sourceWatch.problems,
       ],
     }),
@@ -207,6 +231,7 @@ export async function start(
     hold: holding?.hold ?? null,
     partitions: () => store.partitions(),
     cursorSecret: () => store.deliveries.receiptSecret(),
+    history: site?.history,
     saveDeadlineMs: config.SAVE_DEADLINE_MS,
     maxContentBytes: config.MAX_CONTENT_BYTES,
     maxContentLevels: config.MAX_CONTENT_LEVELS,

@@ -54,7 +54,7 @@ export function watchStore(
     logged = new Set(problems.map(({ text }) => text));
     if (isReachable) await checkData().catch(() => {});
     // Check more often during the start.
-    return readiness.hasStarted ? INTERVAL_MS : INTERVAL_MS / 10;
+    return readiness.hasStarted || readiness.passiveBecause !== null ? INTERVAL_MS : INTERVAL_MS / 10;
   }, INTERVAL_MS);
   return () => polls.close();
 }

@@ -7,6 +7,7 @@ import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { NoticeStore } from '../notices/reporter.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { SetupStore } from '../setup/stored-entry.ts';
+import type { SiteStore } from '../site/site-watch.ts';
 import type { StoreReports } from '../status/aggregator.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { ArchiveGuard } from './read-through/archive-guard.ts';
@@ -25,6 +26,7 @@ import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { RedisHoldingStore } from './holding/holding-store.ts';
 import { RedisNoticeStore } from './notices/notices.ts';
+import { siteStoreOf } from './holding/site-store.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
@@ -49,6 +51,8 @@ export type StoreSettings = Omit<TopologySettings, 'keyspace' | 'guardShard'> & 
   readonly contentRetentionMs?: number | undefined;
   /** Where items are that have left Redis. */
   readonly archive?: FileStore | undefined;
+  /** While it returns false, the store fails as if Redis were away. It needs `archive`. */
+  readonly isSiteActive?: (() => boolean) | undefined;
 };
 
 export type StoreObservers = TopologyObserver &
@@ -68,6 +72,7 @@ export type RedisStore = OpenStore & {
   readonly kept: KeptStore;
   readonly eventLog: EventLog;
   readonly holding: HoldingStore;
+  readonly site: SiteStore;
   /** The stored sources and subscriptions. */
   readonly definitions: SetupStore;
   readonly notices: NoticeStore;
@@ -85,7 +90,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const { deadlineMs, contentRetentionMs } = settings;
   const keyspace = new StoredKeyspace(settings.keyspace.prefix);
   const { kind } = settings.access.target;
-  const guard = settings.archive && new ArchiveGuard(keyspace, settings.archive);
+  const guard = settings.archive && new ArchiveGuard(keyspace, settings.archive, settings.isSiteActive);
   const open = kind === 'migrating' ? openMigration : openMasters;
   const topology = open({ ...settings, keyspace, guardShard: guard?.guardShard }, observers);
   const { shards, setup } = topology;
@@ -136,6 +141,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     kept: new RedisKeptStore(shards),
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
     holding: new RedisHoldingStore(shards),
+    site: siteStoreOf(shards, 'service'),
     definitions: new RedisSetupStore(shards, observers),
     notices: new RedisNoticeStore(shards),
     erasure: {

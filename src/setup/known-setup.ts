@@ -102,6 +102,12 @@ export class KnownSetup {
     if (this.#snapshot.stamp === '') this.#use(copy);
   }
 
+  /** While another site is the active one. The store counts again from its next reply on. */
+  followCopy(copy: SetupSnapshot): void {
+    this.#storeStamp = null;
+    if (copy.stamp !== this.#snapshot.stamp) this.#use(copy);
+  }
+
   /** Resolves when all changes from before this call are in force. Concurrent calls share a read. Throws `ServiceFailure`. */
   refresh(): Promise<void> {
     if (this.#next !== null) return this.#next;

@@ -54,6 +54,8 @@ export type Source = Comparison & {
   readonly keepsRejected: boolean;
   /** Whether its webhooks may be held while Redis cannot save them. Not by default where a program may expect an id. */
   readonly holds: boolean;
+  /** Its entry says so. Then it does not hold with two sites either. */
+  readonly refusesHolding?: true;
   /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
   readonly secretPlaces: ReadonlySet<string>;
   /** The places that its rules read. They are stored even if their names look like credentials. */
@@ -109,6 +111,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     signer,
     holds: entry.hold ?? (entry.preset !== undefined || entry.response !== undefined),
+    ...(entry.hold === false && { refusesHolding: true }),
     keepsRejected: entry.keepRejected ?? true,
     secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
     usedPlaces: usedPlacesOf({ ...entry, headers }, ways),

@@ -66,6 +66,8 @@ export const PROBLEM_KINDS = [
   'memory',
   'archive',
   'holding',
+  'site',
+  'standby-lag',
   'setup',
   'instance-silent',
   'source-rejected',

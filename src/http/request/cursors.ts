@@ -1,7 +1,7 @@
 // Cursors as text. Clients in a space get encrypted ones, because the positions would reveal when other spaces saved items.
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { decodeCursor, encodeCursor } from '../../items/list-cursor.ts';
-import type { StreamPosition } from '../../items/log-id.ts';
+import { earliest, idOf, type LogId, positionOf, type StreamPosition } from '../../items/log-id.ts';
 import type { ListCursor } from '../../items/ports.ts';
 import { ProblemError } from '../response/problems.ts';
 
@@ -51,6 +51,36 @@ export async function cursorsFor(
       } catch {
         return null;
       }
+    },
+  };
+}
+
+/** The takeovers that have led to the items of this site. */
+export type ItemHistory = {
+  /** Stands for the last one: 8 hexadecimal digits, or empty before the first. */
+  readonly mark: string;
+  /** For each partition, the last id that both histories have. Throws `ServiceFailure` while that is unknown. */
+  sharedWith(mark: string): (partition: number) => LogId;
+};
+
+const MARKED = /^(.*?)(?:--([0-9a-f]{8}))?$/s;
+
+/**
+ * A site that is cut off goes on giving ids. A reader that brings its position from there would pass what this site has
+ * saved meanwhile, so it goes back to the cut.
+ */
+export function acrossTakeovers(cursors: Cursors, history: ItemHistory | undefined): Cursors {
+  const own = history?.mark;
+  if (history === undefined) return cursors;
+  return {
+    encode: (cursor) => cursors.encode(cursor) + (own === '' ? '' : `--${own}`),
+    decode(text) {
+      const [, plain = '', mark = ''] = MARKED.exec(text) ?? [];
+      const cursor = cursors.decode(plain);
+      if (cursor?.order !== 'asc' || mark === own) return cursor;
+      const cut = history.sharedWith(mark);
+      const positions = cursor.positions.map((at, i) => at && positionOf(earliest(idOf(at), cut(i)), i));
+      return { ...cursor, positions };
     },
   };
 }

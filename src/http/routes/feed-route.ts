@@ -7,7 +7,7 @@ import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/p
 import { inSpace, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
-import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
+import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { ProblemError } from '../response/problems.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { recordRequest } from '../server/request-log.ts';
@@ -28,7 +28,7 @@ export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
     { config: { scope: 'items:read', statusCodes: [401, 403, 410, 422, 429, 500, 503], isEndless: true } },
     async (request, reply) => {
       const space = spaceIn(request);
-      const cursors = await cursorsFor(space, partitions, cursorSecret);
+      const cursors = acrossTakeovers(await cursorsFor(space, partitions, cursorSecret), deps.history);
       const query = parseQuery(feedQuery, request.query);
       const from = startOf(request, query, cursors);
       void reply.headers(EVENT_HEADERS);
@@ -82,7 +82,7 @@ async function* eventText(
   isWanted: (event: FeedEvent) => boolean,
   { encode }: Cursors,
   request: FastifyRequest,
-  { times: { heartbeatMs, retryMs, drainRetryMs }, metrics, keys }: AppDeps,
+  { times: { heartbeatMs, retryMs, drainRetryMs }, metrics, keys, readiness }: AppDeps,
 ): AsyncGenerator<string> {
   const log = { events: 0 };
   request.feedLog = log;
@@ -97,8 +97,8 @@ async function* eventText(
     // An id without data is not an event, but tells a consumer where to resume before the first item.
     yield `retry: ${retryMs}\nid: ${encode(reader.start)}\n\n`;
     for (let read = await next(); read !== null; read = await next()) {
-      // End the feed within a heartbeat if the API key was revoked.
-      if (keys?.isStillValid(request.caller) === false) return;
+      // End the feed within a heartbeat if the API key was revoked, or another site has taken over.
+      if (keys?.isStillValid(request.caller) === false || readiness.passiveBecause) return;
       const events = read.filter(isWanted);
       const last = read.at(-1);
       if (last !== undefined) {

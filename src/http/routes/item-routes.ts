@@ -11,7 +11,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { readItem } from '../save/item-body.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
-import { type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
+import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { ProblemError } from '../response/problems.ts';
 import { listQuery } from '../request/queries.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../response/responses.ts';
@@ -25,7 +25,7 @@ export function itemRoutes(app: FastifyInstance, deps: AppDeps): void {
   eraseRoute(app, deps);
 }
 
-function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret }: AppDeps): void {
+function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, history }: AppDeps): void {
   app.get<{ Params: { id: string } }>(
     '/v1/items/:id',
     { config: { scope: 'items:read', statusCodes: [200, 304, 401, 403, 404, 410, 429, 500, 503] } },
@@ -48,7 +48,7 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret }: A
       // Skip pages of disconnected clients. Over HTTP/2, one client could cancel thousands of requests a second.
       const isWanted = (): boolean => !reply.raw.destroyed;
       const space = spaceIn(request);
-      const cursors = await cursorsFor(space, partitions, cursorSecret);
+      const cursors = acrossTakeovers(await cursorsFor(space, partitions, cursorSecret), history);
       const page = await store.list(startOf(cursor, order, cursors), limit, {
         space,
         source: source && inSpace(space, source),

@@ -29,8 +29,8 @@ export function healthRoutes(
   const config = { isProbe: true };
   app.get('/livez', { config }, async (_request, reply) => reply.headers(UNCACHED).send({ status: 'alive' }));
   app.get('/readyz', { config }, async (_request, reply) => {
-    const { status, storeReachable, reasons } = readiness.report();
-    if (status === 'ready') return reply.headers(UNCACHED).send({ status, storeReachable });
+    const { status, storeReachable, reasons, site } = readiness.report();
+    if (status === 'ready') return reply.headers(UNCACHED).send({ status, storeReachable, site });
     const why = status === 'misconfigured' && readiness.canServe ? NO_SUBSCRIPTIONS : WHY_NOT[status];
     throw new ProblemError('not-ready', [why, ...(showsReasons() ? reasons : [])].join('; '), {
       headers: UNCACHED,

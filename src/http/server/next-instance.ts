@@ -29,6 +29,11 @@ export function leaveToNextInstance({
 }: Pick<AppDeps, 'readiness' | 'isTrustedProxy'>): Check {
   return (request, reply) => {
     if (readiness.canServe) return;
+    // The other instances of this site would do the same.
+    if (readiness.passiveBecause) {
+      if (needsStore(request)) throw new ProblemError('store-unavailable', readiness.passiveBecause);
+      return;
+    }
     const { socket, httpVersionMajor, headers } = request.raw;
     // nginx cannot repeat streams, which use HTTP/2. Their port is closed until the instance is ready.
     const canGoElsewhere = httpVersionMajor === 1 && attemptIdOf(headers) !== undefined;

@@ -22,7 +22,7 @@ import {
   withEventInQuery,
 } from './webhook-request.ts';
 import { NO_EVENT, sendAnswer, sendConsent, sendHeld, sendSaved, sendText } from './webhook-response.ts';
-import { saveWebhook } from './webhook-save.ts';
+import { holds, saveWebhook } from './webhook-save.ts';
 
 const PATH = '/v1/sources/:source';
 
@@ -42,7 +42,10 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     config: {
       scope: (request) => (needsApiKey(request, findSource(request, deps)) ? 'items:write' : null),
       isSigned,
-      mayBeHeld: (request) => deps.hold !== null && findSource(request, deps)?.holds === true,
+      mayBeHeld(request) {
+        const source = findSource(request, deps);
+        return deps.hold !== null && source !== undefined && holds(source, deps);
+      },
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
     errorHandler(error, request, reply) {

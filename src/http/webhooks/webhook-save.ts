@@ -30,6 +30,10 @@ const OUTAGE_AFTER_MS = 2_000;
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
 
+/** With two sites, a source holds unless it refuses to: a standby could take none of its webhooks. */
+export const holds = (source: Source, { history }: AppDeps): boolean =>
+  source.holds || (history !== undefined && source.refusesHolding !== true);
+
 type Stored = readonly StoredOutcome[];
 
 /** The save of one webhook. */
@@ -65,7 +69,7 @@ export async function saveWebhook(
   };
   const saved = saveEach(saving.events, deps.admission.batchWindow, (event, index) => saveEvent(event, index, saving));
   try {
-    if (source.holds && deps.hold !== null) return await saveOrHold(saved, saving, deps.hold, timeMs);
+    if (holds(source, deps) && deps.hold !== null) return await saveOrHold(saved, saving, deps.hold, timeMs);
     return acknowledged(await within(timeMs, saved), saving);
   } catch (error) {
     recordFailed(source, request, deps);

@@ -1,5 +1,5 @@
 // Keeps the connections of an instance closed while their Redis may be older than the archive: after each connect, and when
-// the check of each second finds that it has gone back.
+// the check of each second finds that it has gone back. They are also closed while the site is not the active one.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FileStore } from '../../archive/file-store.ts';
 import type { StoreProblem } from '../../items/ports.ts';
@@ -27,12 +27,14 @@ export type GuardShard = (partitions: () => readonly number[]) => ShardGuard;
 
 export class ArchiveGuard {
   readonly #comparison: ArchiveComparison;
+  readonly #isSiteActive: () => boolean;
   /** Why each closed connection is closed, by its socket. */
   readonly #objections = new Map<object, string>();
   /** When a connection last came up (monotonic). */
   #connectedMs = -Infinity;
 
-  constructor(keyspace: StoredKeyspace, files: FileStore) {
+  constructor(keyspace: StoredKeyspace, files: FileStore, isSiteActive: () => boolean = () => true) {
+    this.#isSiteActive = isSiteActive;
     this.#comparison = new ArchiveComparison(keyspace, files);
   }
 
@@ -52,8 +54,10 @@ export class ArchiveGuard {
     let forChecks: GatedRedis | undefined;
     const checks = new PollLoop(async () => {
       if (forChecks === undefined) return;
-      this.#comparison.lookIfDue(this.#connectedMs);
-      if (!forChecks.isOpen || (await this.#isStillCurrent(forChecks, partitions))) return;
+      if (this.#isSiteActive()) {
+        this.#comparison.lookIfDue(this.#connectedMs);
+        if (!forChecks.isOpen || (await this.#isStillCurrent(forChecks, partitions))) return;
+      } else if (!all.some(({ isOpen }) => isOpen)) return;
       for (const redis of all) {
         redis.closeGate();
         // What readers have cached is valid for one connection.
@@ -81,8 +85,14 @@ export class ArchiveGuard {
 
   async #openWhenCurrent(redis: GatedRedis, partitions: () => readonly number[]): Promise<void> {
     const { stream } = redis;
-    const connectedMs = (this.#connectedMs = performance.now());
+    let connectedMs = (this.#connectedMs = performance.now());
     while (redis.stream === stream && redis.status === 'ready') {
+      if (!this.#isSiteActive()) {
+        await sleep(CLOSED_INTERVAL_MS, undefined, { ref: false });
+        // A takeover changes the archive, so an earlier look at it does not count.
+        connectedMs = this.#connectedMs = performance.now();
+        continue;
+      }
       const finding = await this.#comparison.compare(redis, partitions()).catch((error: Error) => error);
       if (finding instanceof Error) {
         if (isRefusal(finding)) this.#objections.set(stream, `Redis refuses to be read: "${quoteOf(finding)}"`);

@@ -71,7 +71,7 @@ export class RedisItemErasure {
   }
 
   /** See `ItemErasure`. A foreign item takes as long as an absent one. */
-  async erase(position: ItemPosition, ofSpace = ''): Promise<Outcome> {
+  async erase(position: ItemPosition, ofSpace: string | null = ''): Promise<Outcome> {
     if (position.partition >= this.#deps.shards.keyspace.partitions) return 'absent';
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
     const deadlineMs = performance.now() + this.#deps.deadlineMs;
@@ -91,7 +91,7 @@ export class RedisItemErasure {
   }
 
   /** Throws `ServiceFailure` if another attempt can succeed. */
-  async #attempt(position: ItemPosition, ofSpace: string, history: History): Promise<Outcome> {
+  async #attempt(position: ItemPosition, ofSpace: string | null, history: History): Promise<Outcome> {
     const { keyspace } = this.#deps.shards;
     const { partition } = position;
     const { at, found, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
@@ -127,7 +127,7 @@ export class RedisItemErasure {
   }
 
   /** Reads on the connection of the script, because another one may lead to a former master with another item under this id. */
-  async #read(position: ItemPosition, ofSpace: string) {
+  async #read(position: ItemPosition, ofSpace: string | null) {
     const { shards } = this.#deps;
     const { partition } = position;
     const at = shards.shardOf(partition).commits;
@@ -135,7 +135,7 @@ export class RedisItemErasure {
     const entry = await readEntry(at.redis, itemsKey(shards.keyspace, partition), id);
     if (entry === null) {
       const found = await this.#findRemoved(at.redis, position);
-      return { at, found, isForeign: found !== null && !isMarkedFor(found.identity.hex, ofSpace) };
+      return { at, found, isForeign: found !== null && ofSpace !== null && !isMarkedFor(found.identity.hex, ofSpace) };
     }
     const [, fields] = entry;
     const source = sourceIn(fields);
@@ -143,7 +143,7 @@ export class RedisItemErasure {
       identity: await this.#identityIn(at.redis, position, entry),
       webhook: savedItem(fields).original === undefined ? null : { token: tokenIn(fields), source },
     };
-    return { at, found, isForeign: spaceOf(source) !== ofSpace };
+    return { at, found, isForeign: ofSpace !== null && spaceOf(source) !== ofSpace };
   }
 
   /** The identity of an item in the index. An event has one of two, see `Identity.shared`. */

@@ -1,0 +1,135 @@
+// Runs an instance as part of a site: it uses Redis only while that site is active. See docs/second-site.md.
+import { inTime } from '../archive/segment-cache.ts';
+import type { HoldingStore } from '../holding/ports.ts';
+import type { AppDeps } from '../http/app-deps.ts';
+import type { ItemHistory } from '../http/request/cursors.ts';
+import { ServiceFailure } from '../items/errors.ts';
+import { NO_ID } from '../items/log-id.ts';
+import { PollLoop } from '../poll-loop.ts';
+import { ownerOf } from '../redis/holding/holding-store.ts';
+import { firstOf, sharedUpTo } from '../site/history.ts';
+import { type Cut, readCuts, readReport, type SiteReport } from '../site/site-files.ts';
+import { type Role, ROLES, type SiteStore, SiteWatch } from '../site/site-watch.ts';
+import { lagSecondsIn, type SiteProblem, siteProblemsIn, type SiteView } from '../site/standby-lag.ts';
+import { type Config, siteOf } from './config.ts';
+import { openHoldingFiles } from './open-holding.ts';
+
+const REPORTS_MS = 10_000;
+const RETRY_MS = 1_000;
+/** Of an archive's id, in cursors. */
+const MARK_LENGTH = 8;
+
+const WHY_PASSIVE: Readonly<Record<Role, string | null>> = {
+  active: null,
+  undecided: null,
+  standby: 'this site is a standby, and takes only webhooks; send the request to the active site',
+  'stepped-down': 'another site has taken over, and this one takes only webhooks; send the request to the active site',
+  'taking-over': 'this site is taking over, and takes only webhooks until then; repeat the request',
+};
+
+export type OpenSite = {
+  isActive(): boolean;
+  problems(): readonly SiteProblem[];
+  /** The same store, which hands in only for the active site, and also what former sites have held. */
+  holdingIn(store: HoldingStore): HoldingStore;
+  readonly history: ItemHistory;
+  close(): void;
+};
+
+type Needs = Pick<AppDeps, 'readiness' | 'metrics' | 'logger'> & { readonly store: SiteStore };
+
+/** Null without SITE. */
+export async function openSite(config: Config, { store, readiness, metrics, logger }: Needs): Promise<OpenSite | null> {
+  const site = siteOf(config);
+  if (site === null || config.HOLD_URL === undefined) return null;
+  const place = await openHoldingFiles(config.HOLD_URL, config);
+  const startedAtMs = Date.now();
+  let reports: readonly SiteReport[] | null = null;
+  let cuts: readonly Cut[] = [];
+  /** The newest claim that had ended its takeover when the cuts were read. A cut can change until then. */
+  let cutsAreFor: string | null = null;
+  let logged: readonly string[] = [];
+
+  const watch = new SiteWatch(site, place, store, (role) => {
+    readiness.passiveBecause = WHY_PASSIVE[role];
+    logger[role === 'stepped-down' ? 'warn' : 'info']({ site: site.name, role }, 'the role of this site');
+    void reading.now();
+  });
+  const view = (): SiteView => {
+    const { role, newest, failure } = watch;
+    return { site, role, newest, failure, reports, startedAtMs };
+  };
+  const problems = (): SiteProblem[] => siteProblemsIn(view(), Date.now());
+  const lagSeconds = (): number | null => lagSecondsIn(view(), Date.now());
+
+  async function read(): Promise<void> {
+    const key = watch.role === 'active' ? (watch.newest?.key ?? null) : null;
+    if (key !== cutsAreFor && key !== null) {
+      await watch.confirm('active');
+      if (watch.listing !== null) [cuts, cutsAreFor] = [await readCuts(place, watch.listing), key];
+    }
+    if (watch.listing === null) throw new Error('the place was not listed yet');
+    reports = await Promise.all(watch.listing.reports.map(({ name }) => readReport(place, name)));
+  }
+  const reading: PollLoop = new PollLoop(async () => {
+    // The first poll begins before `watch` has reported anything.
+    const isRead = await inTime(read).then(
+      () => true,
+      () => false,
+    );
+    const texts = problems().map(({ text }) => text);
+    for (const text of texts) if (!logged.includes(text)) logger.error(text);
+    logged = texts;
+    return isRead || watch.failure !== null ? REPORTS_MS : RETRY_MS;
+  }, REPORTS_MS);
+
+  readiness.site = () => ({ role: watch.role, standbyLagSeconds: lagSeconds() });
+  addSiteGauges(metrics.set, () => watch.role, lagSeconds);
+  return {
+    isActive: () => watch.role === 'active',
+    problems,
+    holdingIn: (inner) => ({
+      takeOver: (owners) => inner.takeOver(owners),
+      wasUsed: (name) => inner.wasUsed(name),
+      remember: (name) => inner.remember(name),
+      takeTurn: () => inner.takeTurn(),
+      async owners() {
+        // A site that was cut off finds the held files as soon as it finds the claim.
+        await watch.confirm('active');
+        const formerOwners = watch.claims.flatMap(({ from, archive }) => [ownerOf(from), ownerOf(archive)]);
+        return [...(await inner.owners()), ...formerOwners];
+      },
+    }),
+    history: {
+      get mark() {
+        const isFork = watch.claims.some(({ from, archive }) => archive === watch.archive && from !== archive);
+        return isFork ? String(watch.archive).slice(0, MARK_LENGTH) : '';
+      },
+      sharedWith(mark) {
+        const own = String(watch.archive);
+        if (watch.newest !== null && cutsAreFor !== watch.newest.key)
+          throw new ServiceFailure('store-unavailable', 'the cuts of the takeovers were not read yet');
+        const other = mark === '' ? firstOf(cuts, own) : cuts.find(({ archive }) => archive.startsWith(mark))?.archive;
+        // If a cut is lost, the reader gets all items again.
+        return (other !== undefined && other !== own && sharedUpTo(cuts, own, other)) || (() => NO_ID);
+      },
+    },
+    close() {
+      reading.close();
+      watch.close();
+      place.close();
+    },
+  };
+}
+
+export function addSiteGauges(set: AppDeps['metrics']['set'], role: () => Role, lagSeconds: () => number | null): void {
+  set.gauge('site_role', '1 for the role that this site has. Only with SITE.', { role: ROLES }, (gauge) => {
+    for (const one of ROLES) gauge.set({ role: one }, one === role() ? 1 : 0);
+  });
+  set.gauge(
+    'standby_lag_seconds',
+    'Time since the last complete copy of the standby began; 0 without one. Both sites report it. Only with SITE.',
+    {},
+    (gauge) => gauge.set(lagSeconds() ?? 0),
+  );
+}
