@@ -51,12 +51,16 @@ const timeText = (): string => new Date().toISOString().replaceAll(/[-:]|\.\d+/g
 export const newJournalName = (number: number, bytes: Buffer): string =>
   `${JOURNAL}/${String(number).padStart(15, '0')}_${timeText()}${endingFor(bytes)}`;
 
+/** When a journal file was written, as `2027-01-31T23:59:59Z`. */
+export const timeOfJournal = (name: string): string =>
+  name.replace(/^.*?_(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)_.*$/, '$1-$2-$3:$4:$5');
+
 export const newErasedName = (bytes: Buffer): string => `${ERASED}/${timeText()}${endingFor(bytes)}`;
 
-/** The files of the archive in a folder, without those that other programs have left there. */
-export async function listOurs(files: FileStore, folder: string): Promise<StoredFile[]> {
+/** The files of the archive in a folder, without those that other programs have left there. `after` is a name. */
+export async function listOurs(files: FileStore, folder: string, after?: string): Promise<StoredFile[]> {
   const found: StoredFile[] = [];
-  for await (const file of files.list(folder)) if (ENDING.test(file.name)) found.push(file);
+  for await (const file of files.list(folder, after)) if (ENDING.test(file.name)) found.push(file);
   return found;
 }
 

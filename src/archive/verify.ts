@@ -84,28 +84,40 @@ export async function copyArchive(
   const id = await readLabel(from);
   if (id === null) throw new Error(`${from.place} has no archive`);
   const present = await listAll(to);
-  if (((await readLabel(to)) ?? id) !== id) throw new Error(`${to.place} has another archive`);
+  // Again before each change, because a takeover gives the copy an id of its own.
+  const checkIsCopy = async (): Promise<string | null> => {
+    const label = await readLabel(to);
+    if ((label ?? id) !== id) throw new Error(`${to.place} has another archive`);
+    return label;
+  };
+  await checkIsCopy();
   const wanted = await listAll(from);
   if (newestJournalIn(present) > newestJournalIn(wanted)) throw new Error(`${to.place} is newer than ${from.place}`);
   const sizes = new Map(present.map(({ name, size }) => [name, size]));
   const todo = wanted.filter(({ name, size }) => sizes.get(name) !== size);
   let bytes = 0;
   for (const [i, file] of todo.entries()) {
-    await writeVerified(to, file.name, await readWhole(from, file));
+    const content = await readWhole(from, file);
+    await checkIsCopy();
+    await writeVerified(to, file.name, content);
     bytes += file.size;
     onProgress({ files: i + 1, allFiles: todo.length, bytes });
   }
   // Replaced files can contain erased items. A file that `from` has lost stays, because it may be the last copy.
   const names = new Set(wanted.map(({ name }) => name));
   const extra = present.filter(({ name }) => !names.has(name));
-  if (extra.length > 0 && (await hasNoGaps(from))) for (const { name } of extra) await to.remove(name);
+  for (const { name } of extra.length > 0 && (await hasNoGaps(from)) ? extra : []) {
+    await checkIsCopy();
+    await to.remove(name);
+  }
   // Gathered filters are not copied, but an archiver may have worked on the copy. They can have terms of erased items.
   if (extra.length > 0) for (const { name } of await listGathered(to)) await to.remove(name);
-  await writeLabel(to, id);
+  if ((await checkIsCopy()) === null) await writeLabel(to, id);
   return { copied: todo.length };
 }
 
-async function hasNoGaps(files: FileStore): Promise<boolean> {
+/** Whether a rebuild would find a file for every item, going by names and tables alone. */
+export async function hasNoGaps(files: FileStore): Promise<boolean> {
   const { partitions, unreadable } = await readJournal(files);
   for (const [partition, journaled] of partitions) {
     const chain = chainOf(await Array.fromAsync(listSegments(files, partition)));

@@ -5,7 +5,7 @@ import { unlessLost } from '../archive/errors.ts';
 import type { FileStore } from '../archive/file-store.ts';
 import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
-import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
+import { type ArchiveLocation, parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
 import { retryUntil } from '../items/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../process/config.ts';
@@ -17,6 +17,7 @@ import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type Context, LIMITS } from './context.ts';
+import { HAND_OVER_MS } from './hand-over.ts';
 import { dropLostItems } from './losses.ts';
 
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
@@ -27,16 +28,21 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   sweep       removes erased items and expired contents from the files now
   gather      gathers the search filters of all files now. The archiver does that every hour
   repair      writes damaged and missing files again, where Redis or the journal has their items
+  take-over   at a standby: says what a takeover would miss. With --yes, makes this site the active one
+  recover [PLACE]  afterwards: brings what the old site has saved and erased last. Needs the settings of an instance
 
   --data DIR     take the settings of "up --keep DIR"
-  --accept-loss  for rebuild and repair: give up the items whose only copy is lost
+  --accept-loss  for rebuild, repair and take-over: give up the items whose only copy is lost
+  --own-data     for take-over: a site that has stepped down goes on with its own data
 
-docs/archive.md says when to use which.`;
+docs/archive.md and docs/second-site.md say when to use which.`;
 
 export type CommandDeps = {
   readonly env: Environment;
   readonly readFile: (path: string) => string;
   readonly say: (line: string) => void;
+  /** How long to wait for an old site that is silent. Only tests set it. */
+  readonly handOverMs?: number;
 };
 
 /** Longer than a failover. */
@@ -50,36 +56,55 @@ const filesSchema = settingsSchema.pick({
   ARCHIVE_SECRET_ACCESS_KEY: true,
 });
 
+/** The numbers of arguments that each command takes. */
+const ARGUMENTS: Readonly<Record<string, readonly number[]>> = {
+  ...Object.fromEntries(['verify', 'rebuild', 'sweep', 'gather', 'repair', 'take-over'].map((name) => [name, [0]])),
+  copy: [1],
+  recover: [0, 1],
+};
+const FLAG = { type: 'boolean' } as const;
+
 const ignore = (): void => {};
 const isInterrupted = (error: Error): boolean => error instanceof Interrupted;
 
 /** Returns the exit code. */
 export async function runArchiveCommand(args: readonly string[], given: CommandDeps): Promise<number> {
-  const options = { data: { type: 'string' }, 'accept-loss': { type: 'boolean' }, help: { type: 'boolean' } } as const;
+  const options = { data: { type: 'string' }, 'accept-loss': FLAG, 'own-data': FLAG, yes: FLAG, help: FLAG } as const;
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
   const [command = '', place] = positionals;
-  const isKnown =
-    positionals.length === (command === 'copy' ? 2 : 1) && /^(verify|copy|rebuild|sweep|gather|repair)$/.test(command);
+  const isKnown = Object.hasOwn(ARGUMENTS, command) && ARGUMENTS[command]?.includes(positionals.length - 1) === true;
   if (values.help === true || !isKnown) {
     given.say(ARCHIVE_HELP);
     return values.help === true ? 0 : 2;
   }
-  const deps = values.data === undefined ? given : withSettingsOfUp(values.data, given);
+  const deps =
+    values.data === undefined
+      ? given
+      : withSettingsOfUp(values.data, command === 'recover' ? 'instance' : 'archiver', given);
   const settings = readSettings(filesSchema, deps.env, deps.readFile);
   if (settings.ARCHIVE_URL === undefined) throw new ConfigError('ARCHIVE_URL is unset: name a folder or a bucket');
   await using undo = new AsyncDisposableStack();
   const files = undo.adopt(await openArchiveFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
   if (command === 'verify') return await verify(files, deps);
   if (command === 'copy') {
-    const to = parsePlace(place ?? '');
-    if (to === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
-    const target = undo.adopt(await openArchiveFiles(to, settings), (opened) => opened.close());
+    const target = undo.adopt(await openArchiveFiles(placeIn(place ?? ''), settings), (opened) => opened.close());
     const { copied } = await copyArchive(files, target, showProgress(deps));
     deps.say(`Copied ${counted(copied, 'file')}. ${target.place} has the whole archive.`);
     return 0;
   }
 
   const acceptsLoss = values['accept-loss'] === true;
+  if (command === 'take-over' || command === 'recover') {
+    // They need most of an instance, which the other commands do not load.
+    const { runRecover, runTakeOver } = await import('./site-commands.ts');
+    const opened = { config: loadArchiverConfig(deps.env, deps.readFile), own: files, undo };
+    const { say, handOverMs = HAND_OVER_MS } = deps;
+    if (command === 'recover')
+      return await runRecover(opened, place === undefined ? undefined : placeIn(place), { say, handOverMs });
+    const flags = { acceptsLoss, isConfirmed: values.yes === true, keepsData: values['own-data'] === true };
+    const steps = stepsInRedis(files, { ...deps, acceptsLoss }, undo);
+    return await runTakeOver(opened, { ...steps, ...flags, say, handOverMs, onProgress: showProgress(deps) });
+  }
   const context = await openContext(files, deps, undo);
   const archiver = new Archiver(context, {
     rebuilds: command === 'rebuild',
@@ -89,9 +114,32 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
   return await patiently(() => run(archiver, context, { ...deps, acceptsLoss }));
 }
 
-function withSettingsOfUp(dir: string, deps: CommandDeps): CommandDeps {
+function placeIn(text: string): ArchiveLocation {
+  const place = parsePlace(text);
+  if (place === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
+  return place;
+}
+
+/** For a takeover. They connect when they are first needed, because an empty Redis has its layout from the copy. */
+function stepsInRedis(files: FileStore, options: Options, undo: AsyncDisposableStack) {
+  let opening: Promise<Context> | undefined;
+  const open = (): Promise<Context> => (opening ??= openContext(files, options, undo));
+  return {
+    async look() {
+      const { store } = await open();
+      return patiently(() => store.states({ archive: null, roundOf: () => 0 }));
+    },
+    async rebuild() {
+      const context = await open();
+      const archiver = new Archiver(context, { rebuilds: true, acceptsLoss: options.acceptsLoss });
+      return patiently(() => rebuild(archiver, context, options));
+    },
+  };
+}
+
+function withSettingsOfUp(dir: string, role: 'archiver' | 'instance', deps: CommandDeps): CommandDeps {
   try {
-    const saved = JSON.parse(deps.readFile(join(dir, 'archiver.json'))) as Environment;
+    const saved = JSON.parse(deps.readFile(join(dir, `${role}.json`))) as Environment;
     return { ...deps, env: { ...deps.env, ...saved } };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;

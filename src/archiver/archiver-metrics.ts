@@ -5,8 +5,13 @@ import { type Archiver, JOBS } from './archiver.ts';
 
 export type ArchiverMetrics = ReturnType<typeof createArchiverMetrics>;
 
-/** `archiver` returns null until Redis has responded. */
-export function createArchiverMetrics(labels: CommonLabels, files: FileStore, archiver: () => Archiver | null) {
+/** `archiver` returns null until Redis has responded. `copiedAtMs` returns null unless the archive is a standby's copy. */
+export function createArchiverMetrics(
+  labels: CommonLabels,
+  files: FileStore,
+  archiver: () => Archiver | null,
+  copiedAtMs: () => number | null = () => null,
+) {
   const common = createCommonMetrics(labels);
   const { set } = common;
   const startedAtMs = Date.now();
@@ -19,12 +24,12 @@ export function createArchiverMetrics(labels: CommonLabels, files: FileStore, ar
   gauge(
     'archive_lag_seconds',
     'Time since the archive last had all items. A lost Redis would cost those of this time.',
-    () => secondsSince(archiver()?.completeAtMs),
+    () => secondsSince(copiedAtMs() ?? archiver()?.completeAtMs),
   );
   gauge(
     'archive_sweep_age_seconds',
     'Time since the last complete sweep began. Items erased since may still be in files.',
-    () => secondsSince(archiver()?.sweptAtMs),
+    () => secondsSince(copiedAtMs() ?? archiver()?.sweptAtMs),
   );
   gauge(
     'archive_damaged_files',

@@ -15,8 +15,11 @@ import { Archiver, type Job } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
 import { TOLERANCE_MS } from './problem-report.ts';
+import { SiteJob } from './site-job.ts';
+import { openSitePlaces } from './site-places.ts';
 
 const CONNECT_INTERVAL_MS = 200;
+const STANDBY_INTERVAL_MS = 1_000;
 /** Before it, Redis is probably still starting. */
 const REPORT_AFTER_MS = 10_000;
 const UNFINISHED_JOURNAL =
@@ -37,9 +40,15 @@ export async function startArchiver(
   await using undo = new AsyncDisposableStack();
   const files = await openArchiveFiles(config.ARCHIVE_URL, config);
   undo.defer(() => files.close());
+  const places = await openSitePlaces(config, files, undo);
   let archiver: Archiver | null = null;
   const buildInfo = { version, node: process.version };
-  const metrics = createArchiverMetrics({ connections: ['feed', 'command'], buildInfo }, files, () => archiver);
+  const metrics = createArchiverMetrics(
+    { connections: ['feed', 'command'], buildInfo },
+    files,
+    () => archiver,
+    () => (site?.isWaiting === true ? site.copiedAtMs : null),
+  );
   const readiness = new Readiness(TOLERANCE_MS);
   const unobserved = { acknowledged: () => {}, unconfirmed: () => {} };
   const redis = connectToRedis(config, files, { ...observeConnections(metrics, logger), ...unobserved });
@@ -63,18 +72,28 @@ export async function startArchiver(
     readiness.obstructedBy((archiver?.problems ?? []).map((text) => ({ effect: 'prevents', text })));
   };
 
+  const say = (text: string): void => logger.info(text);
+  const site: SiteJob | null =
+    places && new SiteJob({ ...places, store: redis.site, archiver: () => archiver, onResult: report, say });
+  undo.defer(() => site?.close());
+
   const startedMs = performance.now();
   const connecting: PollLoop = new PollLoop(async () => {
+    const mayArchive = site === null || (await site.mayArchive());
+    readiness.passiveBecause = !mayArchive && site.isWaiting ? 'this site is a standby' : null;
+    if (!mayArchive) return site.isWaiting ? STANDBY_INTERVAL_MS : CONNECT_INTERVAL_MS;
     const store = await redis.store().catch((error: Error) => {
       if (performance.now() - startedMs > REPORT_AFTER_MS) report('start', error);
       readiness.obstructedBy([{ effect: 'prevents', text: explain(error) }]);
       return null;
     });
-    if (store === null || connecting.isClosed) return;
+    if (store === null || connecting.isClosed) return CONNECT_INTERVAL_MS;
     connecting.close();
     const { limits = LIMITS, probe, rebuilds } = options;
-    archiver = new Archiver({ files, store, limits, probe, observer: observeArchiver(metrics, logger) }, { rebuilds });
+    const observer = observeArchiver(metrics, logger);
+    archiver = new Archiver({ files, store, limits, probe, observer, isOfSite: site !== null }, { rebuilds });
     archiver.start(onResult);
+    return CONNECT_INTERVAL_MS;
   }, CONNECT_INTERVAL_MS);
   undo.defer(() => connecting.close());
 
@@ -87,6 +106,7 @@ export async function startArchiver(
     async close() {
       readiness.drain();
       connecting.close();
+      site?.close();
       const ending = new AbortController();
       const closeRest = (): Promise<void> => {
         ending.abort();

@@ -64,7 +64,8 @@ export async function catchUp(
     );
   }
   const newest = latest(...partitions.map(({ last }) => last));
-  for (const partition of partitions) await partition.finish(archive, newest, isUnexpected);
+  // Partition 0 comes last, because a site is active as soon as that one has its archive.
+  for (const partition of partitions.toReversed()) await partition.finish(archive, newest, isUnexpected);
   observer.caughtUp(added);
 }
 

@@ -6,8 +6,10 @@ import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
 import { openArchiverStore } from '../redis/archiver-store/open-archiver-store.ts';
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
+import { siteStoreOf } from '../redis/holding/site-store.ts';
 import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
 import { openMigration } from '../redis/topology/open-migration.ts';
+import type { SiteStore } from '../site/site-watch.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 
 const REDIS_GRACE_MS = 250;
@@ -15,6 +17,7 @@ const REDIS_GRACE_MS = 250;
 export type RedisConnection = {
   /** Null while neither Redis nor the archive has data. Throws while Redis cannot confirm steps. */
   store(): Promise<ArchiverStore | null>;
+  readonly site: SiteStore;
   close(): Promise<void>;
 };
 
@@ -39,6 +42,7 @@ export function connectToRedis(
       if (obstacles?.length !== 0) throw new Error(obstacles?.[0]?.text ?? 'Redis has not responded yet');
       return openArchiverStore(topology, keyspace, observer, metaInArchive);
     },
+    site: siteStoreOf(topology.shards, 'archiver'),
     close: () => topology.close(REDIS_GRACE_MS),
   };
 }

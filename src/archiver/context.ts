@@ -52,6 +52,8 @@ export type Context = {
   readonly store: ArchiverStore;
   readonly limits: Limits;
   readonly observer: ArchiverObserver;
+  /** Whether the archive is that of a site. A standby can take over only from one with a journal file. */
+  readonly isOfSite?: boolean;
   /** Only tests use it. */
   readonly probe?: ((point: FaultPoint) => Promise<void> | void) | undefined;
 };

@@ -73,7 +73,8 @@ export class Journal {
     const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
     // An archive without items demands nothing of the next Redis.
     const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
-    if (!hasItems || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
+    const isWanted = hasItems || this.#context.isOfSite === true;
+    if (!isWanted || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
 
     await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
     this.#reconciler.remember(parts);

@@ -22,6 +22,7 @@ async function command() {
   const store = { connections: [], states } as unknown as ArchiverStore;
   const redis = {
     store: vi.fn<connections.RedisConnection['store']>().mockResolvedValue(store),
+    site: {} as connections.RedisConnection['site'],
     close: vi.fn<() => Promise<void>>(),
   };
   vi.spyOn(connections, 'connectToRedis').mockReturnValue(redis);

@@ -1,0 +1,59 @@
+// Reads the items that an archive has after a cut, from its segments and its journal.
+import { unlessLost } from '../archive/errors.ts';
+import { openFile } from '../archive/file-reader.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { chainOf, describeRange, type Journaled, type JournalRange, readJournal } from '../archive/inventory.ts';
+import { type ArchivedItem, itemIn } from '../archive/line.ts';
+import { listSegments } from '../archive/names.ts';
+import type { AboutSegment } from '../archive/table.ts';
+import { compareIds, earliest, type IdRange, isAfter, isIn, latest, type LogId, NO_ID } from '../items/log-id.ts';
+import type { SharedUpTo } from '../site/history.ts';
+
+/** Gets a sentence about items that cannot be read. The others go on. */
+type OnLoss = (text: string) => void;
+
+/** In the order in which they were saved, because order keys depend on it. It includes erased items that no sweep has removed. */
+export async function* lateItems(files: FileStore, cut: SharedUpTo, onLoss: OnLoss): AsyncGenerator<ArchivedItem> {
+  const { partitions, unreadable } = await readJournal(files);
+  for (const name of unreadable) onLoss(`${name} is damaged`);
+  const heads: { item: ArchivedItem; readonly rest: AsyncGenerator<ArchivedItem, void> }[] = [];
+  for (const [partition, journaled] of partitions) {
+    const rest = itemsAfter(files, partition, journaled, cut(partition), onLoss);
+    const first = await rest.next();
+    if (first.done !== true) heads.push({ item: first.value, rest });
+  }
+  while (heads.length > 0) {
+    const oldest = heads.reduce((a, b) => (isAfter(a.item.id, b.item.id) ? b : a));
+    yield oldest.item;
+    const next = await oldest.rest.next();
+    if (next.done === true) heads.splice(heads.indexOf(oldest), 1);
+    else oldest.item = next.value;
+  }
+}
+
+async function* itemsAfter(
+  files: FileStore,
+  partition: number,
+  journaled: Journaled,
+  cut: LogId,
+  onLoss: OnLoss,
+): AsyncGenerator<ArchivedItem, void> {
+  const segments = chainOf(await Array.fromAsync(listSegments(files, partition)));
+  const ranges: JournalRange[] = [...segments.map((file) => ({ ...file, file })), ...journaled.ranges];
+  const lose = (range: IdRange): void => onLoss(`no readable file has ${describeRange(partition, range)}`);
+  let after = cut;
+  for (const range of ranges.toSorted((a, b) => compareIds(a.after, b.after))) {
+    if (!isAfter(range.last, after)) continue;
+    const reader = await unlessLost(openFile<Partial<AboutSegment>>(files, range.file, 'whole'));
+    if (reader === null) continue;
+    if (isAfter(range.after, after)) lose({ after, last: range.after });
+    const wanted = { after, last: range.last };
+    const expired = { after, last: earliest(range.last, reader.table.about.expired ?? NO_ID) };
+    if (isAfter(expired.last, after)) onLoss(`${describeRange(partition, expired)} have expired`);
+    for await (const line of reader.allLines())
+      if (line.partition === partition && isIn(line.id, wanted)) yield itemIn(line);
+    after = range.last;
+  }
+  const last = latest(journaled.last, segments.at(-1)?.last ?? NO_ID);
+  if (isAfter(last, after)) lose({ after, last });
+}

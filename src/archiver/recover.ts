@@ -1,0 +1,161 @@
+// `archive recover`: repeats here what the old site has erased and saved after the cut. Its items take the way of any save.
+import { readErased } from '../archive/erased-file.ts';
+import { ArchiveError, unlessLost } from '../archive/errors.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { readLabel } from '../archive/label.ts';
+import type { ArchivedItem } from '../archive/line.ts';
+import { ERASED, listOurs } from '../archive/names.ts';
+import { identityOf, identityOfEvent, type NewItem } from '../items/content.ts';
+import { ServiceFailure } from '../items/errors.ts';
+import { msOf, parseItemId } from '../items/log-id.ts';
+import type { ItemErasure } from '../items/ports.ts';
+import type { SaveOutcome, SaveRequest, Waiter } from '../items/save.ts';
+import { savedItem } from '../redis/data/stream-entry.ts';
+import { entryOf } from '../redis/read-through/archived-entry.ts';
+import { isShared, sharedUpTo } from '../site/history.ts';
+import { type Cut, listSites, newestOf, readCuts, readRecovered, writeRecovered } from '../site/site-files.ts';
+import { untilHandedOver } from './hand-over.ts';
+import { lateItems } from './late-items.ts';
+import type { SitePlaces } from './site-places.ts';
+
+/** Of one step, after which its ids are noted. */
+const BATCH_ITEMS = 1_000;
+const BATCH_CHARACTERS = 8_388_608;
+/** Longer than a failover. */
+const SAVE_DEADLINE_MS = 60_000;
+
+export type RecoverDeps = SitePlaces & {
+  /** Called once it is certain that this site is active, because it would give an empty Redis a layout. */
+  readonly connect: () => Promise<Store>;
+  readonly say: (line: string) => void;
+  readonly handOverMs: number;
+};
+
+type Store = { readonly submit: (request: SaveRequest, waiter: Waiter) => void; readonly erasure: ItemErasure };
+type Stored = Extract<SaveOutcome, { item: unknown }>;
+
+const refusal = (text: string): ArchiveError => new ArchiveError('refused', text);
+const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition}`;
+
+/** Returns the exit code: 0 only if the old site can have nothing more. */
+export async function recover(deps: RecoverDeps): Promise<number> {
+  const { own, other, holding, say } = deps;
+  const listing = await listSites(holding);
+  const [into, newest] = [await readLabel(own), newestOf(listing.claims)];
+  if (into === null || newest?.site !== deps.site.name || newest.archive !== into)
+    throw refusal('This site has not taken over. Run "archive recover" at the site that has.');
+  if (other === null)
+    throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover PLACE".');
+  const from = await readLabel(other);
+  if (from === null) throw refusal(`${other.place} has no archive.`);
+  const cuts = await readCuts(holding, listing);
+  const cut = from === into ? null : sharedUpTo(cuts, into, from);
+  if (cut === null)
+    throw refusal(`No takeover in ${holding.place} leads from ${other.place} to the archive of this site.`);
+
+  const store = await deps.connect();
+  say(`Reading ${other.place}, as soon as the old site has stepped down and completed it.`);
+  const isFinal = await untilHandedOver(other, from, listing.claims, deps.handOverMs);
+  const losses: string[] = [];
+  const ownIdOf = await recoveredBefore(holding, cuts, from, into);
+  const { erasedThere, unapplied } = await erasuresIn(other, own, losses);
+  // After the cut, an id of the old site can name another item here.
+  const toErase = new Set(unapplied.flatMap((id) => (isShared(cut, id) ? id : (ownIdOf.get(id) ?? []))));
+  const counts = { erased: 0, saved: 0, known: 0 };
+  // First, because an erased item may have been saved again.
+  for (const id of toErase) {
+    const position = parseItemId(id);
+    if (position !== null && (await store.erasure.erase(position, null)) === 'erased') counts.erased++;
+  }
+
+  const isWanted = (id: string): boolean => !erasedThere.has(id) && !ownIdOf.has(id);
+  const late = lateItems(other, cut, (text) => losses.push(text));
+  for await (const batch of batchesOf(late, isWanted)) {
+    const outcomes = await Promise.all(batch.map((item) => saveAgain(store, item, toErase)));
+    const ids = outcomes.map(({ item }, i) => [itemIdOf(batch[i] as ArchivedItem), item.id] as const);
+    await writeRecovered(holding, from, { into, ids });
+    for (const { kind } of outcomes) counts[kind === 'saved' ? 'saved' : 'known']++;
+    if (batch.length === BATCH_ITEMS) say(`${counts.saved + counts.known} items so far`);
+  }
+
+  say(`Recovered items: ${counts.saved}. Already here: ${counts.known}. Repeated erasures: ${counts.erased}.`);
+  for (const loss of losses) say(`Not recovered: ${loss}.`);
+  if (losses.length > 0) say('Run this again, because a sweep may have been replacing files. What remains is lost.');
+  if (!isFinal)
+    say(
+      'The old site has not stepped down, so it may have more. Let it run and read the holding place, and run this again.',
+    );
+  else if (losses.length === 0) say('This site has all that the old site has acknowledged.');
+  return isFinal && losses.length === 0 ? 0 : 1;
+}
+
+/** Without this list, a second run would bring back what was erased here, and miss what was erased there. */
+async function recoveredBefore(
+  holding: FileStore,
+  cuts: readonly Cut[],
+  from: string,
+  own: string,
+): Promise<Map<string, string>> {
+  const ownIdOf = new Map<string, string>();
+  for await (const { into, ids } of readRecovered(holding, from)) {
+    const shared = sharedUpTo(cuts, own, into);
+    for (const [oldId, ownId] of ids) if (shared !== null && isShared(shared, ownId)) ownIdOf.set(oldId, ownId);
+  }
+  return ownIdOf;
+}
+
+/** The rebuild has applied the lists that were copied. These can also name an item that came after the cut. */
+async function erasuresIn(other: FileStore, own: FileStore, losses: string[]) {
+  const copied = new Set((await listOurs(own, ERASED)).map(({ name }) => name));
+  const erasedThere = new Set<string>();
+  const unapplied: string[] = [];
+  for (const file of await listOurs(other, ERASED)) {
+    const isApplied = copied.has(file.name);
+    const ids = await unlessLost(readErased(isApplied ? own : other, file));
+    if (ids === null) losses.push(`the erasures in ${file.name}, which is damaged`);
+    for (const id of ids ?? []) {
+      erasedThere.add(id);
+      if (!isApplied) unapplied.push(id);
+    }
+  }
+  return { erasedThere, unapplied };
+}
+
+async function* batchesOf(
+  items: AsyncIterable<ArchivedItem>,
+  isWanted: (itemId: string) => boolean,
+): AsyncGenerator<ArchivedItem[]> {
+  let [batch, characters]: [ArchivedItem[], number] = [[], 0];
+  for await (const item of items) {
+    if (!isWanted(itemIdOf(item))) continue;
+    characters += item.content.length + (item.original?.length ?? 0);
+    if (batch.push(item) < BATCH_ITEMS && characters < BATCH_CHARACTERS) continue;
+    yield batch;
+    [batch, characters] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** `repeated`: the items that were erased here only because the old site had erased them, before it saved this one. */
+async function saveAgain(store: Store, archived: ArchivedItem, repeated: ReadonlySet<string>): Promise<Stored> {
+  const item = savedItem(entryOf(archived)[1]);
+  if (item.original === undefined) return save(store, archived, item);
+  // With its time of arrival, a webhook does not return if somebody has erased it here since.
+  const { receivedMs = msOf(archived.id), ...original } = item.original;
+  const outcome = await save(store, archived, { ...item, original: { ...original, receivedMs } });
+  const isErased = outcome.kind === 'duplicate' && outcome.isErased === true;
+  return isErased && repeated.has(outcome.item.id) ? save(store, archived, { ...item, original }) : outcome;
+}
+
+async function save({ submit }: Store, { source, token, digest }: ArchivedItem, item: NewItem): Promise<Stored> {
+  const asEvent = identityOfEvent(item, source);
+  const identity = item.original !== undefined || asEvent.hex === digest ? asEvent : identityOf(item, source);
+  const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
+  const outcome = await new Promise<SaveOutcome | Error>((resolve) =>
+    submit({ identity, item, source, token, tokenKind: 'attempt', deadlineMs }, resolve),
+  );
+  if (outcome instanceof Error) throw new Error('An item was not saved. Run this again', { cause: outcome });
+  if (!('item' in outcome))
+    throw new ServiceFailure('not-replicated', 'An instance is saving an item. Run this again.');
+  return outcome;
+}

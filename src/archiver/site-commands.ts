@@ -1,0 +1,51 @@
+// Wires `archive take-over` and `archive recover`. The first has the Redis user of the archiver, the second that of an instance.
+import type { FileStore } from '../archive/file-store.ts';
+import type { ArchiveLocation } from '../archive/place.ts';
+import { systemClock } from '../items/ports.ts';
+import { SaveQueue } from '../items/save-queue.ts';
+import { type Config, ConfigError } from '../process/config.ts';
+import { openCommandStore, readLayout } from '../process/open-command-store.ts';
+import { storeSettings } from '../process/runtime.ts';
+import { recover, type RecoverDeps } from './recover.ts';
+import { openSitePlaces, type SitePlaces } from './site-places.ts';
+import { takeOver, type TakeOverDeps } from './take-over.ts';
+
+/** More than a batch of the recovery. */
+const MAX_PENDING_SAVES = 10_000;
+const MAX_BUSY_MS = 30_000;
+
+type Opened = { readonly config: Config; readonly own: FileStore; readonly undo: AsyncDisposableStack };
+
+async function placesOf({ config, own, undo }: Opened, other?: ArchiveLocation): Promise<SitePlaces> {
+  const places = await openSitePlaces(config, own, undo, other);
+  if (places === null) throw new ConfigError('SITE is unset: see docs/second-site.md');
+  return places;
+}
+
+export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof SitePlaces>): Promise<number> {
+  return takeOver({ ...(await placesOf(opened)), ...deps });
+}
+
+export async function runRecover(
+  opened: Opened,
+  place: ArchiveLocation | undefined,
+  deps: Pick<RecoverDeps, 'say' | 'handOverMs'>,
+): Promise<number> {
+  const { config, own, undo } = opened;
+  if (config.REDIS_USERNAME === 'archiver')
+    throw new ConfigError('recover saves items, so run it with the settings of an instance: see docs/second-site.md');
+  const connect: RecoverDeps['connect'] = async () => {
+    const store = undo.adopt(openCommandStore({ ...storeSettings(config), archive: own }), (open) => open.close(250));
+    await readLayout(store).catch((error: Error) => {
+      const causes = [error.message, ...store.setup.problems.map(({ text }) => text)];
+      throw new Error(`Redis cannot be used. Has the takeover ended? ${causes.join('; ')}`);
+    });
+    const queue = new SaveQueue(
+      { store, clock: systemClock, random: Math.random, observer: { joined() {}, committed() {} } },
+      { maxPendingSaves: MAX_PENDING_SAVES, maxBusyMs: MAX_BUSY_MS },
+    );
+    undo.defer(() => queue.close());
+    return { submit: (request, waiter) => queue.submit(request, waiter), erasure: store.erasure };
+  };
+  return recover({ ...(await placesOf(opened, place)), ...deps, connect });
+}

@@ -1,0 +1,36 @@
+// Opens the places that the archiver of a site needs besides its own archive.
+import type { FileStore } from '../archive/file-store.ts';
+import type { ArchiveLocation } from '../archive/place.ts';
+import { type Config, siteOf } from '../process/config.ts';
+import { openArchiveFiles } from '../process/open-archive-files.ts';
+import type { Site } from '../site/site-watch.ts';
+
+export type SitePlaces = {
+  readonly site: Site;
+  /** The archive of this site. */
+  readonly own: FileStore;
+  /** That of the other site, which is only read. Null without STANDBY_OF. */
+  readonly other: FileStore | null;
+  readonly holding: FileStore;
+};
+
+/** Null without SITE. `undo` closes what it opens. */
+export async function openSitePlaces(
+  config: Config,
+  own: FileStore,
+  undo: AsyncDisposableStack,
+  otherPlace: ArchiveLocation | undefined = config.STANDBY_OF,
+): Promise<SitePlaces | null> {
+  const site = siteOf(config);
+  if (site === null || config.HOLD_URL === undefined) return null;
+  const open = async (place: ArchiveLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
+    const files = await openArchiveFiles(place, {
+      ARCHIVE_REGION: config[`${kind}_REGION`] ?? config.ARCHIVE_REGION,
+      ARCHIVE_ACCESS_KEY_ID: config[`${kind}_ACCESS_KEY_ID`] ?? config.ARCHIVE_ACCESS_KEY_ID,
+      ARCHIVE_SECRET_ACCESS_KEY: config[`${kind}_SECRET_ACCESS_KEY`] ?? config.ARCHIVE_SECRET_ACCESS_KEY,
+    });
+    return undo.adopt(files, () => files.close());
+  };
+  const other = otherPlace === undefined ? null : await open(otherPlace, 'STANDBY');
+  return { site, own, other, holding: await open(config.HOLD_URL, 'HOLD') };
+}

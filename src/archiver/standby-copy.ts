@@ -1,0 +1,72 @@
+// Keeps the copy of a standby current. Most passes copy only new journal files, because a whole one lists both archives.
+import { readWhole } from '../archive/file-reader.ts';
+import { type FileStore, writeVerified } from '../archive/file-store.ts';
+import { type JournalPart, readJournalParts } from '../archive/journal-file.ts';
+import { readLabel } from '../archive/label.ts';
+import { JOURNAL, listOurs, listOursBackwards } from '../archive/names.ts';
+import { copyArchive } from '../archive/verify.ts';
+
+/** Deleted files are announced by no journal file, and they can have erased items. */
+const WHOLE_PASS_MS = 300_000;
+
+/** The same store, which changes nothing once `check` throws. */
+export function onlyWhile(files: FileStore, check: () => Promise<void>): FileStore {
+  return {
+    place: files.place,
+    write: (name, bytes) => check().then(() => files.write(name, bytes)),
+    remove: (name) => check().then(() => files.remove(name)),
+    read: (name, at, length) => files.read(name, at, length),
+    list: (folder, after) => files.list(folder, after),
+    ...(files.listBackwards && { listBackwards: files.listBackwards.bind(files) }),
+    diskSpace: () => files.diskSpace(),
+    close: () => files.close(),
+  };
+}
+
+/** While this stays the same, a journal file relies on no new segment and no new list of erased items. */
+const basisOf = (parts: readonly JournalPart[]): string =>
+  parts.map(({ partition, sealed, counts }) => `${partition} ${sealed} ${counts.deleted}`).join();
+
+export class StandbyCopy {
+  readonly #from: FileStore;
+  readonly #to: FileStore;
+  /** What the copy had after the last pass; null if that failed. */
+  #known: { readonly archive: string | null; readonly newest: string; readonly basis: string } | null = null;
+  #wholeMs = -Infinity;
+
+  constructor(from: FileStore, to: FileStore) {
+    this.#from = from;
+    this.#to = to;
+  }
+
+  /** Afterwards the copy has all items that the archive had before the call. */
+  async pass(): Promise<void> {
+    const known = this.#known;
+    this.#known = null;
+    const isWholeDue = known === null || performance.now() - this.#wholeMs > WHOLE_PASS_MS;
+    const newest = isWholeDue ? null : await this.#copyJournal(known);
+    if (known !== null && newest !== null) this.#known = { ...known, newest };
+    else await this.#copyAll();
+  }
+
+  /** Returns the name of the newest file, or null if more must be copied. */
+  async #copyJournal(known: { archive: string | null; newest: string; basis: string }): Promise<string | null> {
+    const labels = await Promise.all([readLabel(this.#from), readLabel(this.#to)]);
+    if (labels.some((label) => label !== known.archive)) return null;
+    const fresh = await listOurs(this.#from, JOURNAL, known.newest);
+    for (const file of fresh) if (basisOf(await readJournalParts(this.#from, file)) !== known.basis) return null;
+    for (const file of fresh) await writeVerified(this.#to, file.name, await readWhole(this.#from, file));
+    return fresh.at(-1)?.name ?? known.newest;
+  }
+
+  async #copyAll(): Promise<void> {
+    const startedMs = performance.now();
+    await copyArchive(this.#from, this.#to, () => {});
+    this.#wholeMs = startedMs;
+    for await (const file of listOursBackwards(this.#to, JOURNAL)) {
+      const basis = basisOf(await readJournalParts(this.#to, file));
+      this.#known = { archive: await readLabel(this.#to), newest: file.name, basis };
+      return;
+    }
+  }
+}

@@ -1,0 +1,187 @@
+// `archive take-over`: makes the standby the active site. ../site/README.md says why it can be repeated after each step.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ArchiveError, explain, isMissing } from '../archive/errors.ts';
+import type { FileStore } from '../archive/file-store.ts';
+import { chainOf, readJournal } from '../archive/inventory.ts';
+import { readNewestParts } from '../archive/journal-file.ts';
+import { readLabel, writeLabel } from '../archive/label.ts';
+import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../archive/names.ts';
+import { inTime } from '../archive/segment-cache.ts';
+import { copyArchive, hasNoGaps, type Progress } from '../archive/verify.ts';
+import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
+import { latest, NO_ID } from '../items/log-id.ts';
+import { retryUntil } from '../items/retry.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut } from '../site/site-files.ts';
+import { claimsIn } from '../site/site-watch.ts';
+import { untilHandedOver } from './hand-over.ts';
+import type { SitePlaces } from './site-places.ts';
+import { onlyWhile } from './standby-copy.ts';
+
+/** A copy job or another run looks at the claims before each write. By then, the writes that were under way have ended. */
+const SETTLE_MS = 3_000;
+/** For files that a sweep replaces during the copy. */
+const COPY_RETRY_MS = 30_000;
+const MANUAL = 'docs/second-site.md';
+
+export type TakeOverDeps = SitePlaces & {
+  /** What each partition in Redis has. It changes nothing. */
+  readonly look: () => Promise<readonly PartitionState[]>;
+  /** Gives Redis all that the archive has. */
+  readonly rebuild: () => Promise<unknown>;
+  readonly say: (line: string) => void;
+  readonly onProgress: (progress: Progress) => void;
+  readonly isConfirmed: boolean;
+  readonly acceptsLoss: boolean;
+  /** Whether a site that has stepped down goes on with its own data. */
+  readonly keepsData: boolean;
+  readonly handOverMs: number;
+};
+
+const refusal = (text: string): ArchiveError => new ArchiveError('refused', `${text} Nothing was changed.`);
+
+/** Returns the exit code. */
+export async function takeOver(deps: TakeOverDeps): Promise<number> {
+  const { site, own, holding, say } = deps;
+  if ((await readHoldingLabel(holding)) === null)
+    throw refusal(`${holding.place} has no ${HOLDING_LABEL}, so the other site would not see a claim: check HOLD_URL.`);
+  const newest = await newestClaim(deps);
+  const label = await readLabel(own);
+  if (newest?.site === site.name && newest.archive === label) {
+    say(`The site ${site.name} has the newest claim, and its archive. Only the rebuild of Redis may be left.`);
+    return deps.isConfirmed ? finish(deps, newest) : unconfirmed(deps);
+  }
+  if (deps.keepsData) return goOnWithOwnData(deps, newest, label);
+
+  // Behind a claim of ours, another run may be at its cut.
+  const failure = newest?.site === site.name ? await whyUnreadable(deps) : await copy(deps, newest);
+  const from = await checkCopy(deps, failure);
+  await sayWhatIsMissing(deps, failure);
+  if (!deps.isConfirmed) return unconfirmed(deps);
+
+  await checkIsNewest(deps, newest);
+  const claim = nextClaim(newest, site.name, from);
+  await writeClaim(holding, claim);
+  say(`1. Claimed the service for ${site.name}. From now on, both sites hold webhooks.`);
+  const [isHandedOver] = await Promise.all([failure === null && waitForOldSite(deps, claim), sleep(SETTLE_MS)]);
+  await checkIsNewest(deps, claim);
+  // An earlier run can have got this far before it saw our claim.
+  if ((await readLabel(own)) === claim.archive) return finish(deps, claim);
+
+  const lastFailure = failure ?? (await copy(deps, claim));
+  say(
+    isHandedOver && lastFailure === null
+      ? '2. The old site has stepped down, and the copy has all that it has acknowledged.'
+      : `2. The old site has not handed over. The copy ends at ${await endOf(own)}. Turn that site off if you can reach it.`,
+  );
+  const unlessOvertaken = (files: FileStore): FileStore => onlyWhile(files, () => checkIsNewest(deps, claim));
+  await writeCut(unlessOvertaken(holding), { archive: claim.archive, from, lastIds: await lastIdsIn(own) });
+  say('3. Noted where the copy ends.');
+  await writeLabel(unlessOvertaken(own), claim.archive);
+  say('4. The copy is now an archive of its own.');
+  return finish(deps, claim);
+}
+
+function unconfirmed({ say }: TakeOverDeps): number {
+  say('Nothing was changed. To take over, run this again with --yes.');
+  return 0;
+}
+
+async function finish(deps: TakeOverDeps, claim: Claim): Promise<number> {
+  await deps.rebuild();
+  const newest = await newestClaim(deps);
+  if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
+  deps.say(`5. The site ${claim.site} is active. Send all traffic here, then run "archive recover": see ${MANUAL}.`);
+  return 0;
+}
+
+/** The journal knows the claims, too, in case the holding place was replaced. */
+async function newestClaim({ holding, own }: TakeOverDeps): Promise<Claim | null> {
+  const notes = (await readNewestParts(own)).flatMap(({ meta }) => Object.keys(meta));
+  return newestOf([...(await listSites(holding)).claims, ...claimsIn(notes)]);
+}
+
+const overtakenBy = ({ site }: Claim): ArchiveError =>
+  new ArchiveError('refused', `Another takeover, for the site ${site}, has begun meanwhile. This one has stopped.`);
+
+async function checkIsNewest({ holding }: TakeOverDeps, expected: Claim | null): Promise<void> {
+  const newest = newestOf((await listSites(holding)).claims);
+  if (newest !== null && newest.key > (expected?.key ?? '')) throw overtakenBy(newest);
+}
+
+/** Null if the other archive responds. */
+async function whyUnreadable({ other }: TakeOverDeps): Promise<string | null> {
+  if (other === null) return 'STANDBY_OF is unset';
+  return inTime(() => readLabel(other)).then(
+    (label) => (label === null ? `${other.place} has no archive` : null),
+    explain,
+  );
+}
+
+/** Returns why it failed, or null. A copy that ends early is whole all the same, only older. */
+async function copy(deps: TakeOverDeps, newest: Claim | null): Promise<string | null> {
+  const { other, own, onProgress } = deps;
+  const failure = await whyUnreadable(deps);
+  if (failure !== null || other === null) return failure;
+  const target = onlyWhile(own, () => checkIsNewest(deps, newest));
+  const attempt = (): Promise<unknown> => copyArchive(other, target, onProgress);
+  const result = await retryUntil(performance.now() + COPY_RETRY_MS, attempt, isMissing).then(() => null, explain);
+  await checkIsNewest(deps, newest);
+  return result;
+}
+
+/** Refuses before the claim whatever would make the rebuild fail after it. Returns the id of the copy. */
+async function checkCopy({ own, look, acceptsLoss }: TakeOverDeps, failure: string | null): Promise<string> {
+  const label = await readLabel(own);
+  if (label === null || (await readNewestParts(own)).length === 0)
+    throw refusal(`${own.place} has no complete copy yet: ${failure ?? 'the other archive has no journal file'}.`);
+  if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
+    throw refusal(`This site is no standby, because its Redis has data. See "Go back" in ${MANUAL}.`);
+  if (!acceptsLoss && !(await hasNoGaps(own)))
+    throw refusal('The copy lacks files, which "archive verify" names. Bring them back, or add --accept-loss.');
+  return label;
+}
+
+async function endOf(files: FileStore): Promise<string> {
+  for await (const { name } of listOursBackwards(files, JOURNAL)) return timeOfJournal(name);
+  return 'its beginning';
+}
+
+async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | null): Promise<void> {
+  const late = `What the old site has acknowledged after ${await endOf(own)} will be missing`;
+  say(
+    failure === null
+      ? `The copy is current. If the old site runs and sees the claim, nothing will be missing.\nOtherwise: ${late}:`
+      : `The copy cannot be brought up to date: ${failure}.\n${late}:`,
+  );
+  say('- Its items and erasures, until "archive recover" can read its archive. If its disks are gone, they are lost.');
+  say('- The confirmations of consumers, who get those items again.');
+}
+
+async function waitForOldSite({ other, handOverMs, say }: TakeOverDeps, claim: Claim): Promise<boolean> {
+  say(`   Waiting for the old site to step down, for ${handOverMs / 1_000} s if it is silent.`);
+  return other !== null && untilHandedOver(other, claim.from, [claim], handOverMs).catch(() => false);
+}
+
+/** As far as the rebuild will get: a segment can be newer than the journal. */
+async function lastIdsIn(files: FileStore): Promise<string[]> {
+  const lastIds: string[] = [];
+  for (const [partition, { last }] of (await readJournal(files)).partitions) {
+    const chain = chainOf(await Array.fromAsync(listSegments(files, partition)));
+    lastIds[partition] = latest(last, chain.at(-1)?.last ?? NO_ID);
+  }
+  return lastIds;
+}
+
+async function goOnWithOwnData(deps: TakeOverDeps, newest: Claim | null, label: string | null): Promise<number> {
+  const { site, holding, say } = deps;
+  if (newest === null || label === null || !(await deps.look()).every(({ archive }) => archive === label))
+    throw refusal('--own-data is only for a site that has stepped down, and still has its Redis and its archive.');
+  say(
+    `All that the site ${newest.site} has acknowledged will be missing, until "archive recover" can read its archive.`,
+  );
+  if (!deps.isConfirmed) return unconfirmed(deps);
+  const claim = nextClaim(newest, site.name, label, true);
+  await writeClaim(holding, claim);
+  return finish(deps, claim);
+}
