@@ -11,6 +11,17 @@ type Keys = { readonly keyFile: string; readonly statusUrl: string };
 export const takesDemo = (hasKeys: boolean, { notWritten }: UpFiles): boolean =>
   IS_CHECKOUT && !hasKeys && notWritten.length === 2;
 
+/** In place of the example requests, which would get 503. Null without SITE, and for the active site. */
+export async function whatAPassiveSiteDoes(url: string, name: string | undefined): Promise<string | null> {
+  if (name === undefined) return null;
+  const { site } = (await (await fetch(`${url}/readyz`)).json()) as { site?: { role: string } };
+  if (site === undefined || site.role === 'active') return null;
+  return `The site ${name} is not the active one. It holds the webhooks that reach ${url}, and takes no other request.
+
+  # Its role, now "${site.role}", and the lag of the standby. docs/second-site.md says how to take over.
+  curl ${url}/readyz`;
+}
+
 /** Example requests. */
 export function whatToTry(url: string, keys: Keys | null, files: UpFiles): string {
   const curl = keys === null ? 'curl' : 'curl -H "authorization: Bearer $ITEMS_API_KEY"';
@@ -21,6 +32,7 @@ export function whatToTry(url: string, keys: Keys | null, files: UpFiles): strin
     ? `\n\n  # Fill the console with a shop's day, failures included.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
     : '';
   return `The console is at ${url}
+Open it to connect a sender such as Stripe.
 
 ${needsKey}Try this in another terminal:
 
@@ -75,7 +87,10 @@ function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string
     ({ name, push }) =>
       [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its receiver'] as const,
   );
-  const more = notWritten.length === 0 ? '' : `\n\nTo replace "demo", create ${notWritten.join(' and ')}.`;
+  const more =
+    notWritten.length === 0
+      ? ''
+      : `\n\nTo replace "demo", connect a sender in the console, or create ${notWritten.join(' and ')}.`;
   return `${list('Your sources take webhooks at:', webhooks)}${list('Your subscriptions:', pulls)}${more}`;
 }
 

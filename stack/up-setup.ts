@@ -8,6 +8,9 @@ export function setupSettings(dir: string, folder: string, given: Readonly<Recor
   const [made, own] = [resolve(dir, SETUP_KEY_NAME), join(folder, SETUP_KEY_NAME)];
   // The one beside the data comes first, because it has encrypted them.
   const found = given['SETUP_KEY_FILE'] ?? [made, own].find((path) => existsSync(path));
+  // A key of its own could not decrypt what the other site has stored.
+  if (found === undefined && given['STANDBY_OF'] !== undefined)
+    throw new Error(`A standby needs the ${SETUP_KEY_NAME} of the other site: copy it to ${own}. Nothing was started.`);
   if (found === undefined) addSetupKey(made);
   const targets = [...(given['PUSH_TARGETS']?.split(',') ?? []), 'loopback'];
   return { SETUP_KEY_FILE: resolve(found ?? made), PUSH_TARGETS: targets.join() };

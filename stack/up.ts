@@ -14,9 +14,10 @@ import { applyNewFiles } from './new-files.ts';
 import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
 import type { RedisServers } from './redis-servers.ts';
+import { loginSettings } from './secrets.ts';
 import { startSmallStack } from './small-stack.ts';
 import { type StackOptions, startClusterStack, startStack } from './stack.ts';
-import { takesDemo, whatIsNew, whatToKill, whatToTry } from './story.ts';
+import { takesDemo, whatAPassiveSiteDoes, whatIsNew, whatToKill, whatToTry } from './story.ts';
 import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
 import { setupSettings } from './up-setup.ts';
@@ -66,6 +67,8 @@ async function run(flags: UpFlags): Promise<void> {
     });
     const { settings, ignored } = handedOn(process.env);
     if (ignored.length > 0) say(`Not used, because the stack sets it itself: ${ignored.join(', ')}`);
+    if (settings['SITE'] !== undefined && (settings['HOLD_URL'] === undefined || keep === undefined))
+      throw new Error('SITE needs --keep, and the HOLD_URL that both sites share: see docs/second-site.md.');
     const folder = keysFolder({ cwd: process.cwd(), env: process.env });
     const keyFile = resolve(settings['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
     const files = upFiles(dir, folder, keyFile, settings);
@@ -75,11 +78,12 @@ async function run(flags: UpFlags): Promise<void> {
       SHUTDOWN_GRACE_MS: '5000',
       ...settings,
       ...settingsFor(files),
-      ...archiveFolder(settings),
+      ...archiveFolders(settings),
       ...setupSettings(dir, folder, settings),
     };
     if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
+    let ofArchiver = {};
     const options: StackOptions = {
       dir,
       launcher,
@@ -93,18 +97,20 @@ async function run(flags: UpFlags): Promise<void> {
       archivers: HAS_CHECKSUM ? 1 : 0,
       // After a burst, its last journal files take longer than an instance needs to stop.
       archiverEnv: { SHUTDOWN_GRACE_MS: settings['SHUTDOWN_GRACE_MS'] ?? '15000' },
-      onArchivers: ([first]) => saveArchiverSettings(dir, first?.settings ?? {}),
+      onArchivers: ([first]) => saveSettings(dir, 'archiver', (ofArchiver = first?.settings ?? {})),
       metricsPorts: hasKeys,
       signal: stop.signal,
     };
     const start = isSmall ? startSmallStack : startStack;
     await using stack = await (shards === 1 ? start(options) : startClusterStack({ ...options, shards }));
     if (grows) say('The replicas have all data. From now on, start without --small and --grow.');
+    saveSettings(dir, 'instance', { ...ofArchiver, ...loginSettings(stack.redis.secrets, 'service') });
     using cleanup = new DisposableStack();
     if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);
     const keys = { keyFile, statusUrl: stack.nginx.operatorsUrl };
-    const tryIt = whatToTry(stack.url, hasKeys ? keys : null, files);
+    const tryIt =
+      (await whatAPassiveSiteDoes(stack.url, settings['SITE'])) ?? whatToTry(stack.url, hasKeys ? keys : null, files);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
     const read = (inUse: UpFiles): UpFiles => upFiles(dir, folder, keyFile, { ...settings, ...ownSettingsFor(inUse) });
     const apply = async (next: UpFiles): Promise<void> => {
@@ -124,17 +130,20 @@ async function run(flags: UpFlags): Promise<void> {
 }
 
 /** The programs run in another directory, so a folder needs its whole path. */
-function archiveFolder({ ARCHIVE_URL: url }: Readonly<Record<string, string>>): Record<string, string> {
-  const place = url === undefined ? null : parsePlace(url);
-  return place?.kind === 'folder' ? { ARCHIVE_URL: resolve(place.path) } : {};
+function archiveFolders(settings: Readonly<Record<string, string>>): Record<string, string> {
+  const folders = ['ARCHIVE_URL', 'STANDBY_OF'].flatMap((name) => {
+    const place = settings[name] === undefined ? null : parsePlace(settings[name]);
+    return place?.kind === 'folder' ? [[name, resolve(place.path)] as const] : [];
+  });
+  return Object.fromEntries(folders);
 }
 
 /** For `npm run archive -- --data DIR`. Passwords are only named by their files. */
-function saveArchiverSettings(dir: string, settings: Readonly<Record<string, string>>): void {
+function saveSettings(dir: string, role: 'archiver' | 'instance', settings: Readonly<Record<string, string>>): void {
   const needed = Object.entries(settings).filter(([name]) =>
-    /^(REDIS_|SENTINEL_|ARCHIVE_(URL|REGION)$|DURABILITY$)/.test(name),
+    /^(REDIS_|SENTINEL_|(ARCHIVE|HOLD)_(URL|REGION)$|STANDBY_(OF|REGION)$|SITE$|DURABILITY$)/.test(name),
   );
-  writeFileSync(join(dir, 'archiver.json'), `${JSON.stringify(Object.fromEntries(needed), null, 2)}\n`);
+  writeFileSync(join(dir, `${role}.json`), `${JSON.stringify(Object.fromEntries(needed), null, 2)}\n`);
 }
 
 /** Reports each new master until the stop. It asks only after Redis has logged something, as it does in every failover. */
