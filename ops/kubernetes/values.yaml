@@ -20,6 +20,7 @@ secretFiles: {}
 # Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
 # With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
 # With a bucket in HOLD_URL, webhooks are held while Redis is away: see docs/holding.md.
+# With both, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
 settings:
   LOG_LEVEL: info
 # Instead of a bucket: the name of your PersistentVolumeClaim with ReadWriteMany, and "/archive" in settings.ARCHIVE_URL.

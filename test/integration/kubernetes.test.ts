@@ -27,6 +27,10 @@ const OPTIONS = {
   'with an archive on a volume': { settings: { ARCHIVE_URL: '/archive' }, archiveClaim: 'shared' },
   'with held webhooks in a bucket': { settings: { HOLD_URL: 's3://held' } },
   'with held webhooks on a volume': { settings: { HOLD_URL: '/holding' }, holdingClaim: 'held' },
+  'as a standby': {
+    settings: { SITE: 'b', STANDBY_OF: 's3://first', HOLD_URL: 's3://held', ARCHIVE_URL: '/archive' },
+    archiveClaim: 'shared',
+  },
   'with another Redis set': { redis: { enabled: false }, settings: { REDIS_SENTINELS: 'sentinel:26379' } },
   'with a managed Redis': { settings: { REDIS_URL: 'rediss://default:hunter2@cache' }, metrics: { enabled: true } },
 };
@@ -121,6 +125,16 @@ test.skipIf(!hasHelm())(
       expect(() => manifestsOf(values)).toThrow('helm');
   },
 );
+
+test.skipIf(!hasHelm())('instances and archiver of a standby know the buckets, and reach them (needs helm)', () => {
+  const { settings, archiveClaim } = OPTIONS['as a standby'];
+  const manifests = manifestsOf({ settings, archiveClaim });
+  const knowing = namesOf(manifests.filter((one) => JSON.stringify(one).includes('"value":"s3://first"')));
+  expect(knowing).toEqual(expect.arrayContaining(['Deployment items-api', 'Deployment items-archiver']));
+  expect(namesOf(manifests)).toContain('NetworkPolicy items-archiver');
+  for (const mistake of [{ SITE: '' }, { HOLD_URL: '' }, { STANDBY_OF: '/first' }])
+    expect(() => manifestsOf({ settings: { ...settings, ...mistake }, archiveClaim })).toThrow('helm');
+});
 
 type NginxContainer = { command: string[]; startupProbe: { httpGet: { path: string } } };
 

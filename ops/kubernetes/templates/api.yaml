@@ -4,6 +4,10 @@
 {{- if and (or $holdUrl .Values.holdingClaim) (not (include "holds-in-bucket" .)) (not (and .Values.holdingClaim (eq $holdUrl "/holding"))) }}
 {{- fail "settings.HOLD_URL must name a bucket, or be /holding with a volume that all pods share in holdingClaim" }}
 {{- end }}
+{{- $standbyOf := .Values.settings.STANDBY_OF | default "" }}
+{{- if and (or .Values.settings.SITE $standbyOf) (not (and .Values.settings.SITE .Values.settings.ARCHIVE_URL (include "holds-in-bucket" .) (regexMatch "^($|(s3|https?)://)" $standbyOf))) }}
+{{- fail "a site needs settings.SITE, ARCHIVE_URL and a bucket in HOLD_URL, and a standby also a bucket in STANDBY_OF" }}
+{{- end }}
 {{- if and .Values.holdingClaim (eq .Values.holdingClaim .Values.archiveClaim) }}
 {{- fail "holdingClaim and archiveClaim must name two different volumes" }}
 {{- end }}

@@ -65,7 +65,7 @@ spec:
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: {{ include "name" (list . "archiver") }} }
   ports: [{ name: metrics, port: 3000, targetPort: metrics }]
-{{- if and .Values.networkPolicies $isBucket }}
+{{- if and .Values.networkPolicies (or $isBucket .Values.settings.SITE) }}
 ---
 # The way to the bucket.
 apiVersion: networking.k8s.io/v1

@@ -257,6 +257,17 @@ groups:
           description: The status page and the log name the cause (docs/holding.md#when-it-needs-a-person).
           runbook_url: docs/runbook.md#holdingproblem
 
+      # --- a second site ---
+
+      - alert: StandbyLags
+        expr: max(last_over_time(standby_lag_seconds{job="items"}[20s])) > 180
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The standby has not copied the archive for over 3 minutes. A takeover would miss the items of this time.
+          description: The status page and the log name the cause (docs/second-site.md#watch-it).
+          runbook_url: docs/runbook.md#standbylags
+
       # --- the archive ---
 
       - alert: ArchiveDamaged

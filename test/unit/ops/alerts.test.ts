@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import { createKeeperMetrics } from '../../../src/keeper/keeper-metrics.ts';
 import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
 import { addHoldingGauges } from '../../../src/process/open-holding.ts';
+import { addSiteGauges } from '../../../src/process/open-site.ts';
 import { ALERTS } from '../../support/alerts.ts';
 import { createMetrics } from '../../../src/observability/metrics.ts';
 
@@ -49,6 +50,11 @@ test('the faults that test the rules use metrics of the service', () => {
   const metrics = createMetrics({ ...labels, unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 });
   addUpkeepMetrics(metrics.set, { lastBackup: () => 0 });
   addHoldingGauges(metrics.set, () => null);
+  addSiteGauges(
+    metrics.set,
+    () => 'active',
+    () => null,
+  );
   const known = [metrics, createKeeperMetrics(labels, new Map())].flatMap(({ registry }) =>
     registry.getMetricsAsArray().flatMap(({ name }) => [name, `${name}_count`, `${name}_bucket`]),
   );
