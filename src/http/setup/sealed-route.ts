@@ -8,7 +8,6 @@ import { unlessPush } from '../access/authentication.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
 import { sendFresh } from '../evidence/responses.ts';
 import { parseQuery } from '../request/validation.ts';
-import { lookAgain } from './look-again.ts';
 import { forbidden, whyNotSetup } from './setup-access.ts';
 
 /** Below the time that nginx waits. */
@@ -43,8 +42,11 @@ export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
     if (request.caller !== PUSH_CALLER && !(isOpen && whyNotSetup(request, deps) === null))
       throw forbidden('this is only for the push workers, which need the PUSH_KEY of the instances');
     const { known } = parseQuery(sealedQuery, request.query);
-    // An instance that is behind must not take the workers back. Those that start while Redis is away need the chat for notices.
-    await (!known && setup.known.snapshot.stamp !== '' ? lookAgain(setup) : setup.known.refresh());
+    // Workers that start while Redis is away need the address of the chat to say so.
+    if (!known && setup.known.snapshot.stamp !== '' && !deps.readiness.report().storeReachable)
+      return sendFresh(reply, sealedOf(setup));
+    // An instance that is behind must not take the workers back.
+    await setup.known.refresh();
     if (sealedOf(setup).version === known && !deps.readiness.isDraining) {
       const wait = new AbortController();
       const timer = setTimeout(() => wait.abort(), WAIT_MS);
