@@ -69,7 +69,7 @@ export type Round = {
   readonly nowMs: number;
 };
 
-export const keyOf = ({ kind, name }: Pick<Problem, 'kind' | 'name'>): string => `${kind}:${name ?? ''}`;
+export const keyOf = ({ kind, name }: Pick<Notice, 'kind' | 'name'>): string => `${kind}:${name ?? ''}`;
 
 export function nextLedger(ledger: Ledger, round: Round): Ledger {
   const { problems, nowMs } = round;

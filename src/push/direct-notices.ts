@@ -17,6 +17,7 @@ const CALM = { firstMs: 15_000, maxMs: 1_800_000, soonMs: 3_600_000 };
 const DAY_MS = 86_400_000;
 /** In one outage. */
 const MAX_PROBLEMS = 12;
+const MAX_DELIVERED = 1_000;
 
 const NO_INSTANCE = problem(
   'redis-away',
@@ -41,6 +42,8 @@ type Episode = { readonly sinceMs: number; readonly told: Map<string, number>; g
 export class DirectNotices {
   readonly #deps: Deps;
   readonly #polls: PollLoop;
+  /** The open problems that the receiver got as items. An instance learns of them only in its next round. */
+  readonly #delivered = new Set<string>();
   #episode: Episode | null = null;
   #last = { endMs: -Infinity, calmMs: 0 };
   #consoleOrigin: string | null = null;
@@ -52,6 +55,13 @@ export class DirectNotices {
 
   close(): void {
     this.#polls.close();
+  }
+
+  /** Call it for each item that the receiver has taken. */
+  delivered({ json }: PulledItem): void {
+    const { content } = JSON.parse(json.toString()) as { readonly content: Notice };
+    if (content.state === 'resolved') this.#delivered.delete(keyOf(content));
+    else if (this.#delivered.size < MAX_DELIVERED) this.#delivered.add(keyOf(content));
   }
 
   /** What the receiver has not taken is due again in the next poll. */
@@ -66,6 +76,7 @@ export class DirectNotices {
     if (Date.now() - sinceMs < TOLD_AFTER_MS) return;
     const day = Math.floor((Date.now() - sinceMs) / DAY_MS);
     for (const one of problems) {
+      if (this.#delivered.has(keyOf(one))) continue;
       const toldDay = told.get(keyOf(one));
       if (toldDay === undefined ? told.size >= MAX_PROBLEMS : day <= toldDay) continue;
       if (!(await this.#post({ ...one, sinceMs }, toldDay === undefined ? 'open' : 'reminder'))) return;

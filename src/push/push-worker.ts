@@ -163,7 +163,7 @@ export class PushWorker {
     this.#report(result);
     if (result.kind === 'limited') return this.#slowDown(delivery, result.reason);
     this.#limited.delete(delivery.item.id);
-    if (result.kind === 'delivered') return;
+    if (result.kind === 'delivered') return this.#direct?.delivered(delivery.item);
     const { isDown } = this.#health;
     // While the receiver is down, no item is to blame, and `pace` spaces the attempts.
     const afterMs = result.retryAfterMs ?? (isDown ? 0 : (next?.afterMs ?? null));

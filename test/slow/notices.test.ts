@@ -79,7 +79,7 @@ async function startUp(flags: readonly string[]) {
   };
 }
 
-test('a wrong secret, a dead handler and a dead Redis are each told once: up []', async () => {
+test('a wrong secret, a dead handler and a dead Redis are each told once', async () => {
   const { url, post, messages, heartbeats, signal } = await startUp([]);
   const expected: RegExp[] = [];
   /** The chat has these further messages, in any order, and no others. */

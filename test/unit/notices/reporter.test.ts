@@ -75,16 +75,19 @@ test('without a subscription of the space, the store is not even asked', async (
 });
 
 test('whichever calls fail, two reporters tell a problem and its end once', async () => {
-  const faults = fc.array(fc.constantFrom('before' as const, 'after' as const, null, null), { maxLength: 40 });
+  const faults = fc.array(fc.constantFrom('before' as const, 'after' as const, null, null, null, null), {
+    maxLength: 80,
+    size: 'max',
+  });
   await fc.assert(
     fc.asyncProperty(faults, faults, async (first, second) => {
       const { state, start, told } = world();
       let left = [...first];
       state.fault = () => left.shift() ?? null;
       const reporters = [start(), start()];
-      await minutes(8);
+      await minutes(15);
       [state.problems, left] = [[], [...second]];
-      await minutes(8);
+      await minutes(15);
       for (const reporter of reporters) reporter.stop();
       expect(told()).toEqual(['items-parked open', 'items-parked resolved']);
     }),

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Notice, noticeOf, type Outage } from '../../../src/notices/notice.ts';
 import { chatRequestFor } from '../../../src/push/chat-formats.ts';
 import { DirectNotices } from '../../../src/push/direct-notices.ts';
-import { redisAway, webhooksHeld } from '../../../src/status/problems.ts';
+import { problem, redisAway, webhooksHeld } from '../../../src/status/problems.ts';
 import { where } from '../../../src/subscriptions/item-filter.ts';
 import type { ChatFormat } from '../../../src/subscriptions/push-target.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -86,7 +86,7 @@ function watching(first: Outage | null, filter: object = {}) {
     },
   });
   onTestFinished(() => direct.close());
-  return { state, told: () => state.posted.map(({ kind, state: is }) => `${kind} ${is}`) };
+  return { state, direct, told: () => state.posted.map(({ kind, state: is }) => `${kind} ${is}`) };
 }
 
 describe('without Redis', () => {
@@ -129,6 +129,21 @@ describe('without Redis', () => {
       await seconds(70);
     }
     expect(state.posted.map((notice) => notice.state).join()).toMatch(/^(open,resolved,){1,3}open$/);
+  });
+
+  test('a problem that the chat has just got as an item is not told again, unless it was resolved', async () => {
+    const parked = ['told', 'again'].map((name) => problem('items-parked', name, '/console', 'Parked.'));
+    const { state, direct } = watching(outageOf(redisAway(), ...parked));
+    for (const [name, is] of [
+      ['told', 'open'],
+      ['again', 'open'],
+      ['again', 'resolved'],
+    ]) {
+      const json = Buffer.from(JSON.stringify({ content: { kind: 'items-parked', name, state: is } }));
+      direct.delivered({ id: '1-0-0', source: 'notices', json });
+    }
+    await seconds(600);
+    expect(state.posted.map(({ name }) => name)).toEqual([null, 'again']);
   });
 
   test('the filter of the subscription applies', async () => {
