@@ -163,11 +163,13 @@ services:
       # Consumers.
       SUBSCRIPTIONS_FILE: /keys/subscriptions.json
       PUSH_KEY_FILE: /run/secrets/push-key
+      SETUP_KEY_FILE: /run/secrets/setup.key
       PUBLISH: ${PUBLISH:-127.0.0.1}
       # From .env as they are; empty is unset.
       AUTH: ${AUTH:-}
       ALLOWED_HOSTS: ${ALLOWED_HOSTS:-}
       CORS_ORIGINS: ${CORS_ORIGINS:-}
+      PUSH_TARGETS: ${PUSH_TARGETS:-}
       RATE_LIMIT_PER_SECOND: ${RATE_LIMIT_PER_SECOND:-}
       RATE_LIMIT_BURST: ${RATE_LIMIT_BURST:-}
       MAX_REQUESTS_PER_CLIENT: ${MAX_REQUESTS_PER_CLIENT:-}
@@ -285,6 +287,8 @@ services:
       PORT: 3000
       ITEMS_URL: http://api:3000
       PUSH_KEY_FILE: /run/secrets/key
+      SETUP_KEY_FILE: /run/secrets/setup.key
+      PUSH_TARGETS: ${PUSH_TARGETS:-}
       SUBSCRIPTIONS_FILE: /keys/subscriptions.json
       SOURCES_FILE: /keys/sources.json
       LOG_LEVEL: ${LOG_LEVEL:-}
@@ -351,7 +355,7 @@ services:
     environment: { <<: *set, ANNOUNCE: sentinel-3, INITIAL_MASTER: redis-1 }
     volumes: ['./ops/redis:/ops/redis:ro', 'sentinel-3:/data', 'secret-sentinel:/run/secrets:ro']
 
-  # Runs first at every "up", then ends: checks .env, creates missing passwords, and installs passwords and certificates on
+  # Runs first at every "up", then ends: checks .env, creates missing passwords and keys, and installs them and certificates on
   # one volume for each role. It also prepares a new volume for held webhooks. "docker compose logs secrets" shows what is
   # wrong. Runs as root, because new volumes belong to root. It can read any file, and has no network.
   secrets:
@@ -367,6 +371,7 @@ services:
       - |
         sh /project/ops/compose/check-settings.sh /project
         sh /project/ops/redis/make-secrets.sh /secrets --readable
+        sh /project/ops/compose/install-setup-key.sh /keys/setup.key /secrets
         sh /project/ops/tls/install-certificates.sh /tls /secrets
         chmod 777 /holding
         [ -n "$$(ls -A /holding)" ] || : >/holding/holding.json
@@ -380,6 +385,7 @@ services:
     volumes:
       - .:/project:ro
       - { <<: *existing, source: '${TLS_DIR:-./tls}', target: /tls }
+      - { <<: *existing, source: '${KEYS_DIR:-./keys}', target: /keys }
       - secret-nginx:/secrets/nginx
       - secret-service:/secrets/service
       - secret-push:/secrets/push
