@@ -102,6 +102,8 @@ export type SetupCall = Call & {
   readonly ifMatch?: string;
   /** Rejects with `precondition-failed` if the entry exists. */
   readonly ifNew?: boolean;
+  /** Also stores it if a file has this name. It takes over when the file gives the name up. */
+  readonly behindFile?: boolean;
 };
 export type SetupHistoryCall = Call & {
   readonly kind?: SetupKind;
@@ -172,11 +174,12 @@ export class Setup {
     method: Exchange['method'],
     path: string,
     body: object | undefined,
-    { dryRun = false, ifMatch, ifNew = false, signal }: SetupCall,
+    { dryRun = false, ifMatch, ifNew = false, behindFile = false, signal }: SetupCall,
   ): Promise<SetupResult> {
+    const query = [...(dryRun ? ['dryRun=true'] : []), ...(behindFile ? ['behindFile=true'] : [])].join('&');
     const asked = {
       method,
-      path: dryRun ? `${path}?dryRun=true` : path,
+      path: query === '' ? path : `${path}?${query}`,
       headers: {
         // A retry must not take its own first attempt for another's change.
         'idempotency-key': randomKey(),

@@ -17,6 +17,7 @@ import {
   fieldOf,
   hasSecrets,
   type Kind,
+  MAX_DELETED,
   NO_SECRETS,
   type SetupStore,
   stateOfSecrets,
@@ -44,6 +45,8 @@ export type ChangeRequest = Author & {
   /** The same for its retries. */
   readonly token: string;
   readonly isDryRun: boolean;
+  /** Whether it may be stored although a file has its name, and wins. */
+  readonly isBehindFile: boolean;
   /** Whether the conditions of the request hold for this ETag; null if there is no entry. */
   readonly accepts: (etag: string | null) => boolean;
 };
@@ -58,8 +61,6 @@ export type ChangeResult = EntryView & {
 type Plan<T> = { readonly records: readonly StoredEntry[]; readonly result: T };
 type Stamp = Pick<StoredEntry, 'revision' | 'atMs' | 'by' | 'token'>;
 
-/** The deleted entries that are remembered. */
-const MAX_DELETED = 500;
 /** Later, a request with the same token is a new one, and learns no generated secret. */
 const RETRY_WINDOW_MS = 600_000;
 
@@ -149,8 +150,8 @@ export class SetupEditor {
     let warnings: readonly string[] = [];
     const result = await this.#commit(request, isDryRun, async () => {
       const [present, last] = [known.find(kind, name), known.lastRecord(kind, name)];
-      const isInFile = inFile(kind).has(name);
-      if (isInFile && (what[0] !== 'delete' || last === undefined)) throw readOnly(request);
+      const isReadOnly = inFile(kind).has(name) && !request.isBehindFile;
+      if (isReadOnly && (what[0] !== 'delete' || last === undefined)) throw readOnly(request);
       // With the key, because a plain hash would let people guess the secrets in the body.
       const token = createHmac('sha256', this.#key)
         .update(JSON.stringify([request.token, what]))
@@ -159,9 +160,11 @@ export class SetupEditor {
         const outcome = last.action === 'created' || last.action === 'deleted' ? last.action : 'changed';
         return { records: [], result: resultOf(present ?? { record: last, problem: null }, outcome, warnings) };
       }
-      if (isInFile && present === undefined) throw readOnly(request);
+      if (isReadOnly && present === undefined) throw readOnly(request);
       if (!request.accepts(present ? etagOf(present.record) : null)) throw outdated(present);
-      const planned = await plan(present, { revision: randomId(), atMs: Date.now(), by, token });
+      // Whatever the clocks of the instances say, because a catch-up keeps the later of two records.
+      const atMs = Math.max(Date.now(), (last?.atMs ?? 0) + 1);
+      const planned = await plan(present, { revision: randomId(), atMs, by, token });
       ({ warnings } = planned.result);
       if (!isDryRun) return planned;
       const etag = present ? etagOf(present.record) : null;
@@ -169,7 +172,7 @@ export class SetupEditor {
     });
     const consumer = known.find(kind, name)?.consumer;
     // Before the response, because "now" must not skip what the other instances save next.
-    if (consumer !== undefined && !isDryRun) await deliveries.create(consumer);
+    if (consumer !== undefined && !isDryRun && !inFile(kind).has(name)) await deliveries.create(consumer);
     return result;
   }
 
@@ -177,7 +180,7 @@ export class SetupEditor {
     draft: Omit<StoredEntry, 'sealed' | 'secrets' | 'isGenerated'>,
     { secrets, isGenerated, warnings }: NextSecrets,
   ): Promise<Plan<ChangeResult>> {
-    const { known, deliveries } = this.#deps;
+    const { known, deliveries, sources } = this.#deps;
     const record = { ...draft, sealed: seal(this.#key, draft, secrets), secrets: stateOfSecrets(secrets), isGenerated };
     const [present, last] = [known.find(draft.kind, draft.name), known.lastRecord(draft.kind, draft.name)];
     if (present && isDeepStrictEqual([present.record.entry, present.secrets], [draft.entry, secrets]))
@@ -189,7 +192,7 @@ export class SetupEditor {
       if (!(error instanceof FileError)) throw error;
       throw refusalFrom(error.message, `${draft.kind}.${draft.name}`, draft.action === 'secrets');
     }
-    const former = present?.source ?? (last && openEntry(last, []).source);
+    const former = sources().get(draft.name) ?? present?.source ?? (last && openEntry(last, []).source);
     const all = [...warnings, ...(await judge(next, former, this.#deps))];
     return { records: [record], result: resultOf(next, present ? 'changed' : 'created', all) };
   }
@@ -264,7 +267,10 @@ function existing(present: OpenEntry | undefined, { kind }: ChangeRequest): Open
 }
 
 const readOnly = ({ kind, name }: ChangeRequest): SetupRefusal =>
-  new SetupRefusal('read-only-entry', `${name} is in the ${kind} file; change it there, or choose another name`);
+  new SetupRefusal(
+    'read-only-entry',
+    `${name} is in the ${kind} file; change it there, choose another name, or move it with "items setup apply"`,
+  );
 
 const outdated = (present: OpenEntry | undefined): SetupRefusal =>
   new SetupRefusal(

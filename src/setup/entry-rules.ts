@@ -36,12 +36,13 @@ export async function judge(next: OpenEntry, former: Source | undefined, around:
   const { kind, name } = record;
   const present = around.known.find(kind, name);
   const stored = around.known.entries.filter((one) => one.record.kind === kind).map((one) => one.record.name);
-  if (present === undefined && new Set([...stored, ...around.inFile(kind).keys()]).size >= LIMITS[kind])
+  const isNew = present === undefined && !around.inFile(kind).has(name);
+  if (isNew && new Set([...stored, ...around.inFile(kind).keys()]).size >= LIMITS[kind])
     throw invalid('', `there can be at most ${LIMITS[kind]} ${kind}; delete one first`);
   checkSharedSecrets(next, around);
   if (source !== undefined) {
     checkSource(source, around);
-    return sourceWarnings(source, former, present === undefined);
+    return sourceWarnings(source, former, isNew);
   }
   if (consumer === undefined) return [];
   const address = addressOf(record.entry, next.secrets ?? NO_SECRETS);
@@ -54,7 +55,9 @@ export async function judge(next: OpenEntry, former: Source | undefined, around:
     consumer: one,
     address: one.push?.url ?? URL.parse(around.known.find(kind, one.name)?.secrets?.url ?? ''),
   });
-  return subscriptionWarnings({ consumer, address }, present?.consumer && delivering(present.consumer), {
+  // That of a file, if there is one.
+  const inForce = around.consumers().get(name) ?? present?.consumer;
+  return subscriptionWarnings({ consumer, address }, inForce && delivering(inForce), {
     state: space === undefined ? null : await around.deliveries.state(name),
     others: [...around.consumers().values()].filter((one) => one.name !== name).map(delivering),
     sources: [...around.sources().values()],

@@ -55,6 +55,9 @@ export type StoredEntry = {
   readonly isGenerated: boolean;
 };
 
+/** The deleted entries that are remembered. */
+export const MAX_DELETED = 500;
+
 export const fieldOf = ({ kind, name }: Pick<StoredEntry, 'kind' | 'name'>): string => `${kind}/${name}`;
 
 /** Null if it is damaged. */

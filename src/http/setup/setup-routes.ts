@@ -38,6 +38,9 @@ export const changeQuery = z.object({
   dryRun: z.enum(['true', 'false'], 'must be true or false').default('false').meta({
     description: 'Checks the change and returns its warnings, but stores nothing.',
   }),
+  behindFile: z.enum(['true', 'false'], 'must be true or false').default('false').meta({
+    description: 'Also stores the entry if a file has its name. It takes over when the file gives the name up.',
+  }),
 });
 
 export const historyQuery = z.object({
@@ -164,13 +167,15 @@ function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }
   if (misspelled !== undefined) throw new ProblemError('bad-request', 'the parameter must be written dryRun');
   const attemptId = isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
   const author = authorOf(request);
+  const { dryRun, behindFile } = parseQuery(changeQuery, query);
   const { 'if-match': wanted, 'if-none-match': unwanted } = headers;
   return {
     kind,
     name: nameIn(request),
     ...author,
     token: requestToken({ source: author.by, idempotencyKey: idempotencyKeyOf(headers), attemptId }).token,
-    isDryRun: parseQuery(changeQuery, query).dryRun === 'true',
+    isDryRun: dryRun === 'true',
+    isBehindFile: behindFile === 'true',
     accepts: (etag) =>
       (wanted === undefined || names(wanted, etag)) && (unwanted === undefined || !names(unwanted, etag)),
   };
