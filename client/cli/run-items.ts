@@ -12,6 +12,7 @@ import { listen } from './listen-command.ts';
 import { notices } from './notices-command.ts';
 import { Output } from './output.ts';
 import { search } from './search-command.ts';
+import { setup } from './setup-command.ts';
 import { deliveries, parked, pause, resend, resume, seek, subscriptions } from './subscription-commands.ts';
 import { undoImport } from './undo-command.ts';
 
@@ -36,6 +37,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   listen,
   accept,
   notices,
+  setup,
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 

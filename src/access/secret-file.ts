@@ -94,6 +94,13 @@ const DOUBTS: typeof UNUSABLE = [
   ],
 ];
 
+/** The value in a file of an address or header. Empty if there are several. A single line is the value even if it looks like a comment. */
+export function onlyLineIn(text: string): string {
+  const lines = text.split('\n').flatMap((line) => line.trim() || []);
+  const [value = '', ...others] = lines.length > 1 ? lines.filter((line) => !line.startsWith('#')) : lines;
+  return others.length === 0 ? value : '';
+}
+
 export type SecretLines = { readonly secrets: readonly string[]; readonly doubts: readonly Remark[] };
 
 export function secretLinesIn(text: string): SecretLines {

@@ -1,6 +1,7 @@
 // Reads the secrets of a push. Each function throws `FileError`, whose message never contains the text.
 import { unescape } from 'node:querystring';
 import { FileError, secretsIn } from '../access/json-file.ts';
+import { onlyLineIn } from '../access/secret-file.ts';
 import { addressIn } from './push-target.ts';
 
 const MIN_SECRET_BYTES = 24;
@@ -23,13 +24,6 @@ export function headerIn(text: string): string {
   const value = onlyLineIn(text);
   if (!/^[\x20-\x7e]+$/.test(value)) throw new FileError('it must contain the text of one header, in ASCII');
   return value;
-}
-
-/** Empty if there are several. A single line is the value even if it looks like a comment. */
-function onlyLineIn(text: string): string {
-  const lines = text.split('\n').flatMap((line) => line.trim() || []);
-  const [value = '', ...others] = lines.length > 1 ? lines.filter((line) => !line.startsWith('#')) : lines;
-  return others.length === 0 ? value : '';
 }
 
 export function signingSecretsIn(text: string): string[] {
