@@ -34,6 +34,8 @@ export type JournalPart = IdRange & {
   /** The layout of the data, and what else the service has noted about itself. */
   readonly meta: Readonly<Record<string, string>>;
   readonly subscriptions: SavedSubscriptions;
+  /** Only in partition 0: the stamp of the stored set-up, see setup-file.ts. */
+  readonly setup?: string;
 };
 
 export type AboutJournal = { readonly parts: readonly JournalPart[] };

@@ -3,11 +3,12 @@ import { isMissing, isLost } from './errors.ts';
 import { openFile, readWhole } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
 import { listGathered } from './gathered-filter.ts';
-import { chainOf, describeRange, lostRanges, readJournal } from './inventory.ts';
+import { chainOf, describeRange, type Journaled, lostRanges, readJournal } from './inventory.ts';
 import { readNewestParts } from './journal-file.ts';
 import { readLabel, writeLabel } from './label.ts';
 import { itemIn } from './line.ts';
 import { ERASED, JOURNAL, LABEL, listOurs, listSegments, type Segment } from './names.ts';
+import { LOST_SETUP, readSetup, SETUP } from './setup-file.ts';
 
 export type Progress = { readonly files: number; readonly allFiles: number; readonly bytes: number };
 
@@ -43,6 +44,7 @@ export async function verifyArchive(files: FileStore, onProgress: (progress: Pro
   for (const name of damaged) problems.push(`${name} is damaged`);
 
   const { partitions } = await readJournal(files);
+  if (await lacksSetup(files, partitions.get(0))) problems.push(`no readable file has ${LOST_SETUP}`);
   let sealedItems = 0;
   for (const partition of await partitionsIn(files)) {
     const segments = await Array.fromAsync(listSegments(files, partition));
@@ -123,7 +125,12 @@ export async function hasNoGaps(files: FileStore): Promise<boolean> {
     const chain = chainOf(await Array.fromAsync(listSegments(files, partition)));
     if (lostRanges(chain, journaled).length > 0) return false;
   }
-  return partitions.size > 0 && unreadable.length === 0;
+  return partitions.size > 0 && unreadable.length === 0 && !(await lacksSetup(files, partitions.get(0)));
+}
+
+async function lacksSetup(files: FileStore, first: Journaled | undefined): Promise<boolean> {
+  const stamp = first?.newest.setup;
+  return stamp !== undefined && (await readSetup(files, stamp)) === null;
 }
 
 const newestJournalIn = (files: readonly StoredFile[]): string =>
@@ -136,7 +143,8 @@ async function listAll(files: FileStore): Promise<StoredFile[]> {
   for (const partition of await partitionsIn(files)) {
     for await (const segment of listSegments(files, partition)) segments.push(segment);
   }
-  return [...segments, ...(await listOurs(files, ERASED)), ...journal];
+  // The set-up is copied first, because the next sweep can delete its files.
+  return [...(await listOurs(files, SETUP)), ...segments, ...(await listOurs(files, ERASED)), ...journal];
 }
 
 /** The service has at most so many. */

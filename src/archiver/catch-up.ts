@@ -7,6 +7,7 @@ import { describeRange, type Journaled, readJournal } from '../archive/inventory
 import type { SavedSubscriptions } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { ERASED, listOurs, type Segment } from '../archive/names.ts';
+import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
@@ -14,6 +15,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { rebuiltNote } from '../redis/data/data-loss.ts';
 import { chunksOf, type Context } from './context.ts';
 import { recount } from './losses.ts';
+import { restoreSetup } from './stored-setup.ts';
 import { ChainPlan } from './whole-chain.ts';
 
 const KEYS_PER_STEP = 1_000;
@@ -50,7 +52,10 @@ export async function catchUp(
     checkLayout(context, journaled);
     const plan = await ChainPlan.make(context, state, journaled);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
-    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased }));
+    const setup = state.partition === 0 ? await findSetup(context, journaled) : null;
+    const { setup: stamp } = journaled.newest;
+    if (stamp !== undefined && stamp !== setup?.stamp && stamp !== state.setup?.stamp) losses.push(LOST_SETUP);
+    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased, setup }));
   }
   if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
   for (const loss of losses) observer.noticed('warn', `lost: ${loss}`);
@@ -76,6 +81,11 @@ function checkLayout({ store: { keyspace } }: Context, { newest: { meta } }: Jou
   throw new ArchiveError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
 }
 
+/** Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read. */
+async function findSetup({ files }: Context, { newest }: Journaled): Promise<SavedSetup | null> {
+  return (await readSetup(files, newest.setup)) ?? (await readSetup(files));
+}
+
 async function readAllErased({ files }: Context): Promise<{ erased: ReadonlySet<string>; losses: string[] }> {
   const erased = new Set<string>();
   const losses: string[] = [];
@@ -93,6 +103,7 @@ type Found = {
   readonly plan: ChainPlan;
   /** Item ids. */
   readonly erased: ReadonlySet<string>;
+  readonly setup: SavedSetup | null;
 };
 
 class PartitionCatchUp {
@@ -118,7 +129,7 @@ class PartitionCatchUp {
 
   /** Returns how many items Redis lacked. */
   async restore(): Promise<number> {
-    const { state, plan, erased } = this.#found;
+    const { state, plan, erased, setup } = this.#found;
     // First, because an erased item may have been saved again.
     if (erased.size > 0 && state.tail !== NO_ID) {
       for await (const keys of this.#reader.index()) await this.#erase(keys);
@@ -134,6 +145,7 @@ class PartitionCatchUp {
     if (this.#lost > 0)
       this.#context.observer.noticed('warn', `lost: ${this.#lost} items of partition ${state.partition}`);
     await this.#restoreSubscriptions((counted ?? newest).subscriptions);
+    if (setup !== null) await restoreSetup(this.#context, state, setup, this.#round);
     return added;
   }
 

@@ -9,6 +9,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import type { Context } from './context.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { ItemSize } from './seal.ts';
+import { SetupFiles } from './stored-setup.ts';
 
 /** Only a rebuild reads these files, and it reads all of them. */
 const BLOCK_BYTES = 1024 * 1024;
@@ -42,12 +43,14 @@ const archivedUpTo = ({ journaled, sealed, left }: PartitionState): string => la
 export class Journal {
   /** Items that were saved since this time may be in no file. Null if the last write has left none. */
   lacksSinceMs: number | null = null;
+  readonly setup: SetupFiles;
   readonly #context: Context;
   readonly #reconciler: ArchiveReconciler;
   readonly #itemSize: ItemSize;
   readonly #turns = pLimit(1);
 
   constructor(context: Context, reconciler: ArchiveReconciler, itemSize: ItemSize) {
+    this.setup = new SetupFiles(context);
     this.#context = context;
     this.#reconciler = reconciler;
     this.#itemSize = itemSize;
@@ -67,13 +70,14 @@ export class Journal {
     this.lacksSinceMs = lackOf(states, archivedUpTo);
     await this.#reconciler.checkLabel();
     await this.#listErasures(states);
+    await this.setup.keep(states);
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
     for (const state of states) parts.push(await this.#addPart(writer, state));
     const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
-    // An archive without items demands nothing of the next Redis.
+    // An archive without items and set-up demands nothing of the next Redis.
     const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
-    const isWanted = hasItems || this.#context.isOfSite === true;
+    const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
     if (!isWanted || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
 
     await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
@@ -103,7 +107,7 @@ export class Journal {
   }
 
   async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
-    const { partition, round, sealed, expired, meta, subscriptions, tail } = state;
+    const { partition, round, sealed, expired, meta, subscriptions, setup, tail } = state;
     let after = archivedUpTo(state);
     let last = after;
     if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
@@ -117,7 +121,18 @@ export class Journal {
       after = earliest(last, latest(after, await reader.left()));
     }
     const counts = isAfter(tail, last) ? state.counts : { ...state.counts, saved: state.saved };
-    return { partition, round, after, last, sealed, expired, counts, meta, subscriptions };
+    return {
+      partition,
+      round,
+      after,
+      last,
+      sealed,
+      expired,
+      counts,
+      meta,
+      subscriptions,
+      ...(setup?.stamp ? { setup: setup.stamp } : {}),
+    };
   }
 
   #isNew(part: JournalPart): boolean {

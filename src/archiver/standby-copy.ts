@@ -23,9 +23,9 @@ export function onlyWhile(files: FileStore, check: () => Promise<void>): FileSto
   };
 }
 
-/** While this stays the same, a journal file relies on no new segment and no new list of erased items. */
+/** While this stays the same, a journal file relies on no new segment, list of erased items or set-up. */
 const basisOf = (parts: readonly JournalPart[]): string =>
-  parts.map(({ partition, sealed, counts }) => `${partition} ${sealed} ${counts.deleted}`).join();
+  parts.map(({ partition, sealed, counts, setup = '' }) => `${partition} ${sealed} ${counts.deleted} ${setup}`).join();
 
 export class StandbyCopy {
   readonly #from: FileStore;

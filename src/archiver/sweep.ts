@@ -6,6 +6,7 @@ import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
 import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
+import { SETUP } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
@@ -33,6 +34,7 @@ type JournalRanges = readonly (IdRange & { readonly partition: number })[];
 /** What a pass has found at its start. Files and erasures that come later are left to the next one. */
 type Inventory = {
   readonly unfinished: readonly StoredFile[];
+  readonly setupFiles: readonly StoredFile[];
   readonly states: readonly PartitionState[];
   /** The ids of erased items that may be in a file, by partition. */
   readonly erased: ReadonlyMap<number, readonly string[]>;
@@ -85,6 +87,7 @@ export class Sweeper {
   /** Returns whether erasures are left. The order matters: each list is made before the state that decides about it. */
   async #pass(): Promise<boolean> {
     const inventory = await this.#takeInventory();
+    await this.#deps.journal.setup.tidy(inventory.setupFiles, inventory.states);
     await this.#sealIfNeeded(inventory);
     const cleaned = await this.#rewriteSegments(inventory);
     await this.#deleteObsoleteFiles(inventory, cleaned);
@@ -96,12 +99,13 @@ export class Sweeper {
     const { reconciler, journal } = this.#deps;
     const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
     for (const state of await reconciler.allStates()) await noteLegacyErasures(this.#context, state);
+    const setupFiles = await listOurs(this.#context.files, SETUP);
     // This lists the erasures in the archive, which must come before their items leave its files.
     const { states } = await journal.write();
     const erased = new Map<number, string[]>();
     for (const state of states) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
     const hasErased = [...erased.values()].some(({ length }) => length > 0);
-    return { unfinished, states, erased, hasErased, journalFiles: await this.#readJournal() };
+    return { unfinished, setupFiles, states, erased, hasErased, journalFiles: await this.#readJournal() };
   }
 
   /** Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed. */

@@ -11,6 +11,7 @@ import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
   type ArchivePlace,
+  backUp,
   damage,
   finalVerdicts,
   listAll,
@@ -37,18 +38,6 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const DAY_MS = 86_400_000;
 const redis = await redisAtMaster();
-
-/** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
-async function backUp({ files, keyspace }: ArchivePlace): Promise<ArchivePlace> {
-  const backup = newArchivePlace(files);
-  const keys = (
-    await Array.fromAsync(redis.scanStream({ match: `${keyspace.prefix}*`, count: 10_000 }))
-  ).flat() as string[];
-  await Promise.all(
-    keys.map((key) => redis.copy(key, key.replace(keyspace.prefix, backup.keyspace.prefix), 'REPLACE')),
-  );
-  return backup;
-}
 
 /** Has trimmed, sealed and journaled items. */
 async function filled() {
@@ -119,7 +108,7 @@ test('a rebuild from journal files that overlap has each item once, in segments 
 
 test('a restored backup catches up before it saves', async () => {
   const { place, store, positions, journal, trimAll, sweep } = await filled();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   for (const n of [3, 150]) await store.erasure.erase(positions[n]!);
   const [gone] = await saved(store, ...webhooks(400, 60));
   await trimAll();
@@ -141,7 +130,7 @@ test('a Redis that has lost its last items and saved others gets them back, and 
   const { journal } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await journal();
-  const afterPowerCut = await backUp(place);
+  const afterPowerCut = await backUp(redis, place);
   await saved(store, ...webhooks(10, 10));
   await journal();
   await saved(await openStoreAt(afterPowerCut, { archive: undefined }), ...webhooks(15, 10));
@@ -160,7 +149,7 @@ test('a Redis with other items in the range of a segment is refused, and keeps t
   const { journal, sealAll } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await journal();
-  const fork = await backUp(place);
+  const fork = await backUp(redis, place);
   const forked = await openStoreAt(fork, { archive: undefined });
   await saved(forked, ...webhooks(100, 10));
   await saved(store, ...webhooks(10, 20));
@@ -177,7 +166,7 @@ test('a Redis that lacks no item keeps its entries and its data version when it 
   const { journal, sealAll, states } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await states();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await sealAll();
   await journal();
   const { states: caughtUp, notices } = await openArchiver(backup);
@@ -269,7 +258,7 @@ test('a restored backup gets the subscriptions of the archive, and nothing of it
   await saved(store, ...webhooks(0, 6));
   await settle(await take({ max: 2 }), PARK);
   await journal();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await store.deliveries.dropParked(name, 'all');
   await settle(await take({ max: 2 }), DONE);
   await journal();
@@ -313,7 +302,7 @@ test('contents that have expired do not come back with a rebuild or a backup', a
   await saved(store, ...webhooks(0, 6));
   await sealAll();
   await journal();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await expire(redis, place.keyspace, DAY_MS);
   await journal();
   for (const target of [backup, newArchivePlace(place.files)]) {
@@ -368,7 +357,7 @@ test('a rebuild takes the former version of a segment if the next one is damaged
 test('a restored backup does not give up its entries for a segment that is damaged', async () => {
   const { place, store, journal, sealAll } = await begun();
   await journal();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await saved(store, ...webhooks(12, 12));
   await journal();
   await sealAll();
@@ -415,7 +404,7 @@ test('a restored backup needs no consent for a lost file whose items it has itse
   await sealAll();
   await journal();
   await sweep();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await saved(store, ...webhooks(12, 3));
   await journal();
   rmSync(pathsIn(place.files, 'items')[0]!);
@@ -428,7 +417,7 @@ test('a restored backup catches up while a file with its trimmed items is away, 
   const { place, store, journal, trimAll } = await begun();
   await trimAll();
   await journal();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await saved(store, ...webhooks(12, 3));
   await journal();
   const [path = ''] = pathsIn(place.files, 'items');
@@ -455,7 +444,7 @@ test('the subscriptions of a rebuilt Redis are in its journal before any instanc
 test('a restored backup keeps its data version if that is newer than the one in the archive', async () => {
   const { place, store, journal } = await begun();
   await journal();
-  const backup = await backUp(place);
+  const backup = await backUp(redis, place);
   await redis.hset(metaKey(backup.keyspace, 0), 'version', 7);
   await saved(store, ...webhooks(12, 12));
   await journal();

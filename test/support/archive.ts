@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Redis } from 'ioredis';
 import { inject } from 'vitest';
 import { openFile } from '../../src/archive/file-reader.ts';
 import type { FileStore } from '../../src/archive/file-store.ts';
@@ -38,6 +39,18 @@ export const newArchivePlace = (files: FileStore = new FolderStore(temporaryFold
   files,
   keyspace: { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 8 },
 });
+
+/** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
+export async function backUp(redis: Redis, { files, keyspace }: ArchivePlace): Promise<ArchivePlace> {
+  const backup = newArchivePlace(files);
+  const keys = (
+    await Array.fromAsync(redis.scanStream({ match: `${keyspace.prefix}*`, count: 10_000 }))
+  ).flat() as string[];
+  await Promise.all(
+    keys.map((key) => redis.copy(key, key.replace(keyspace.prefix, backup.keyspace.prefix), 'REPLACE')),
+  );
+  return backup;
+}
 
 export const openStoreAt = (
   { files, keyspace }: ArchivePlace,
@@ -159,7 +172,7 @@ export const pathsIn = ({ place }: FileStore, folder: string): string[] =>
 /** The text of all lines in all files. */
 export async function textOfFiles(files: FileStore): Promise<string> {
   const texts: string[] = [];
-  for (const path of [...pathsIn(files, 'items'), ...pathsIn(files, 'journal')]) {
+  for (const path of [...pathsIn(files, 'items'), ...pathsIn(files, 'journal'), ...pathsIn(files, 'setup')]) {
     const file = { name: path.slice(files.place.length + 1), size: readFileSync(path).length };
     for await (const { bytes } of (await openFile(files, file, 'whole')).allLines()) texts.push(bytes.toString());
   }

@@ -2,6 +2,8 @@
 import { readFileSync } from 'node:fs';
 import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { ItemKey } from '../../archive/line.ts';
+import type { SavedSetup } from '../../archive/setup-file.ts';
+import { countOfEntries, restoredSetup } from '../../setup/restored.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { isRefusal } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
@@ -13,6 +15,7 @@ import {
   metaKey,
   partitionKeys,
   partitionLockKey,
+  setupKeys,
   subscriptionsKey,
 } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
@@ -129,6 +132,17 @@ export class ArchiverStore {
     return (await this.#runFor(state, step, { ...args, round })) as number;
   }
 
+  /** Returns how many entries Redis has afterwards, or 0 if it lacked nothing. `round` is that of a catch-up. */
+  async restoreSetup(state: PartitionState, archived: SavedSetup, round?: number): Promise<number> {
+    const present = state.setup ?? { stamp: '', records: {} };
+    const restored = restoredSetup(present, archived);
+    if (restored.stamp === present.stamp) return 0;
+    const args = { ...restored, base: present.stamp, round: round ?? state.round };
+    if ((await this.#runFor(state, round === undefined ? 'restoreSetup' : 'setup', args)) !== 1)
+      throw new Interrupted('the set-up has changed');
+    return countOfEntries(restored);
+  }
+
   /** Leaves these problems for the instances to show, in place of the former ones. */
   async report(texts: readonly string[]): Promise<void> {
     const call = { partition: 0, round: 0, texts };
@@ -208,6 +222,7 @@ function keysOf(keyspace: Keyspace, partition: number) {
     lock: partitionLockKey(keyspace, partition),
     meta: metaKey(keyspace, partition),
     ...archiveKeys(keyspace, partition),
+    ...(partition === 0 && { setup: setupKeys(keyspace) }),
     subscriptions,
     subscriptionEndings: Object.fromEntries(endings) as Record<string, string>,
   };

@@ -64,6 +64,8 @@ function catchUp.subscription(keys, call)
   return 1
 end
 
+catchUp.setup = writeSetup
+
 local function finishCounts(keys, counts)
   -- These were saved and erased after the backup.
   local unseen = math.max(0, counts.deleted - countOf(keys, 'deleted'))

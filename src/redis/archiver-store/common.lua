@@ -10,6 +10,7 @@
 --   catalog  sorted set  its segments, in the order of their ids; see catalog.ts
 --   erased   set         ids of erased items that the archive does not list yet
 --   sweep    set         ids of erased items that it lists, and whose bytes may still be in a file
+--   setup                only in partition 0: the keys of the stored sources and subscriptions, see keys.ts
 -- The fields in its counts:
 --   archive      the id of the archive
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
@@ -59,6 +60,17 @@ local function removeUpTo(keys, id)
   local kept = redis.call('XRANGE', keys.items, '(' .. id, '+', 'COUNT', 1)[1]
   if not kept then return redis.call('XTRIM', keys.items, 'MAXLEN', 0) end
   return redis.call('XTRIM', keys.items, 'MINID', kept[1])
+end
+
+local function setupStampOf(keys) return redis.call('HGETALL', keys.setup.stamp)[2] or '' end
+
+-- Replaces the stored sources and subscriptions, unless they have changed since the stamp `call.base`.
+local function writeSetup(keys, call)
+  if setupStampOf(keys) ~= call.base then return 0 end
+  redis.call('DEL', keys.setup.entries)
+  for field, record in pairs(call.records) do redis.call('HSET', keys.setup.entries, field, record) end
+  redis.call('HSET', keys.setup.stamp, 'stamp', call.stamp)
+  return 1
 end
 
 local function nowMs()

@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import { latest, NO_ID } from '../../items/log-id.ts';
 import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { Segment } from '../../archive/names.ts';
+import type { SavedSetup } from '../../archive/setup-file.ts';
 import { segmentOf } from '../read-through/catalog.ts';
 
 /**
@@ -51,6 +52,8 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   /** This and the next are empty unless the state is for the journal. */
   readonly unlistedErasures: readonly string[];
   readonly subscriptions: SavedSubscriptions;
+  /** Only in partition 0, if the state is for the journal or is not current. */
+  readonly setup: SavedSetup | null;
 };
 
 export type StateReply = [
@@ -65,6 +68,7 @@ export type StateReply = [
     erasures: number,
     unlistedErasures: string[],
     subscriptions: [name: string, kind: string, type: SavedKey['type'], values: string[]][],
+    setup: [stamp: string, records: string[]] | null,
   ],
 ];
 
@@ -72,7 +76,7 @@ export function stateIn(
   [status, description]: StateReply,
   place: Pick<PartitionState, 'partition' | 'shard' | 'connection'>,
 ): PartitionState {
-  const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions] =
+  const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions, setup] =
     description;
   const valueOf = (name: (typeof STATE_FIELDS)[number]): string | null => values[STATE_FIELDS.indexOf(name)] ?? null;
   const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as AllWatermarks;
@@ -90,11 +94,15 @@ export function stateIn(
     untrimmed: untrimmed === null ? null : segmentOf(place.partition, untrimmed),
     erasures,
     counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },
-    meta: Object.fromEntries(meta.flatMap((name, i) => (i % 2 === 0 ? [[name, meta[i + 1] ?? '']] : []))),
+    meta: hashIn(meta),
     unlistedErasures,
     subscriptions: subscriptionsIn(subscriptions),
+    setup: setup && { stamp: setup[0], records: hashIn(setup[1]) },
   };
 }
+
+const hashIn = (values: readonly string[]): Record<string, string> =>
+  Object.fromEntries(values.flatMap((name, i) => (i % 2 === 0 ? [[name, values[i + 1] ?? '']] : [])));
 
 /** Sorted, so that the same state always gives the same text. */
 function subscriptionsIn(keys: StateReply[1][8]): SavedSubscriptions {

@@ -9,7 +9,7 @@ local function run(keys, call)
   if redis.pcall('EXISTS', keys.lock) ~= 0 then return { 'moved' } end
   if step == 'state' then
     local status = statusOf(keys, call)
-    return { 'done', { status, describe(keys, call) } }
+    return { 'done', { status, describe(keys, call, status) } }
   end
   if step == 'report' then return { 'done', report(keys, call) } end
   local round = countOf(keys, 'round')

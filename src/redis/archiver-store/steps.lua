@@ -28,7 +28,8 @@ local function subscriptionsIn(keys)
   return found
 end
 
-local function describe(keys, call)
+local function describe(keys, call, status)
+  local needsSetup = keys.setup and (call.isForJournal or status ~= 'current')
   local expired, trimmed = markOf(keys, 'expired'), markOf(keys, 'trimmed')
   local left = isAfter(expired, trimmed) and expired or trimmed
   local unsealed = redis.call('XRANGE', keys.items, '(' .. markOf(keys, 'sealed'), '+', 'COUNT', 1)[1]
@@ -42,6 +43,7 @@ local function describe(keys, call)
     redis.call('SCARD', keys.erased) + redis.call('SCARD', keys.sweep),
     call.isForJournal and redis.call('SRANDMEMBER', keys.erased, MAX_ERASED) or {},
     call.isForJournal and subscriptionsIn(keys) or {},
+    needsSetup and { setupStampOf(keys), redis.call('HGETALL', keys.setup.entries) } or false,
   }
 end
 
@@ -111,6 +113,8 @@ function steps.trim(keys, call)
   noteRelief(keys)
   return 1
 end
+
+steps.restoreSetup = writeSetup
 
 function steps.listed(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SMOVE', keys.erased, keys.sweep, id) end

@@ -173,7 +173,8 @@ export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string 
 
 /**
  * The stored sources and subscriptions, all in partition 0. `entries` is a hash of records, `history` a stream of changes, and
- * `stamp` a string that is new after each change. Their rights are those of subscriptions, whose names have no dot.
+ * `stamp` a hash whose one field is new after each change; the archiver may use no strings. Their rights are those of
+ * subscriptions, whose names have no dot.
  */
 export const setupKeys = (keyspace: Keyspace) => {
   const start = `${subscriptionsKey(keyspace, 0)}setup.`;

@@ -5,7 +5,7 @@
 --   1 lock  string  of partition 0, see keys.ts. It leads the script to the master of that partition
 --
 -- ARGV:
---   1 stampKey  string  see keys.ts. No KEY, because users.acl does not let a script name it
+--   1 stampKey  hash    see keys.ts. No KEY, because users.acl does not let a script name it
 --   2 entries   hash    see keys.ts
 --   3 known             the stamp that the caller has
 --
@@ -15,8 +15,8 @@
 local lock = KEYS[1]
 local stampKey, entries, known = ARGV[1], ARGV[2], ARGV[3]
 
-local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'GET', stampKey)
-local stamp = (isAllowed or not isKnown) and redis.call('GET', stampKey) or ''
+local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'HGET', stampKey, 'stamp')
+local stamp = (isAllowed or not isKnown) and redis.call('HGET', stampKey, 'stamp') or ''
 if stamp == known then return {} end
 if stamp == '' then return { stamp } end
 

@@ -1,0 +1,60 @@
+// Keeps the stored sources and subscriptions in the archive, and gives them back. The archiver has no key for their secrets.
+import type { StoredFile } from '../archive/file-store.ts';
+import { hasStamp, readSetup, readSetupFile, type SavedSetup, storeSetup } from '../archive/setup-file.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { Context } from './context.ts';
+
+/** `round` is that of a catch-up. */
+export async function restoreSetup(
+  { store, observer }: Context,
+  state: PartitionState,
+  archived: SavedSetup,
+  round?: number,
+): Promise<void> {
+  const entries = await store.restoreSetup(state, archived, round);
+  if (entries === 0) return;
+  observer.noticed(
+    'info',
+    `Redis has its stored sources and subscriptions again: ${entries}. Their secrets need the set-up key of before in SETUP_KEY_FILE; without it, all secrets must be entered again`,
+  );
+}
+
+export class SetupFiles {
+  readonly #context: Context;
+  /** The stamp that the archive had at the last look. */
+  #stamp: string | null = null;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Afterwards a file has the set-up of these states, which must be those for the journal. */
+  async keep(states: readonly PartitionState[]): Promise<void> {
+    const { files } = this.#context;
+    const [state] = states;
+    if (!state?.setup || state.setup.stamp === this.#stamp) return;
+    const { stamp } = state.setup;
+    if (stamp === '') {
+      // Release 0.4.0 rebuilds Redis and moves partitions without the set-up.
+      const archived = await readSetup(files);
+      if (archived !== null) return restoreSetup(this.#context, state, archived);
+    } else if ((await readSetup(files, stamp)) === null) await storeSetup(files, state.round, state.setup);
+    this.#stamp = stamp;
+  }
+
+  /**
+   * Deletes earlier set-ups with their replaced secrets, and damaged files. `listed` must be older than `states`, and a journal
+   * file must have these states.
+   */
+  async tidy(listed: readonly StoredFile[], states: readonly PartitionState[]): Promise<void> {
+    const stamp = states[0]?.setup?.stamp;
+    if (!stamp) return;
+    this.#stamp = null;
+    await this.keep(states);
+    for (const file of listed) {
+      // Two archivers can each have written the newest one, and must not delete each other's.
+      if (!hasStamp(file, stamp) || (await readSetupFile(this.#context.files, file)) === null)
+        await this.#context.files.remove(file.name);
+    }
+  }
+}
