@@ -2,13 +2,14 @@
 # Prints a summary of the items of a Redis node, to compare it with another node. Each partition has one line: its number,
 # the number of its items, the id of the last saved item, a digest of its log and a digest of its index. Two nodes with the
 # same output have the same items. Ignores items that are saved meanwhile. Items whose content has left Redis count only
-# in the digest of the index. Changes nothing, and blocks the node for about 10 ms at a time.
+# in the digest of the index. Changes nothing, and blocks the node for about 10 ms at a time. If there are stored sources or
+# subscriptions, the line "setup" has their digest.
 #
 #   sh digest.sh HOST:PORT [FILE]
 #   docker compose run --rm -T operator sh /ops/redis/digest.sh redis-2:6379
 #
 # FILE is an earlier output of this script; "-" is standard input. With it, the script ignores items that were saved later.
-# So it prints the same output again, unless items were erased or their content has left Redis since.
+# So it prints the same output again, unless items were erased or their content has left Redis since, or the set-up has changed.
 #
 # For a node of a Redis Cluster, it prints the partitions of its shard.
 #
@@ -96,7 +97,7 @@ log_script=$(load digest-log.lua)
 index_script=$(load digest-index.lua)
 
 printf 'partitions %s buckets %s\n' "$partitions" "$buckets"
-wrong=0 total=0
+wrong=0 total=0 setup=
 for partition in $(printf '%s\n' "$places" | cut -d ' ' -f 1); do
   if [ -n "$before" ]; then
     to=$(printf '%s\n' "$before" | awk -v partition="$partition" '$1 == partition && NF == 5 { print $3 }')
@@ -115,6 +116,8 @@ for partition in $(printf '%s\n' "$places" | cut -d ' ' -f 1); do
     wrong=$((wrong + 1))
   fi
   total=$((total + ${log%% *}))
+  if [ "$partition" = 0 ]; then setup=$(read_one hvals "${prefix}sub:{0}:setup.entries" | LC_ALL=C sort); fi
 done
+[ -z "$setup" ] || printf 'setup %s\n' "$(printf '%s\n' "$setup" | sha256)"
 printf 'total %s\n' "$total"
 [ "$wrong" -eq 0 ]

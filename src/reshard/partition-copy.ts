@@ -19,6 +19,7 @@ import {
   placeOf,
   recordKeyPrefix,
   repeatsKey,
+  setupKeys,
   subscriptionsKey,
 } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
@@ -262,6 +263,7 @@ const smallKeys = (keyspace: Keyspace, partition: number): string[] => [
   repeatsKey(keyspace, partition),
   expiredSourcesKey(keyspace, partition),
   ...Object.values(archiveKeys(keyspace, partition)),
+  ...(partition === 0 ? Object.values(setupKeys(keyspace)) : []),
 ];
 
 const indexKeys = (keyspace: Keyspace, partition: number): string[] =>

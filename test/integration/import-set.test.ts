@@ -14,6 +14,7 @@ import {
   recordKey,
   recordKeyInSet,
   setLockKey,
+  setupKeys,
   StoredKeyspace,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
@@ -28,6 +29,7 @@ import { atEnd } from '../support/ending.ts';
 import { identityOfContent } from '../support/new-item.ts';
 import { accessTo, saveAged } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
+import { recordOf } from '../support/stored-records.ts';
 import { twoShards } from '../support/two-shards.ts';
 
 const [moves, servers] = await Promise.all([twoShards({ downAfterMs: 60_000 }), ownRedisSet({ downAfterMs: 60_000 })]);
@@ -69,10 +71,11 @@ const importUntil = (reason: string): Promise<void> =>
     },
   });
 
-test('an item that is saved after the lock has expired arrives too, as do idempotency keys, and the set is closed', async () => {
+test('an item that is saved after the lock has expired arrives too, as do idempotency keys and the set-up, and the set is closed', async () => {
   await saveAged(inSet, keyspace, FIRST, 1_000);
   const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
   await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);
+  await inSet.hset(setupKeys(keyspace).entries, recordOf('stripe', 1));
   let hasExpired = false;
   const through = await moves.throughProxy(set, masterOfSet, async (sent) => {
     if (!hasExpired && sent.includes(LOCK) && sent.includes(IN_CLUSTER)) {
@@ -83,6 +86,7 @@ test('an item that is saved after the lock has expired arrives too, as do idempo
     return sent;
   });
   await importSet(through, { ...moves, keyspace });
+  expect(await inCluster.hgetall(setupKeys(keyspace).entries)).toEqual(recordOf('stripe', 1));
   expect(await idsAt(inSet)).toHaveLength(2);
   expect(await idsAt(inCluster)).toEqual(await idsAt(inSet));
   expect.soft([...(await keysAt(inCluster)), ...(await keysAt(inOtherShard))]).toContain(recordKey(keyspace, token));

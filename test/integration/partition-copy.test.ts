@@ -13,6 +13,7 @@ import {
   recordKey,
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
+import { RedisSetupStore } from '../../src/redis/definitions/setup-store.ts';
 import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
@@ -26,6 +27,7 @@ import { atEnd } from '../support/ending.ts';
 import { numbered } from '../support/feed-reading.ts';
 import { command, expire, onlyShard, recordingObservers, sameData, saved } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
+import { recordOf, storeRecords } from '../support/stored-records.ts';
 
 const keyspace = { prefix: 'own:', partitions: 1, buckets: 2 };
 const [LOG, COUNTS, LOCK] = [itemsKey(keyspace, 0), countsKey(keyspace, 0), partitionLockKey(keyspace, 0)];
@@ -120,6 +122,15 @@ describe('the copy equals the source', () => {
     });
     await expectEqualData();
     expect(await target.keys('*kept.webhook.*')).toHaveLength(2);
+  });
+
+  test('with the stored set-up and its history, also a change from meanwhile', async () => {
+    const setup = new RedisSetupStore(shards, observer);
+    await storeRecords(setup, recordOf('before', 1));
+    await save('an item');
+    await copyWhile(() => storeRecords(setup, recordOf('meanwhile', 2)));
+    await expectEqualData();
+    expect(await target.keys('*setup.*')).toHaveLength(3);
   });
 
   test('if items are erased meanwhile, and one is saved again', async () => {

@@ -93,6 +93,20 @@ test('the digest accepts that the log lacks expired items', async () => {
   expect(await ofIndex()).toEqual(before);
 });
 
+test('a backup has the stored set-up, and the digest finds a change of it', async () => {
+  const master = await healthy('master');
+  const store = (name: string) => askRedis(master, ['HSET', 'sub:{0}:setup.entries', `sources/${name}`, `"${name}"`]);
+  await store('stripe');
+  const before = await digestOf(redis, master);
+  expect(before).toMatch(/^setup [\da-f]{64}$/m);
+  await backUp(master, 'setup.tar');
+  await restore('setup.tar', 'setup/redis/redis-1');
+  await using restored = await openStack({ dir: join(dir, 'setup'), instances: 1 });
+  expect(await digestOf(restored.redis, await restored.redis.masterNode())).toBe(before);
+  await store('shop');
+  expect(await digestOf(redis, master, before)).not.toBe(before);
+});
+
 test('the digest finds a changed, a missing and an unknown entry', async () => {
   const master = await healthy('master');
   const [log, id, partition] = await saved('to be tampered with');
