@@ -10,6 +10,7 @@ images:
 
 # API clients, each with a key in the Secret items-clients. Options: scopes, subscriptions, space and expiresAt as for
 # "npm run key". "keys: [1, 2]" adds a second key for a change without an interruption, "keys: [2]" removes the first.
+# To set up in the console, a client needs "scopes: [setup, items:read, subscriptions:manage]".
 clients:
   first: {}
 # Webhooks and subscriptions as in docs/webhooks.md and docs/subscriptions.md. They apply within about a minute.
@@ -103,3 +104,6 @@ networkPolicies: true
 # All passwords and API keys come from this text. Set it if your tool renders the chart without access to the cluster, as
 # Argo CD does. Empty: a random one, in the Secret items-seed.
 seed: ''
+# The keys that encrypt stored secrets, the newest last: see docs/setup.md. Empty: those in the Secret items-setup, or at first
+# one from the seed. Back it up: without it, all secrets must be entered again.
+setupKeys: []

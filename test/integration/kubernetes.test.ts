@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { setupKeysIn } from '../../src/access/setup-key.ts';
 import { hasHelm, type Manifest, manifestsOf } from '../support/helm.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -12,7 +13,7 @@ const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
 const OPTIONS = {
   'with all options': {
-    clients: { first: { keys: [1, 2] }, worker: { scopes: ['items:deliver'] } },
+    clients: { first: { keys: [1, 2] }, worker: { scopes: ['items:deliver'] }, admin: { scopes: ['setup'] } },
     subscriptions: { billing: { push: { url: 'https://billing.example' } } },
     nginx: { trustedProxies: ['10.0.0.0/8'] },
     ...Object.fromEntries(['route', 'metrics', 'backups', 'autoscaling'].map((name) => [name, { enabled: true }])),
@@ -85,11 +86,31 @@ test.skipIf(!hasHelm()).each(Object.entries(OPTIONS))('all manifests are valid, 
   expect(typeFaultsOf(manifests)).toBe('');
 });
 
+function setupKeysOf(values: object) {
+  const secret = manifestsOf(values).find(({ metadata }) => metadata.name === 'items-setup');
+  expect(secret).toMatchObject({ metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } } });
+  return setupKeysIn((secret as Manifest & { stringData: { key: string } }).stringData.key);
+}
+
+test.skipIf(!hasHelm())('instances and push workers get a set-up key, and the archiver does not (needs helm)', () => {
+  const manifests = manifestsOf({ settings: { ARCHIVE_URL: 's3://events', PUSH_TARGETS: '10.2.0.0/16' } });
+  const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
+  const both = ['Deployment items-api', 'Deployment items-push'];
+  expect([having('"secretName":"items-setup"'), having('"/run/secrets/setup/key"')]).toEqual([both, both]);
+  expect(having('10.2.0.0/16')).toEqual(expect.arrayContaining(both));
+  const seed = 's'.repeat(32);
+  expect(setupKeysOf({ seed })).toEqual(setupKeysOf({ seed }));
+  expect(setupKeysOf({})).not.toEqual(setupKeysOf({}));
+  const keys = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)] as const;
+  expect(setupKeysOf({ setupKeys: [keys[0].toString('hex'), keys[1].toString('base64')] })).toEqual(keys);
+  expect(namesOf(manifestsOf({ replicas: { push: 0 } }))).not.toContain('Deployment items-push');
+});
+
 test.skipIf(!hasHelm())('REDIS_URL replaces Redis and the keepers, and stays in a Secret (needs helm)', () => {
   const manifests = manifestsOf(OPTIONS['with a managed Redis']);
   const having = (text: RegExp): string[] => namesOf(manifests.filter((one) => text.test(JSON.stringify(one))));
   const running = manifests.filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet');
-  expect(namesOf(running)).toEqual(['Deployment items-api', 'Deployment items-nginx']);
+  expect(namesOf(running)).toEqual(['Deployment items-api', 'Deployment items-nginx', 'Deployment items-push']);
   expect(having(/hunter2/)).toEqual(['Secret items-redis-service']);
   expect(having(/"REDIS_URL_FILE"/)).toEqual(['Deployment items-api']);
   expect(having(/"REDIS_(SENTINELS|USERNAME|PASSWORD_FILE)"/)).toEqual([]);

@@ -47,6 +47,7 @@ spec:
               "SOURCES_FILE" "/run/secrets/files/sources.json"
               "SUBSCRIPTIONS_FILE" "/run/secrets/files/subscriptions.json"
               "PUSH_KEY_FILE" "/run/secrets/push/key"
+              "SETUP_KEY_FILE" "/run/secrets/setup/key"
             ) (omit .Values.settings "REDIS_URL") (include "redis-settings" (list . "service") | fromJson) (dict "TRUST_PROXY" "private")) | trim | nindent 12 }}
           ports:
             - { name: http, containerPort: 3000 }
@@ -67,6 +68,7 @@ spec:
             - { name: api-keys, mountPath: /run/secrets/api-keys, readOnly: true }
             - { name: files, mountPath: /run/secrets/files, readOnly: true }
             - { name: push, mountPath: /run/secrets/push, readOnly: true }
+            - { name: setup, mountPath: /run/secrets/setup, readOnly: true }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.archiveClaim }}
             - { name: archive, mountPath: /archive, readOnly: true }
@@ -79,6 +81,7 @@ spec:
         - {{ include "secret" (list $ "api-keys" "api-keys") }}
         - {{ include "secret" (list $ "files" "files") }}
         - {{ include "secret" (list $ "push" "push") }}
+        - {{ include "secret" (list $ "setup" "setup") }}
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
         {{- with .Values.archiveClaim }}
         - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }

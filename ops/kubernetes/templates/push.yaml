@@ -1,7 +1,5 @@
-# The push workers, if a subscription has a receiver. They have a way out, and no access to Redis.
-{{- $push := false }}
-{{- range .Values.subscriptions }}{{ if .push }}{{ $push = true }}{{ end }}{{ end }}
-{{- if $push }}
+# The push workers. They have a way out, and no access to Redis. The chart cannot know whether a push is stored.
+{{- if .Values.replicas.push }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -32,6 +30,8 @@ spec:
               "SOURCES_FILE" "/run/secrets/files/sources.json"
               "SUBSCRIPTIONS_FILE" "/run/secrets/files/subscriptions.json"
               "PUSH_KEY_FILE" "/run/secrets/push/key"
+              "SETUP_KEY_FILE" "/run/secrets/setup/key"
+              "PUSH_TARGETS" (.Values.settings.PUSH_TARGETS | default "")
             ) | trim | nindent 12 }}
           ports: [{ name: metrics, containerPort: 3000 }]
           {{- include "probes" . | nindent 10 }}
@@ -39,10 +39,12 @@ spec:
           volumeMounts:
             - { name: files, mountPath: /run/secrets/files, readOnly: true }
             - { name: push, mountPath: /run/secrets/push, readOnly: true }
+            - { name: setup, mountPath: /run/secrets/setup, readOnly: true }
             - { name: tmp, mountPath: /tmp }
       volumes:
         - {{ include "secret" (list $ "files" "files") }}
         - {{ include "secret" (list $ "push" "push") }}
+        - {{ include "secret" (list $ "setup" "setup") }}
         - { name: tmp, emptyDir: { sizeLimit: 64Mi } }
 ---
 apiVersion: v1

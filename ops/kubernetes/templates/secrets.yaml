@@ -7,6 +7,11 @@
   "push" (dict "key" (printf "push %s" $seed | sha256sum))
   "seed" (dict "seed" $seed) }}
 
+{{- /* A new seed must not change the key of stored secrets. */}}
+{{- $setup := lookup "v1" "Secret" .Release.Namespace (printf "%s-setup" .Release.Name) }}
+{{- $setupKeys := join "\n" (.Values.setupKeys | default list) | default (dig "data" "key" "" $setup | b64dec) }}
+{{- $_ := set $secrets "setup" (dict "key" ($setupKeys | default (printf "setup %s" $seed | sha256sum))) }}
+
 {{- /* The roles of Redis, as ops/redis/make-secrets.sh creates them. */}}
 {{- if include "has-redis" . }}
 {{- $users := "" }}
@@ -51,7 +56,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "metadata" (list $ $name) | nindent 2 }}
-  {{- if eq $name "seed" }}
+  {{- if has $name (list "seed" "setup") }}
   annotations: { helm.sh/resource-policy: keep }
   {{- end }}
 stringData: {{ toJson $data }}
