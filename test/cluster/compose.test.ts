@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
+import { ItemsClient } from '../../client/items-client.ts';
 import { composeStack, type Container, type Inspected, valuesOf } from '../support/compose.ts';
 import { EventStream } from '../support/event-stream.ts';
 import { statusOfPost } from '../support/http-load.ts';
@@ -23,6 +24,15 @@ test('the archiver writes items to its volume, which instances can only read', a
   const verify = () => stack.exec(api!, 'node', 'src/archiver/command.ts', 'verify');
   await expect.poll(verify, { interval: 2_000 }).toMatch(/The archive is whole.* the journal has [1-9]/);
   await expect(stack.exec(api!, 'touch', '/archive/other')).rejects.toThrow(/Read-only/);
+});
+
+test('a source can be set up at localhost, and the archiver has it, but not its key', async () => {
+  const { setup } = new ItemsClient({ baseUrl: stack.url });
+  await setup.put('sources', 'stripe', { verify: { scheme: 'stripe' } });
+  expect(await setup.setSecrets('sources', 'stripe', { secrets: ['whsec_1'] })).toMatchObject({ problem: null });
+  const [archiver] = await stack.containers('archiver');
+  await expect.poll(() => stack.exec(archiver!, 'ls', '/archive/setup'), { interval: 2_000 }).toContain('.zst');
+  expect(await stack.exec(archiver!, 'ls', '/run/secrets')).toBe('password');
 });
 
 test('instances can hold webhooks on a volume that they share, and a new start keeps its label', async () => {
@@ -177,7 +187,7 @@ test('a container has the password of its own role and no other', async () => {
     const found = await stack.exec(container!, 'sh', '-c', 'ls /run/secrets; cat /run/secrets/password');
     seen.add(found.split('\n').at(-1) ?? '');
     // The key of the push workers is for the instances, which check it.
-    const others = service === 'api' ? ['push-key'] : /redis|sentinel/.test(service) ? ['users'] : [];
+    const others = service === 'api' ? ['push-key', 'setup.key'] : /redis|sentinel/.test(service) ? ['users'] : [];
     expect(found.split('\n').slice(0, -1), service).toEqual(['password', ...others]);
   }
   expect([...seen].filter((password) => /^[0-9a-f]{64}$/.test(password))).toHaveLength(4);
