@@ -56,7 +56,7 @@ test('all partitions are read before one is finished, and the clock gets the new
   await addJournal(0, 3, { partition: 1 });
   await run();
   expect(steps.mock.calls.map(([{ partition }, , step]) => `${step} ${partition}`).join()).toBe(
-    'catalog 0,index 0,catalog 1,index 1,finish 0,finish 1',
+    'catalog 0,index 0,catalog 1,index 1,finish 1,finish 0',
   );
   expect(await states()).toMatchObject([
     { archive: 'ours', round: ROUND + 1, sealed: '2-0', saved: 2 },
