@@ -159,8 +159,9 @@ export class SetupCheck {
       return [node, info instanceof Error && !(before instanceof Error) ? before : info] as const;
     });
     const infos = new Map(await Promise.all(replies));
-    // With our rights, the archiver would fail the trial.
-    if (access.target.kind === 'standalone' && access.target.isSmall !== true) await this.#trySave();
+    // With our rights, the archiver would fail the trial. Its commands do not know that they run in the small set-up.
+    const { target, username } = access;
+    if (target.kind === 'standalone' && target.isSmall !== true && username !== 'archiver') await this.#trySave();
     this.#infos = infos;
     this.#lastQuery = { atMs, members };
   }
