@@ -69,6 +69,14 @@ x-archive: &archive
   ARCHIVE_ACCESS_KEY_ID: ${ARCHIVE_ACCESS_KEY_ID:-}
   ARCHIVE_SECRET_ACCESS_KEY: ${ARCHIVE_SECRET_ACCESS_KEY:-}
 
+# Only with a second site, see docs/second-site.md.
+x-site: &site
+  SITE: ${SITE:-}
+  STANDBY_OF: ${STANDBY_OF:-}
+  STANDBY_REGION: ${STANDBY_REGION:-}
+  STANDBY_ACCESS_KEY_ID: ${STANDBY_ACCESS_KEY_ID:-}
+  STANDBY_SECRET_ACCESS_KEY: ${STANDBY_SECRET_ACCESS_KEY:-}
+
 x-redis: &redis
   <<: [*service, *data-hosts]
   image: redis:8.2.9
@@ -136,7 +144,7 @@ services:
   api:
     <<: [*service, *data-hosts, *image]
     environment:
-      <<: *archive
+      <<: [*archive, *site]
       # A volume of this machine, unless .env names a bucket. See docs/holding.md.
       HOLD_URL: ${HOLD_URL:-/holding}
       HOLD_REGION: ${HOLD_REGION:-}
@@ -248,7 +256,12 @@ services:
         - -c
         - exec 3<>/dev/tcp/127.0.0.1/3000 && printf 'GET /livez HTTP/1.0\r\n\r\n' >&3 && read -rt 5 _ code _ <&3 && [ "$$code" = 200 ]
     environment:
-      <<: *archive
+      <<: [*archive, *site]
+      # That of a site writes claims and reports there.
+      HOLD_URL: ${SITE:+${HOLD_URL:-}}
+      HOLD_REGION: ${SITE:+${HOLD_REGION:-}}
+      HOLD_ACCESS_KEY_ID: ${SITE:+${HOLD_ACCESS_KEY_ID:-}}
+      HOLD_SECRET_ACCESS_KEY: ${SITE:+${HOLD_SECRET_ACCESS_KEY:-}}
       # With a key of its own, that of the instances needs only the rights to read.
       ARCHIVE_ACCESS_KEY_ID: ${ARCHIVER_ACCESS_KEY_ID:-${ARCHIVE_ACCESS_KEY_ID:-}}
       ARCHIVE_SECRET_ACCESS_KEY: ${ARCHIVER_SECRET_ACCESS_KEY:-${ARCHIVE_SECRET_ACCESS_KEY:-}}
@@ -265,7 +278,7 @@ services:
       ACK_TIMEOUT_MS: ${ACK_TIMEOUT_MS:-}
       REPLICA_GRACE_MS: ${REPLICA_GRACE_MS:-}
       DURABILITY: ${DURABILITY:-}
-    networks: [data, metrics, 'archive${ARCHIVE_URL:+-outside}']
+    networks: [data, metrics, 'archive${ARCHIVE_URL:+-outside}${SITE:+-outside}']
     volumes: ['secret-archiver:/run/secrets:ro', '${ARCHIVE_VOLUME:-archive}:/archive']
     tmpfs: [/tmp]
     depends_on: *has-secrets
@@ -378,6 +391,9 @@ services:
     environment:
       SHARDS: 1
       SHARDS_FILE: /secrets/operator/shards
+      SITE: ${SITE:-}
+      HOLD_URL: ${HOLD_URL:-}
+      STANDBY_OF: ${STANDBY_OF:-}
       SMALL: ${SMALL:-}
       PROFILES: ${COMPOSE_PROFILES:-}
       # The addresses that the exporter sends its password to.
@@ -538,7 +554,7 @@ networks:
   push: { internal: true }
   # From the push workers to receivers.
   outside:
-  # Instances and archiver have a way out only for a bucket. The last one is for instances with ARCHIVE_URL and HOLD_URL.
+  # Instances and archiver have a way out only for a bucket. The last one is for those that have two.
   archive: { internal: true }
   archive-outside:
   archive-outside-outside:

@@ -8,7 +8,7 @@
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
 # From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL,
-# ARCHIVE_VOLUME, HOLD_URL and HOLD_VOLUME as Compose read them.
+# ARCHIVE_VOLUME, HOLD_URL and HOLD_VOLUME as Compose read them. SITE, HOLD_URL and STANDBY_OF come from docker-compose.yml.
 set -eu
 cd "$1"
 refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
@@ -74,6 +74,15 @@ if [ -n "${HOSTS:-}" ]; then
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'
+fi
+# No other site could reach a volume.
+if [ -n "${SITE:-}" ]; then
+  for place in "${HOLD_URL:-}" "${STANDBY_OF:-s3://}"; do
+    case $place in
+      s3://* | http://* | https://*) ;;
+      *) refuse 'SITE needs a bucket in HOLD_URL, and a standby also one in STANDBY_OF (docs/second-site.md)' ;;
+    esac
+  done
 fi
 [ -f .env ] || exit 0
 files=$(find . -maxdepth 1 -name '*compose*.y*ml')

@@ -47,6 +47,13 @@ test.each([
   expect(check(env)).toContain(named);
 });
 
+test('a site needs buckets that the other one can reach', () => {
+  const first = { SITE: 'a', HOLD_URL: 's3://held' };
+  expect([check('SITE=a', first), check('', { ...first, STANDBY_OF: 'https://host/first' })]).toEqual(['', '']);
+  for (const mistake of [{ HOLD_URL: '' }, { STANDBY_OF: '/archive' }])
+    expect(check('', { ...first, ...mistake })).toContain('SITE needs a bucket');
+});
+
 test('another number of shards than at the first start is rejected', () => {
   const SHARDS_FILE = join(dir, 'shards');
   expect(check('', { SHARDS: '1', SHARDS_FILE })).toBe('');
