@@ -136,7 +136,7 @@ async function* batchesOf(
   if (batch.length > 0) yield batch;
 }
 
-/** `repeated`: the items that were erased here only because the old site had erased them, before it saved this one. */
+/** A second commit can put an item behind later ones of its batch. `repeated`: the items that were erased here only because the old site had erased them, before it saved this one. */
 async function saveAgain(store: Store, archived: ArchivedItem, repeated: ReadonlySet<string>): Promise<Stored> {
   const item = savedItem(entryOf(archived)[1]);
   if (item.original === undefined) return save(store, archived, item);

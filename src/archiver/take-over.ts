@@ -148,11 +148,11 @@ async function endOf(files: FileStore): Promise<string> {
 }
 
 async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | null): Promise<void> {
-  const late = `What the old site has acknowledged after ${await endOf(own)} will be missing`;
+  const late = `what the old site has acknowledged since about ${await endOf(own)} will be missing`;
   say(
     failure === null
-      ? `The copy is current. If the old site runs and sees the claim, nothing will be missing.\nOtherwise: ${late}:`
-      : `The copy cannot be brought up to date: ${failure}.\n${late}:`,
+      ? `The copy is current. If the old site runs and sees the claim, nothing will be missing.\nOtherwise ${late}:`
+      : `The copy cannot be brought up to date: ${failure}.\nSo ${late}:`,
   );
   say('- Its items and erasures, until "archive recover" can read its archive. If its disks are gone, they are lost.');
   say('- The confirmations of consumers, who get those items again.');
