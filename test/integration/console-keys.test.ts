@@ -131,6 +131,12 @@ test('a key of another space sees nothing of this one, nor of the whole service'
   }
 });
 
+test('a key without the scope setup is told how to get one', async () => {
+  const { main } = await signedIn(keys.operator, '/console/sources');
+  await main.getByRole('link', { name: 'Connect a sender', exact: true }).click();
+  await expectText(main, /cannot change the set-up[^]*--scopes setup/);
+});
+
 test('a key that cannot read is told so', async () => {
   await expectText((await signedIn(keys.program, '/')).main, /cannot read events[^]*items:read/);
 });

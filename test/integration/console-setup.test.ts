@@ -296,6 +296,22 @@ test('an entry of a file is read-only, but can be paused', async () => {
   await page.getByText('This entry is read-only').waitFor();
 });
 
+test('the overview invites to notices, and the chat gets a test notice', async () => {
+  const path = `/hooks/${randomBytes(16).toString('hex')}`;
+  const { page, seen } = await openPage(`${url}/console/overview`, { colorScheme: 'dark' });
+  await page.getByRole('link', { name: 'Send notices to your chat' }).click();
+  await fieldOf(page, 'Address').fill('https://discord.com/api/webhooks/1/x');
+  expect(await fieldOf(page, 'Format').inputValue()).toBe('discord');
+  await fieldOf(page, 'Address').fill(`${receiverUrl}${path}`);
+  await expectNoFlaws(page);
+  await buttonOf(page, 'Save and test').click();
+  await expectText(cardOf(page, 'Get a test notice'), /The chat has accepted the test notice[^]*thank you/);
+  await expectNoFlaws(page);
+  expect(receivedAt(path).map(({ body }) => body)).toContainEqual(expect.stringMatching(/^\{.*"text":".*test/i));
+  expect(await tracesIn(page)).not.toContain(path);
+  expect(seen.errors).toEqual([]);
+});
+
 test('through a tunnel, the console says why it cannot set up, and the cure', async () => {
   const { page } = await openPage(`${url}/console/connect`, {
     extraHTTPHeaders: { 'cf-connecting-ip': '203.0.113.7' },

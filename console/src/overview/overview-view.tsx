@@ -6,6 +6,7 @@ import type { Snapshot } from '../../../src/status/report.ts';
 import { duration, number, sum } from '../format.ts';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
+import { NoticesInvitation } from '../setup/notices-view.tsx';
 import { SourceTable } from '../sources/source-table.tsx';
 import { type Backlog, backlogOf, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -34,6 +35,7 @@ export function OverviewView() {
     <>
       <Heading title="Overview" />
       <HeldNotice snapshot={snapshot} />
+      <NoticesInvitation />
       <Loaded data={{ value: backlogs, error }}>
         {(loaded) => (
           <Overview

@@ -14,7 +14,7 @@ import { Cancel } from './secrets.tsx';
 import { Step } from './step.tsx';
 import { PULL, waysFor } from './subscription-fields.tsx';
 import { type Apply, ChangeForm, useChange } from './use-change.tsx';
-import { formPath } from './use-setup.tsx';
+import { formPath, NOTICES_PATH } from './use-setup.tsx';
 
 type Props = {
   readonly title: string;
@@ -96,6 +96,9 @@ export function HandlerStep(props: Props) {
           </a>
           <a class="button" href={formPath('subscriptions', handler.name)}>
             Add a filter
+          </a>
+          <a class="button" href={NOTICES_PATH}>
+            Send problems to your chat
           </a>
         </nav>
       )}

@@ -14,6 +14,7 @@ export const connectPath = (source?: string): string => pathTo('connect', source
 /** Without a name, the form makes a new entry. */
 export const formPath = (kind: SetupKind, name?: string): string => pathTo('setup', kind, { name });
 export const HISTORY_PATH = pathTo('setup');
+export const NOTICES_PATH = pathTo('setup', 'notices');
 
 /** `npm run up` brings a source and a subscription as examples. */
 export const isOwn = ({ name }: { readonly name: string }): boolean => name !== 'demo';

@@ -33,11 +33,16 @@ export function setupRows(setup: SubscriptionSetup): Rows {
 
 type Push = NonNullable<SubscriptionSetup['push']>;
 
+const FORMS: Readonly<Record<string, string>> = {
+  original: 'the request as the sender made it',
+  item: 'the event as JSON',
+};
+
 const Address = ({ address, as }: Push) => (
   <>
     {address === null ? 'It is a secret, and not shown.' : <code>{address}</code>}
     <p class="muted">
-      It gets {as === 'original' ? 'the request as the sender made it' : 'the event as JSON'}.
+      It gets {FORMS[as] ?? 'each notice as a message'}.
       {address?.includes('…') && ' The rest of the address could be a secret, and is not shown.'}
     </p>
   </>

@@ -1,6 +1,6 @@
 // All subscriptions, and their errors.
 import { useSession } from '../session.ts';
-import { formPath, HISTORY_PATH } from '../setup/use-setup.tsx';
+import { formPath, HISTORY_PATH, NOTICES_PATH } from '../setup/use-setup.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading } from '../ui/parts.tsx';
@@ -28,6 +28,9 @@ export function SubscriptionsView() {
           <>
             <a class="button" href={HISTORY_PATH}>
               History
+            </a>
+            <a class="button" href={NOTICES_PATH}>
+              Notices
             </a>
             <a class="button primary" href={formPath('subscriptions')}>
               <Icon name="plus" />

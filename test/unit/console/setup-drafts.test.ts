@@ -1,5 +1,6 @@
 // What the forms of the set-up make of the texts that people type.
 import { expect, test } from 'vitest';
+import { chatFormatOf } from '../../../console/src/setup/chat-address.ts';
 import { differences, parsed, withValue } from '../../../console/src/setup/draft.ts';
 import { guideOf, isLocalHost } from '../../../console/src/setup/sender-guides.ts';
 import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
@@ -21,6 +22,19 @@ test('the history shows each member that differs', () => {
     { path: 'push.as', before: '"item"', after: '"original"' },
     { path: 'sources', before: null, after: '["a"]' },
   ]);
+});
+
+test.each([
+  ['https://hooks.slack.com/services/T0/B0/x', 'slack'],
+  ['https://discord.com/api/webhooks/1/x', 'discord'],
+  ['https://discord.com/api/webhooks/1/x/slack', 'slack'],
+  ['https://prod-1.westeurope.logic.azure.com:443/workflows/x?sig=y', 'teams'],
+  ['https://default1.2.environment.api.powerplatform.com/powerautomate/x', 'teams'],
+  ['https://ntfy.sh/hooks', 'text'],
+  ['https://chat.example/hooks/x', 'slack'],
+  ['no address', 'text'],
+])('%s gets the format %s', (address, format) => {
+  expect(chatFormatOf(address)).toBe(format);
 });
 
 test('the address has a place for the secret of exactly those senders that send it there', () => {
