@@ -17,6 +17,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   apply: { run: apply, takes: [1, 1], flags: ['dry-run', 'prune'] },
   export: { run: (context, folder) => exportTo(context, folder || '.'), takes: [0, 1], flags: ['dry-run', 'prune'] },
   secret: { run: secret, takes: [1, 1], flags: ['dry-run', 'keep'] },
+  test: { run: sendTest, takes: [1, 1], flags: [] },
   history: { run: history, takes: [0, 1], flags: [] },
   rekey: { run: rekey, takes: [0, 0], flags: [] },
 };
@@ -25,10 +26,11 @@ const OPTIONS = { 'dry-run': FLAG, prune: FLAG, keep: FLAG };
 
 export const setup: Command = {
   summary: 'Moves sources and subscriptions between a folder and the service, and sets their secrets.',
-  usage: 'apply FOLDER | export [FOLDER] | secret ENTRY | history [ENTRY] | rekey [options]',
+  usage: 'apply FOLDER | export [FOLDER] | secret ENTRY | test ENTRY | history [ENTRY] | rekey [options]',
   help: `  apply FOLDER        stores sources.json and subscriptions.json, with the secret files that they name
   export [FOLDER]     writes the stored entries into these two files, and names the secret files to fill
   secret ENTRY        sets the secret of an entry such as sources/stripe, from standard input
+  test sources/NAME   saves a signed test event; it is a real item, which subscriptions deliver
   history [ENTRY]     who changed what, newest first
   rekey               encrypts all secrets with the newest set-up key
 
@@ -78,6 +80,15 @@ async function secret({ client, output, signal, values }: Context, argument: str
         ...result.warnings,
       ].join('\n'),
     );
+  return EXIT.ok;
+}
+
+async function sendTest({ client, output, signal }: Context, argument: string): Promise<number> {
+  const { kind, name } = entryIn(argument);
+  if (kind !== 'sources') throw new UsageError('A test event goes to a source. Name it as sources/NAME.');
+  const event = await client.setup.sendTestEvent(name, { signal });
+  const where = event.id === null ? 'held until Redis is back' : `saved as ${event.id}`;
+  await (output.isJson ? output.json(event) : output.line(`An event of the type ${event.type} is ${where}.`));
   return EXIT.ok;
 }
 

@@ -366,6 +366,14 @@ test.each([
   expect(await run('resend shop 1-0-0 2-0-0 --json', { results })).toMatchObject({ code, stdout: lines(...results) });
 });
 
+test('setup test sends a test event to a source, and to nothing else', async () => {
+  expect(await run('setup test sources/shop', { id: '1-0-0', type: 'item_integration.test' })).toMatchObject({
+    asked: ['POST /setup/sources/shop/test'],
+    stdout: expect.stringContaining('saved as 1-0-0'),
+  });
+  expect(await run('setup test subscriptions/shop')).toMatchObject({ code: 2, asked: [] });
+});
+
 test('pause and resume show the state, and who has paused it', async () => {
   expect(await run('pause shop', { ...stateOf('shop'), state: 'paused', pausedAt: AT, pausedBy: 'ada' })).toMatchObject(
     {
