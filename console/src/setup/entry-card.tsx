@@ -18,9 +18,8 @@ import { formPath } from './use-setup.tsx';
 
 const SHOWN_CHANGES = 5;
 const DELETED = {
-  sources: 'Its address then rejects all webhooks, and its secret is deleted. Its events stay saved.',
-  subscriptions:
-    'Its position, its secrets and its list of waiting and parked events are deleted. The events stay saved.',
+  sources: 'Its secret is deleted with it.',
+  subscriptions: 'Its secrets are deleted with it. The events stay saved.',
 };
 
 export type Rows = readonly (readonly [name: string, value: ComponentChildren])[];

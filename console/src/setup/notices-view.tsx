@@ -83,8 +83,8 @@ function Steps({ list }: { readonly list: SetupList }) {
         {isReady ? (
           <div class="row">
             <p class="wraps">
-              The subscription <a href={pathTo('subscriptions', chat.name)}>{chat.name}</a> takes the notices
-              {chat.secrets?.urlOrigin && [' to ', <code key="host">{chat.secrets.urlOrigin}/…</code>]}
+              The subscription <a href={pathTo('subscriptions', chat.name)}>{chat.name}</a> takes the notices.
+              {chat.secrets?.urlOrigin && [' They go to ', <code key="host">{chat.secrets.urlOrigin}/…</code>]}
             </p>
             <button class="button" onClick={() => setEditing(true)}>
               {chat.origin === 'stored' ? 'Change it' : 'Add a chat'}

@@ -1,6 +1,6 @@
 // Waits for the answer of a receiver to one event, and says what to do about a failure.
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { AttemptEntry } from '../../../client/index.ts';
 import { sentence, shortDuration } from '../format.ts';
 import { useSession } from '../session.ts';
@@ -47,10 +47,15 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
     await client.subscription(subscription).resendWaiting();
     return good('It is sent again now.');
   }
+  const place = useRef<HTMLDivElement>(null);
+  // On a small screen, the answer comes below the edge.
+  useEffect(() => {
+    place.current?.closest('section')?.scrollIntoView({ block: 'nearest' });
+  }, [attempt?.result]);
   if (attempt === undefined) return <NoAnswerYet subscription={subscription} />;
   const isDelivered = attempt.result === 'delivered';
   return (
-    <>
+    <div ref={place} class="stack">
       <Notice tone={isDelivered ? 'good' : 'warn'}>
         <strong>
           {receiver} {isDelivered ? 'has accepted' : 'has not accepted'} {event}
@@ -66,7 +71,7 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
           </Action>
         </div>
       )}
-    </>
+    </div>
   );
 }
 

@@ -54,7 +54,13 @@ export function SenderFields({ senders, ...draft }: Props) {
       />
       {scheme === 'hmac' && (
         <div class="halves">
-          <Member {...draft} path="verify.header" label="Header with the signature" placeholder="x-signature" />
+          <Member
+            {...draft}
+            path="verify.header"
+            label="Header with the signature"
+            placeholder="x-signature"
+            required={valueAt(entry, 'verify.in') === undefined}
+          />
           <Member {...draft} path="verify.prefix" label="Text before the signature" hint="If any, such as sha256=" />
           {choice('Hash', 'verify.algorithm', plain('sha256', 'sha1', 'sha512'))}
           {choice('Encoding', 'verify.encoding', plain('hex', 'base64'))}
