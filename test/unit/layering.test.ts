@@ -27,13 +27,14 @@ test('tests from outside do not import its code', () => {
   expect(knowing.toSorted()).toEqual(['controls/instance.ts', 'system/archiver/main.ts', 'system/holding-instance.ts']);
 });
 
-/** What `items listen` shares with the push workers, and `items import` with the instances. */
+/** What `items listen` shares with the push workers, and `items import` and `items setup` with the instances. */
 const SHARED = [
   ...['connection', 'outgoing-request', 'pulled-items', 'result'].map((name) => `../../src/push/${name}.ts`),
   '../../src/http/request/zstd-frames.ts',
+  ...['json-syntax', 'secret-file'].map((name) => `../../src/access/${name}.ts`),
 ];
 
-test('what the command line shares with the service brings no package with it', () => {
+test('what the command line shares with the service brings no package with it but the parser of its files', () => {
   const reached = new Set(SHARED.map((name) => join(import.meta.dirname, name)));
   const packages: string[] = [];
   for (const path of reached) {
@@ -43,7 +44,7 @@ test('what the command line shares with the service brings no package with it', 
     }
   }
   expect(reached.size).toBeGreaterThan(SHARED.length);
-  expect(packages).toEqual([]);
+  expect(packages).toEqual(['jsonc-parser']);
 });
 
 test('the client imports nothing else of the service, and only its command line uses Node', () => {
