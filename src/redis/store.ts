@@ -14,6 +14,7 @@ import { ArchiveGuard } from './read-through/archive-guard.ts';
 import type { ArchiveObserver } from './read-through/archived-items.ts';
 import { RedisEventLog } from './read-through/event-log.ts';
 import { openArchive } from './read-through/open-archive.ts';
+import { ChangeCheck } from './connection/change-check.ts';
 import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import { type EarlierRelease, findObstacles } from './data/going-back.ts';
@@ -110,6 +111,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   });
   const archive = openArchive(shards, settings.archive ?? null, observers);
   const { logs, trimmedKeys } = archive;
+  const changes = new ChangeCheck();
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, logs, deadlineMs);
@@ -172,7 +174,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     async checkDataVersion() {
       // A rejected write is no obstacle to the next one.
       if (!setup.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
-      if (keyspace.layout !== null) return data.check();
+      if (keyspace.layout !== null)
+        return (await changes.isDue(shards.all.map(({ commands }) => commands))) ? data.check() : null;
       try {
         const mismatch = await data.check();
         if (mismatch !== null) return mismatch;

@@ -24,8 +24,8 @@ import { type Election, ONLY_SHARD, type Voters } from './watched-shard.ts';
  * Shorter than a failover takes to begin, so that no Sentinel promotes a replica by its priority from before it lagged.
  */
 const paceOf = (intervalMs: number) => ['INFO-PERIOD', String(intervalMs), 'TILT-PERIOD', String(TILT_PERIOD_MS)];
-/** While the set is idle, the keeper changes no priority. This is also the pace of Sentinels during a failover. */
-const IDLE_INFO_PERIOD_MS = 1_000;
+/** While the set is idle, the keeper changes no priority. Still shorter than the 2 s after which a node is down. */
+const IDLE_INFO_PERIOD_MS = 1_800;
 /** A healthy node answers a ping much sooner. */
 const LATE_PING_MS = 100;
 

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FileStore } from '../../archive/file-store.ts';
 import type { StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
+import { ChangeCheck } from '../connection/change-check.ts';
 import { reconnect } from '../connection/connect.ts';
 import { isRefusal, quoteOf } from '../connection/faults.ts';
 import type { GatedRedis } from '../connection/gated-redis.ts';
@@ -52,10 +53,12 @@ export class ArchiveGuard {
   readonly guardShard: GuardShard = (partitions) => {
     const all: GatedRedis[] = [];
     let forChecks: GatedRedis | undefined;
+    const changes = new ChangeCheck();
     const checks = new PollLoop(async () => {
       if (forChecks === undefined) return;
       if (this.#isSiteActive()) {
         this.#comparison.lookIfDue(this.#connectedMs);
+        if (forChecks.isOpen && !(await changes.isDue([forChecks]))) return;
         if (!forChecks.isOpen || (await this.#isStillCurrent(forChecks, partitions))) return;
       } else if (!all.some(({ isOpen }) => isOpen)) return;
       for (const redis of all) {

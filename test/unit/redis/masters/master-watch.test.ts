@@ -267,7 +267,7 @@ describe('a whole set without saves', () => {
       expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
       expect(watch.reportOf(watch.shardOf(0)!)).toMatchObject({ master: A, nodes: [{}, { state: 'in-sync' }] });
     }
-    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([800, 'INFO-PERIOD 1000 TILT-PERIOD 5000']);
+    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([800, 'INFO-PERIOD 1800 TILT-PERIOD 5000']);
   });
 
   test.each<[string, () => unknown]>([
