@@ -12,6 +12,7 @@ import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holdin
 import { latest, NO_ID } from '../items/log-id.ts';
 import { retryUntil } from '../items/retry.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { isReadByInstances } from '../redis/read-through/archive-watch.ts';
 import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut } from '../site/site-files.ts';
 import { claimsIn } from '../site/site-watch.ts';
 import { untilHandedOver } from './hand-over.ts';
@@ -22,6 +23,9 @@ import { onlyWhile } from './standby-copy.ts';
 const SETTLE_MS = 3_000;
 /** For files that a sweep replaces during the copy. */
 const COPY_RETRY_MS = 30_000;
+/** Instances notice the end of the rebuild within two seconds. */
+const INSTANCES_MS = 15_000;
+const POLL_MS = 250;
 const MANUAL = 'docs/second-site.md';
 
 export type TakeOverDeps = SitePlaces & {
@@ -91,8 +95,19 @@ async function finish(deps: TakeOverDeps, claim: Claim): Promise<number> {
   await deps.rebuild();
   const newest = await newestClaim(deps);
   if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
+  if (!(await untilInstancesWork(deps, claim))) deps.say('No instance uses Redis yet. Start them, or read their log.');
   deps.say(`5. The site ${claim.site} is active. Send all traffic here, then run "archive recover": see ${MANUAL}.`);
   return 0;
+}
+
+async function untilInstancesWork({ look }: TakeOverDeps, { archive }: Claim): Promise<boolean> {
+  for (const untilMs = performance.now() + INSTANCES_MS; performance.now() < untilMs;) {
+    const isRead = (await look()).some(({ meta }) => isReadByInstances(meta, archive));
+    // Also afterwards, because the note comes just before an instance is ready.
+    await sleep(POLL_MS);
+    if (isRead) return true;
+  }
+  return false;
 }
 
 /** The journal knows the claims, too, in case the holding place was replaced. */

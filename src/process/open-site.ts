@@ -29,6 +29,8 @@ const WHY_PASSIVE: Readonly<Record<Role, string | null>> = {
 
 export type OpenSite = {
   isActive(): boolean;
+  /** Resolves when it first turns out not to be. */
+  readonly passive: Promise<void>;
   problems(): readonly SiteProblem[];
   /** The same store, which hands in only for the active site, and also what former sites have held. */
   holdingIn(store: HoldingStore): HoldingStore;
@@ -49,9 +51,11 @@ export async function openSite(config: Config, { store, readiness, metrics, logg
   /** The newest claim that had ended its takeover when the cuts were read. A cut can change until then. */
   let cutsAreFor: string | null = null;
   let logged: readonly string[] = [];
+  const passive = Promise.withResolvers<void>();
 
   const watch = new SiteWatch(site, place, store, (role) => {
     readiness.passiveBecause = WHY_PASSIVE[role];
+    if (WHY_PASSIVE[role] !== null) passive.resolve();
     logger[role === 'stepped-down' ? 'warn' : 'info']({ site: site.name, role }, 'the role of this site');
     void reading.now();
   });
@@ -87,6 +91,7 @@ export async function openSite(config: Config, { store, readiness, metrics, logg
   addSiteGauges(metrics.set, () => watch.role, lagSeconds);
   return {
     isActive: () => watch.role === 'active',
+    passive: passive.promise,
     problems,
     holdingIn: (inner) => ({
       takeOver: (owners) => inner.takeOver(owners),

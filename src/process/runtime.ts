@@ -267,12 +267,18 @@ export async function start(
 
   await app.listen({ host: config.HOST, port: config.PORT, backlog: LISTEN_BACKLOG });
   await ops?.listen({ host: config.HOST, port: config.METRICS_PORT ?? 0 });
+  let listening: Promise<unknown> | undefined;
+  const listenForStreams = async (): Promise<void> => {
+    const options = { host: config.HOST, port: config.STREAM_PORT ?? 0, backlog: LISTEN_BACKLOG };
+    if (!readiness.isDraining) await (listening ??= streams?.listen(options).catch(onFatal));
+  };
+  // Otherwise nginx would give streams a 502, which does not say why.
+  void site?.passive.then(listenForStreams);
   const beforeReady = async (): Promise<string | null> => {
     await setup.known.refresh();
     const lost = await checkFiles();
     await holding?.prepare();
-    const options = { host: config.HOST, port: config.STREAM_PORT ?? 0, backlog: LISTEN_BACKLOG };
-    if (lost === null && !readiness.isDraining) await streams?.listen(options).catch(onFatal);
+    if (lost === null) await listenForStreams();
     return lost;
   };
   const refuse = (reason: string): void => onFatal(new ConfigError(reason));

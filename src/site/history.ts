@@ -22,7 +22,8 @@ export const firstOf = (cuts: readonly Cut[], archive: string): string => pathOf
 /** Null if no cuts lead from one to the other. */
 export function sharedUpTo(cuts: readonly Cut[], a: string, b: string): SharedUpTo | null {
   if (firstOf(cuts, a) !== firstOf(cuts, b)) return null;
-  const between = [...new Set(pathOf(cuts, a)).symmetricDifference(new Set(pathOf(cuts, b)))];
+  const [ofA, ofB] = [pathOf(cuts, a), pathOf(cuts, b)];
+  const between = [...ofA, ...ofB].filter((cut) => ofA.includes(cut) !== ofB.includes(cut));
   return (partition) => earliest(...between.map(({ lastIds }) => lastIds[partition] ?? MAX_ID));
 }
 

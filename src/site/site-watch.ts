@@ -125,7 +125,7 @@ export class SiteWatch {
       const unknown = found.archive === null ? [] : this.claims.filter(({ key }) => !found.notes.includes(KNOWN + key));
       await Promise.allSettled(unknown.map(({ key }) => this.#store.note(KNOWN + key)));
     }
-    return this.#role === 'undecided' ? STORE_MS / 4 : STORE_MS;
+    return this.#role === 'undecided' || this.#role === 'taking-over' ? STORE_MS / 4 : STORE_MS;
   }
 
   #learn(claims: readonly Claim[]): void {

@@ -9,6 +9,8 @@ export const notAccepted = (): Error => new Error('LOADING Redis may lack items 
 
 /** Each new socket begins with a closed gate, so a caller that keeps the client through a reconnect cannot pass it. */
 export class GatedRedis extends Redis {
+  /** While it returns false, an open gate lets nothing pass either. */
+  mayPass: (() => boolean) | undefined;
   #accepted: object | null = null;
   #isInspecting = false;
 
@@ -37,7 +39,8 @@ export class GatedRedis extends Redis {
 
   override sendCommand(command: Command, pipeline?: Parameters<Redis['sendCommand']>[1]): unknown {
     // Until it is ready, ioredis itself rejects all but its handshake.
-    const isUnchecked = this.status === 'ready' && this.#accepted !== this.stream && !this.#isInspecting;
+    const isClosed = this.#accepted !== this.stream || this.mayPass?.() === false;
+    const isUnchecked = this.status === 'ready' && isClosed && !this.#isInspecting;
     // A pipeline writes nothing until it has all of its commands, so none of them may pass alone.
     if (!isUnchecked || (pipeline === undefined && WITHOUT_DATA.has(command.name))) {
       return super.sendCommand(command, pipeline);

@@ -36,6 +36,8 @@ export type TopologySettings = {
   readonly isOnDisk?: boolean;
   /** With it, each connection to a master has a gate. */
   readonly guardShard?: GuardShard | undefined;
+  /** While it returns false, no gate lets a command pass. The guard would close it only at its next check. */
+  readonly isSiteActive?: (() => boolean) | undefined;
 };
 
 export type TopologyObserver = ConnectionObserver & { masterChanged(master: string, shard?: string): void };
@@ -173,7 +175,10 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
   const open = (name: ConnectionName, silenceMs: number): Redis => {
     const args = [name, watched.access, silenceMs, observer, shard] as const;
     const gated = guard && connectGated(...args);
-    if (gated !== undefined) guard?.add(gated, name === 'command');
+    if (gated !== undefined) {
+      gated.mayPass = settings.isSiteActive;
+      guard?.add(gated, name === 'command');
+    }
     const connection = gated ?? connect(...args);
     connections.push(connection);
     url?.connections.add(connection);
