@@ -1,12 +1,13 @@
 // npm run chaos: tests the whole system under load and faults, and checks that no item is lost or saved twice.
 import { missingPrograms } from '../stack/local-launcher.ts';
-import type { Control } from './controls/controls.ts';
 import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
 import type { Scenario } from './scenarios/scenario.ts';
+import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from './sites/site-scenarios.ts';
+import { runSiteTrial, type SiteResult } from './sites/site-trial.ts';
 import { Campaign } from './suite/campaign.ts';
 import { planOf } from './suite/control-plans.ts';
-import { CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './suite/flags.ts';
+import { type AnyControl, CHAOS_HELP, type ChaosFlags, parseChaosFlags } from './suite/flags.ts';
 import {
   type ControlResult,
   renderControl,
@@ -56,22 +57,26 @@ async function main(): Promise<number> {
 }
 
 async function runSuite(flags: ChaosFlags): Promise<number> {
-  const { scenarios, controls, notRun, minutes } = select(flags);
+  const { scenarios, ofSites, controls, notRun, minutes } = select(flags);
   const args = process.argv.slice(2);
   say(`again: npm run chaos -- ${[...args, ...(args.includes('--seed') ? [] : ['--seed', flags.seed])].join(' ')}`);
-  say(`${scenarios.length} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`);
+  say(
+    `${scenarios.length + ofSites.length} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`,
+  );
   await using campaign = new Campaign({ ...flags, say, signal: stop.signal });
   const controlResults: ControlResult[] = [];
+  const siteResults: SiteResult[] = [];
   try {
     await runRounds(campaign, scenarios, flags);
     await campaign.stop();
+    for (const scenario of ofSites) siteResults.push(...(await runOnSites(scenario, flags)));
     for (const control of controls) controlResults.push(await runControl(flags, control));
   } catch (error) {
     // Unexpected, so print the stack and cause, and then the results so far.
     if (!stop.signal.aborted) console.error(error);
     stop.abort();
   }
-  return summarize(campaign.results, controlResults, notRun, flags);
+  return summarize(campaign.results, siteResults, controlResults, notRun, flags);
 }
 
 async function runRounds(
@@ -87,7 +92,24 @@ async function runRounds(
   }
 }
 
-async function runControl({ seed, rate, shards }: ChaosFlags, control: Control): Promise<ControlResult> {
+/** A void run is repeated twice at most. */
+async function runOnSites(scenario: SiteScenario, { seed, rate }: ChaosFlags): Promise<SiteResult[]> {
+  const results: SiteResult[] = [];
+  while (results.length < 3 && results.every(({ verdict }) => verdict === 'void')) {
+    stop.signal.throwIfAborted();
+    const options = { seed: seed + results.length, rate, recovers: true, say, signal: stop.signal };
+    results.push(await runSiteTrial(scenario, options));
+  }
+  return results;
+}
+
+async function runControl({ seed, rate, shards }: ChaosFlags, control: AnyControl): Promise<ControlResult> {
+  if (control === NO_RECOVERY.control) {
+    const scenario = SITE_SCENARIOS.find(({ name }) => name === NO_RECOVERY.scenario) as SiteScenario;
+    const { damage } = await runSiteTrial(scenario, { seed, rate, recovers: false, say, signal: stop.signal });
+    const { lost = 0, unerased = 0 } = damage ?? {};
+    return { control, seen: lost > 0 ? `${lost} acknowledged items lost, and ${unerased} erased ones kept` : null };
+  }
   const { scenario, red } = planOf(control);
   say(`control ${control}, seed ${seed}: ${scenario.name} must be red`);
   await using campaign = new Campaign({ seed, rate, shards, control, say, signal: stop.signal });
@@ -97,6 +119,7 @@ async function runControl({ seed, rate, shards }: ChaosFlags, control: Control):
 /** Prints the results, and returns the exit code: 2 if nothing could run here. */
 function summarize(
   results: readonly TrialResult[],
+  ofSites: readonly SiteResult[],
   controls: readonly ControlResult[],
   notRun: readonly NotRun[],
   { seed }: ChaosFlags,
@@ -106,20 +129,22 @@ function summarize(
   const senders = renderSenders(results);
   if (senders.length > 0) console.log(`${senders.join('\n')}\n`);
   if (results.length > 0) console.log(`${renderTotals(results)}\n`);
+  for (const { name, verdict, summary } of ofSites) console.log(`${name}: ${verdict}; ${summary}`);
   for (const control of controls) console.log(renderControl(control));
 
-  const byScenario = [...Map.groupBy(results, ({ scenario }) => scenario.name)];
+  const all = [...results.map(({ scenario: { name }, verdict }) => ({ name, verdict })), ...ofSites];
+  const byScenario = [...Map.groupBy(all, ({ name }) => name)];
   const failed = [
     ...byScenario.filter(([, runs]) => !isGood(runs.map(({ verdict }) => verdict))).map(([name]) => name),
     ...controls.filter(({ seen }) => seen === null).map(({ control }) => control),
   ];
   const minutes = ((performance.now() - startedAtMs) / 60_000).toFixed(1);
-  const runs = `${results.length} runs of ${byScenario.length} scenarios and ${controls.length} controls in ${minutes} minutes`;
-  const good = results.length === 0 ? 'no control is blind' : 'nothing lost, nothing doubled';
+  const runs = `${all.length} runs of ${byScenario.length} scenarios and ${controls.length} controls in ${minutes} minutes`;
+  const good = all.length === 0 ? 'no control is blind' : 'nothing lost, nothing doubled';
   const verdict = failed.length === 0 ? good : `failed: ${failed.join(', ')}`;
   say(`${runs}, seed ${seed}${stop.signal.aborted ? ', stopped early; until then' : ''}: ${verdict}.`);
   if (failed.length > 0 || stop.signal.aborted) return 1;
-  return results.length + controls.length === 0 ? 2 : 0;
+  return all.length + controls.length === 0 ? 2 : 0;
 }
 
 /** A void run is acceptable if a later one had an effect. */
@@ -132,6 +157,7 @@ function list(): void {
     const needed = needs.length === 0 ? '' : ` (needs ${needs.join(', ')})`;
     console.log(`${name.padEnd(26)} ${what}${needed}`);
   }
+  for (const { name, what } of SITE_SCENARIOS) console.log(`${name.padEnd(26)} ${what} (needs sentinels, Garage)`);
 }
 
 function say(line: string): void {

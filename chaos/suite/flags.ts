@@ -3,6 +3,11 @@ import { parseArgs } from 'node:util';
 import { wholeNumber } from '../../stack/up-flags.ts';
 import { CONTROLS, type Control } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
+import { NO_RECOVERY, SITE_SCENARIOS } from '../sites/site-scenarios.ts';
+
+/** That of two sites leaves out a command, and changes nothing in the service. */
+export type AnyControl = Control | typeof NO_RECOVERY.control;
+export const ALL_CONTROLS: readonly AnyControl[] = [...CONTROLS, NO_RECOVERY.control];
 
 export const CHAOS_HELP = `npm run chaos -- [options]
 
@@ -15,7 +20,7 @@ Runs the whole system under load, causes faults, and compares the responses with
   --shards N       Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
   --rate R         requests per second, 10 to 5000 (250)
   --with-controls  after the scenarios, run the controls: each removes a protection, which the checker must notice
-  --control A,B    only these controls: ${CONTROLS.join(', ')}
+  --control A,B    only these controls: ${ALL_CONTROLS.join(', ')}
   --part K/N       only part K of N, such as 1/2, to run the parts side by side
   --help           this text`;
 
@@ -28,7 +33,7 @@ export type ChaosFlags = {
   readonly shards: number;
   readonly rate: number;
   /** With these, no scenarios run. */
-  readonly controls: readonly Control[] | null;
+  readonly controls: readonly AnyControl[] | null;
   readonly withControls: boolean;
   /** Counted from 1. */
   readonly part: { readonly number: number; readonly of: number };
@@ -54,7 +59,7 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
     },
   });
   const only = values.only?.split(',').map((name) => name.trim()) ?? null;
-  const names = SCENARIOS.map(({ name }) => name);
+  const names = [...SCENARIOS, ...SITE_SCENARIOS].map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`There is no scenario "${unknown}"; --list shows them.`);
   return {
@@ -71,9 +76,9 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
   };
 }
 
-function controlNamed(name: string): Control {
-  const control = CONTROLS.find((one) => one === name.trim());
-  if (control === undefined) throw new Error(`--control must be one of ${CONTROLS.join(', ')}, not "${name}".`);
+function controlNamed(name: string): AnyControl {
+  const control = ALL_CONTROLS.find((one) => one === name.trim());
+  if (control === undefined) throw new Error(`--control must be one of ${ALL_CONTROLS.join(', ')}, not "${name}".`);
   return control;
 }
 

@@ -1,5 +1,5 @@
 // The table of a run.
-import type { Control } from '../controls/controls.ts';
+import type { AnyControl } from './flags.ts';
 import type { NotRun } from './selection.ts';
 import { errorsOf, type TrialResult } from './trial.ts';
 
@@ -20,7 +20,7 @@ const HEADS = [
 ];
 
 /** `seen` says how the checker has noticed the missing protection. Null means that it has not. */
-export type ControlResult = { readonly control: Control; readonly seen: string | null };
+export type ControlResult = { readonly control: AnyControl; readonly seen: string | null };
 type Row = readonly string[];
 
 /** One line for each scenario, its runs together; the worst verdict counts. */

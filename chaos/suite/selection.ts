@@ -1,14 +1,18 @@
 // Chooses the scenarios and controls of a command.
-import { type Control, CONTROLS, IN_CLUSTER } from '../controls/controls.ts';
+import { IN_CLUSTER } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import type { Need, Scenario } from '../scenarios/scenario.ts';
+import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from '../sites/site-scenarios.ts';
 import { HAS_GARAGE } from '../system/garage.ts';
 import { isInNamespace } from '../system/namespace.ts';
 import { planOf } from './control-plans.ts';
-import type { ChaosFlags } from './flags.ts';
+import { ALL_CONTROLS, type AnyControl, type ChaosFlags } from './flags.ts';
 
 /** The average on two busy cores, with the check. */
 const SECONDS_PER_RUN = 45;
+
+type Requirements = Pick<Scenario, 'plan' | 'isSmall' | 'holds' | 'needs'>;
+const OF_SITES: Requirements = { holds: 'bucket', needs: ['sentinels'] };
 
 const NEEDS: Readonly<Record<Need | 'managed' | 'bucket', { readonly what: string; isMet(shards: number): boolean }>> =
   {
@@ -26,7 +30,8 @@ export type NotRun = { readonly name: string; readonly why: string };
 
 export type Selection = {
   readonly scenarios: readonly Scenario[];
-  readonly controls: readonly Control[];
+  readonly ofSites: readonly SiteScenario[];
+  readonly controls: readonly AnyControl[];
   /** Those that cannot run here, in whichever part. */
   readonly notRun: readonly NotRun[];
   /** An estimate for one round. */
@@ -36,7 +41,7 @@ export type Selection = {
 export function select(flags: ChaosFlags): Selection {
   const { only, shards, part } = flags;
   const notRun: NotRun[] = [];
-  const canRun = (name: string, scenario: Scenario): boolean => {
+  const canRun = (name: string, scenario: Requirements): boolean => {
     const why = unmetNeed(scenario, shards);
     if (why !== null) notRun.push({ name, why });
     return why === null;
@@ -44,22 +49,27 @@ export function select(flags: ChaosFlags): Selection {
   // In turn, so that each part gets some of every kind, and takes about as long.
   const isInPart = (_: unknown, i: number): boolean => i % part.of === part.number - 1;
 
-  const named = only?.map((name) => SCENARIOS.find((one) => one.name === name) as Scenario) ?? SCENARIOS;
-  const wanted = flags.controls === null ? named : [];
-  const scenarios = wanted.filter((scenario) => canRun(scenario.name, scenario)).filter(isInPart);
-  const controls = wantedControls(flags)
-    .filter((control) => canRun(control, planOf(control).scenario))
+  const wantedOf = <T extends { readonly name: string }>(all: readonly T[]): readonly T[] =>
+    flags.controls === null ? (only?.flatMap((name) => all.filter((one) => one.name === name)) ?? all) : [];
+  const scenarios = wantedOf(SCENARIOS)
+    .filter((scenario) => canRun(scenario.name, scenario))
     .filter(isInPart);
-  const minutes = Math.ceil(((scenarios.length + controls.length) * SECONDS_PER_RUN) / 60);
-  return { scenarios, controls, notRun, minutes };
+  const ofSites = wantedOf(SITE_SCENARIOS)
+    .filter(({ name }) => canRun(name, OF_SITES))
+    .filter(isInPart);
+  const controls = wantedControls(flags)
+    .filter((control) => canRun(control, control === NO_RECOVERY.control ? OF_SITES : planOf(control).scenario))
+    .filter(isInPart);
+  const minutes = Math.ceil(((scenarios.length + ofSites.length + controls.length) * SECONDS_PER_RUN) / 60);
+  return { scenarios, ofSites, controls, notRun, minutes };
 }
 
-function wantedControls({ controls, withControls, shards }: ChaosFlags): readonly Control[] {
+function wantedControls({ controls, withControls, shards }: ChaosFlags): readonly AnyControl[] {
   if (controls !== null || !withControls) return controls ?? [];
-  return shards === 1 ? CONTROLS : IN_CLUSTER;
+  return shards === 1 ? ALL_CONTROLS : IN_CLUSTER;
 }
 
-function unmetNeed({ plan, isSmall, holds, needs = [] }: Scenario, shards: number): string | null {
+function unmetNeed({ plan, isSmall, holds, needs = [] }: Requirements, shards: number): string | null {
   const all: (keyof typeof NEEDS)[] = [...needs];
   if (plan !== undefined || isSmall === true) all.push('managed');
   if (holds === 'bucket') all.push('bucket');

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { HAS_GARAGE } from '../../chaos/system/garage.ts';
 import { canCutNetworks } from '../../chaos/system/namespace.ts';
 import { CONTROLS, type Control, IN_CLUSTER } from '../../chaos/controls/controls.ts';
 
@@ -35,6 +36,12 @@ for (const [control, shards] of [
     },
   );
 }
+
+test.skipIf(!HAS_GARAGE)('without the recovery, a takeover loses items, as it must', async () => {
+  const { code, output } = await chaos('--control', 'no-recovery', '--seed', '1', '--rate', '30');
+  expect(output).toContain('RED, as it must be: with no-recovery');
+  expect(code, output).toBe(0);
+});
 
 test('killing an instance and a master under load loses no acknowledged item', async () => {
   // Another slow file runs beside this one, and an instance without CPU time lets requests time out.
