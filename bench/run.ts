@@ -16,6 +16,7 @@ import { shards } from './scenarios/shards.ts';
 import { sizes } from './scenarios/sizes.ts';
 import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
+import { takeover } from './scenarios/takeover.ts';
 import { whole } from './scenarios/whole.ts';
 import { Workshop } from './workshop.ts';
 
@@ -30,6 +31,7 @@ const SCENARIOS: readonly Scenario[] = [
   stored,
   archive,
   rebuild,
+  takeover,
   failover,
   footprint,
 ];
@@ -40,7 +42,7 @@ const HELP = `npm run bench -- [options]
   --list          all scenarios
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
-  --items N       the most items in "stored" and "archive", 10000 to 100000000 (10000000, which takes 7 GB of memory)`;
+  --items N       the most items in "stored", "archive" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)`;
 
 const startedAtMs = performance.now();
 const { values } = parseArgs({
