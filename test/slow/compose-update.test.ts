@@ -15,6 +15,7 @@ const restartsIn = (output: string): number => output.match(/^restart-redis: res
 
 /** 0.2.0 has no subscriptions and no MONITORING. */
 const RELEASES = [
+  { from: '0.4.0', settings: { MONITORING: '0' } },
   { from: '0.3.0', settings: { MONITORING: '0' } },
   { from: '0.2.0', settings: {} },
 ];

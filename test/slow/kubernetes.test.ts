@@ -1,10 +1,13 @@
 // The Helm chart on a real cluster with at least three nodes, which others must not use. It is skipped without these:
 //
 //   KUBERNETES_CUT, KUBERNETES_BOOT   commands that cut the power of a node and start it again, such as "docker kill"
+//   KUBERNETES_SHARED_CLASS           a storage class with ReadWriteMany, for the test of held webhooks (optional)
 //   KUBERNETES_VALUES                 a file with values for the chart, such as the images (optional)
 //
 // helm and kubectl use their own settings. The addresses of the nodes must be reachable.
 import { execFile } from 'node:child_process';
+import { createHmac } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,6 +16,7 @@ import { waitFor } from '../../stack/wait.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const { KUBERNETES_CUT: cut, KUBERNETES_BOOT: boot, KUBERNETES_VALUES: values } = process.env;
+const { KUBERNETES_SHARED_CLASS: sharedClass } = process.env;
 if (cut === undefined)
   console.warn('the tests of the Helm chart are skipped: KUBERNETES_CUT names no cluster for them');
 
@@ -202,4 +206,61 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     expect(saved.size).toBeGreaterThan(500);
     expect(stored).toEqual(new Map([...saved].map(([content, id]) => [content, [id]])));
   });
+
+  test.skipIf(sharedClass === undefined)(
+    'pods that start without Redis hold the webhooks of a stored source',
+    async () => {
+      const spec = {
+        accessModes: ['ReadWriteMany'],
+        storageClassName: sharedClass,
+        resources: { requests: { storage: '1Gi' } },
+      };
+      const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'holding' }, spec };
+      writeFileSync(join(dir, 'claim.json'), JSON.stringify(claim));
+      await kubectl('apply', `--filename=${join(dir, 'claim.json')}`);
+      const holding = 'holdingClaim=holding,settings.HOLD_URL=/holding,clients.first.scopes={setup,items:read}';
+      await run('helm', 'upgrade', 'items', CHART, ...OPTIONS, '--reset-values', `--set=${holding}`);
+      await allReady();
+      const client = new ItemsClient({ baseUrl, apiKey });
+      const secret = 'the secret of the code host';
+      await client.setup.put('sources', 'code', { verify: { scheme: 'github' } });
+      await client.setup.setSecrets('sources', 'code', { secrets: [secret] });
+      const accepted: string[] = [];
+      const post = async (id: string): Promise<number> => {
+        const body = JSON.stringify({ id });
+        const signature = `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
+        const headers = {
+          'content-type': 'application/json',
+          'x-github-delivery': id,
+          'x-hub-signature-256': signature,
+        };
+        const { ok, status } = await fetch(`${baseUrl}/v1/sources/code`, { method: 'POST', headers, body });
+        if (ok) accepted.push(id);
+        return status;
+      };
+      const waitForStatus = (status: number, id: string) =>
+        waitFor(async () => (await post(id).catch(() => 0)) === status, { what: `no webhook gets ${status}` });
+      await waitForStatus(201, 'before');
+
+      await kubectl('scale', 'statefulset/items-redis', '--replicas=0');
+      await kubectl('wait', 'pods', '--selector=app.kubernetes.io/name=items-redis', '--for=delete', '--timeout=10m');
+      await kubectl('delete', 'pods', '--selector=app.kubernetes.io/name in (items-api, items-nginx)');
+      await kubectl('rollout', 'status', 'deployment/items-nginx', '--timeout=10m');
+      await waitForStatus(200, 'first');
+      const statuses = new Set<number>();
+      for (let n = 0; n < 100; n++) statuses.add(await post(`held-${n}`));
+      expect([...statuses]).toEqual([200]);
+      expect(await read('deployment items-api', '.status.readyReplicas')).toBe('');
+
+      await kubectl('scale', 'statefulset/items-redis', '--replicas=3');
+      await allReady();
+      const storedIds = async (): Promise<string[]> => {
+        const pages = await Array.fromAsync(client.list());
+        const events = pages.flatMap(({ items }) => items).filter(({ source }) => source === 'code');
+        return events.map(({ content }) => (content as { id: string }).id);
+      };
+      await waitFor(async () => (await storedIds()).length >= accepted.length, { what: 'they are not handed in' });
+      expect((await storedIds()).toSorted()).toEqual(accepted.toSorted());
+    },
+  );
 });
