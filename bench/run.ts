@@ -21,8 +21,8 @@ import { whole } from './scenarios/whole.ts';
 import { Workshop } from './workshop.ts';
 
 const SCENARIOS: readonly Scenario[] = [
-  ratios,
   whole,
+  ratios,
   saves,
   small,
   disk,
@@ -38,7 +38,7 @@ const SCENARIOS: readonly Scenario[] = [
 
 const HELP = `npm run bench -- [options]
 
-  --only NAME     the scenario (ratios)
+  --only NAME     one scenario; without it, whole, ratios and footprint
   --list          all scenarios
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
@@ -58,7 +58,7 @@ const { values } = parseArgs({
     minutes: { type: 'string' },
     peers: { type: 'string' },
     seconds: { type: 'string' },
-    only: { type: 'string', default: ratios.name },
+    only: { type: 'string' },
     rounds: { type: 'string', default: '15' },
     milliseconds: { type: 'string', default: '300' },
     items: { type: 'string', default: '10000000' },
@@ -67,6 +67,7 @@ const { values } = parseArgs({
 if (values.help) console.log(HELP);
 else if (values.list) for (const { name, title } of SCENARIOS) console.log(`${name.padEnd(10)}${title}`);
 else if (process.platform !== 'linux') throw new Error('CPU times are read from /proc: this needs Linux.');
+else if (values.only === undefined) for (const scenario of [whole, ratios, footprint]) await run(scenario);
 else await run(SCENARIOS.find(({ name }) => name === values.only));
 
 async function run(scenario: Scenario | undefined): Promise<void> {

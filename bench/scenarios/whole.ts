@@ -1,11 +1,13 @@
 // What a user gets: webhooks through nginx with every process running, compared with stores that also keep three copies.
+import { join } from 'node:path';
+import { startSmallStack } from '../../stack/small-stack.ts';
 import type { Stack } from '../../stack/stack.ts';
 import { type Candidate, instanceOf, settingsForEvents, startCandidates, startOurs } from '../candidate.ts';
 import { rowsByName } from '../compare.ts';
 import { comparedRows, cpuOfAll, cpuOfRole, type Figure, perSecond, perSecondOfTurn, spread } from '../report.ts';
 import type { Scenario } from '../scenario.ts';
 import { compareSustained } from '../sustained.ts';
-import { pidsOf } from '../workshop.ts';
+import { pidsOf, type Workshop } from '../workshop.ts';
 
 const PEERS = ['postgres-replicated', 'jetstream', 'postgres'];
 /** The archiver works every ten seconds. */
@@ -19,15 +21,19 @@ export const whole: Scenario = {
   async run({ workshop, times, say }) {
     const peers = await startCandidates(workshop, PEERS, say);
     const stack = await startOurs(workshop, { archivers: 1, env: settingsForEvents(workshop, 'whole') }, 'whole');
+    const candidates = [wholeOf(stack), await startSmall(workshop), ...peers];
     say('webhooks, with everything running');
     const turns = { rounds: Math.min(times.rounds, MAX_ROUNDS), durationMs: TURN_MS };
     const shape = { connections: 32, work: { kind: 'webhook' } } as const;
-    const row = rowsByName(await compareSustained(shape, [wholeOf(stack), ...peers], turns, workshop.load));
-    await stack.stop();
+    const row = rowsByName(await compareSustained(shape, candidates, turns, workshop.load));
+    const single = peers.filter(({ name }) => name === 'postgres');
     const ours = row('whole');
     return [
       ...peers.map(({ name }) => comparedRows('webhooks per second', ours, row(name), perSecond)),
       ...peers.map(({ name }) => comparedRows('… in a burst of ten seconds', ours, row(name), perSecondOfTurn)),
+      ...single.map(({ name }) =>
+        comparedRows('the small set-up, webhooks per second', row('small'), row(name), perSecond),
+      ),
       ...peers.map(({ name }) => comparedRows('CPU of a webhook, µs', ours, row(name), cpuOfAll)),
       ...Object.entries(ROLES).map(([role, name]): Figure => ({
         what: `… only ${name}`,
@@ -48,7 +54,17 @@ function wholeOf(stack: Stack): Candidate {
   };
 }
 
+async function startSmall(workshop: Workshop): Promise<Candidate> {
+  let archiverUrl = '';
+  const options = { dir: join(workshop.dir, 'small'), env: settingsForEvents(workshop, 'small') };
+  const stack = workshop.use(
+    await startSmallStack({ ...options, onArchivers: ([archiver]) => (archiverUrl = archiver?.url ?? '') }),
+  );
+  const pids = { all: pidsOf(stack.parts) };
+  return { name: 'small', url: stack.url, pids, hasCaughtUp: (sinceMs) => hasArchived(archiverUrl, sinceMs) };
+}
+
 async function hasArchived(url: string, sinceMs: number): Promise<boolean> {
   const metrics = await (await fetch(`${url}/metrics`)).text();
-  return Number(/^\w*archive_lag_seconds (\S+)$/m.exec(metrics)?.[1]) * 1_000 < sinceMs;
+  return Number(/^\w*archive_lag_seconds(?:\{.*\})? (\S+)$/m.exec(metrics)?.[1]) * 1_000 < sinceMs;
 }
