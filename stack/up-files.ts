@@ -38,7 +38,7 @@ export const ownSettingsFor = (files: UpFiles): Record<string, string> =>
   Object.fromEntries(Object.entries(settingsFor(files)).filter(([, path]) => !files.examples.includes(path)));
 
 /** This source needs no signature, because only this machine can reach it. */
-const EXAMPLES = { sources: { verify: 'none' }, subscriptions: { from: 'beginning' } };
+export const EXAMPLES = { sources: { verify: 'none' }, subscriptions: { from: 'beginning' } };
 
 /**
  * Finds the files as Docker Compose does, in `folder`, and writes examples for missing ones into `dir`. Throws an error with all

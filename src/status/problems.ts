@@ -127,7 +127,7 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
 
 type Backlog = Pick<
   SubscriptionCounts,
-  'name' | 'problem' | 'behindSeconds' | 'waiting' | 'parked' | 'missed' | 'pausedSeconds' | 'hasFailed'
+  'name' | 'problem' | 'behindSeconds' | 'waiting' | 'parked' | 'missed' | 'pausedSeconds' | 'hasFailed' | 'isExample'
 >;
 
 export function problemsOfSubscription(backlog: Backlog): Problem[] {
@@ -145,7 +145,7 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
       `it has been paused for ${durationText(1_000 * pausedSeconds)}.`,
       'Resume or delete it.',
     );
-  if (behindSeconds >= (isFailing ? FAILING_SECONDS : BEHIND_SECONDS)) {
+  if (backlog.isExample !== true && behindSeconds >= (isFailing ? FAILING_SECONDS : BEHIND_SECONDS)) {
     const what = `its oldest unfinished item is ${durationText(1_000 * behindSeconds)} old.`;
     add('subscription-behind', what, 'Check that its handler runs, and read its errors.');
   } else if (isFailing) {

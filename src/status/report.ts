@@ -161,6 +161,8 @@ export type SubscriptionCounts = {
   readonly pausedSeconds?: number;
   /** Whether an attempt has failed, among those that are still known. */
   readonly hasFailed?: boolean;
+  /** The example of `npm run up`, whose backlog is no problem. */
+  readonly isExample?: true;
   /** Why it delivers nothing, in one sentence; null if it does. */
   readonly problem: string | null;
   readonly unread: number;

@@ -54,13 +54,18 @@ export function limitOf(
 
 const secondsSince = (ms: number): number => Math.max(0, Math.round((Date.now() - ms) / 1_000));
 
+/** The entry that `npm run up` writes. It takes every item, and has no worker. */
+const isExample = ({ name, from, space, sources, where, push }: Consumer): boolean =>
+  name === 'demo' && from === 'beginning' && where.length === 0 && (space ?? sources ?? push) === undefined;
+
 /** The figures from which the status page and the list of problems are made. */
-export const countsOf = (state: SubscriptionState, consumer: Pick<Consumer, 'push'> | undefined) => ({
+export const countsOf = (state: SubscriptionState, consumer: Consumer | undefined) => ({
   name: state.name,
   behindSeconds: state.oldestUnfinishedMs === null || state.halt !== null ? 0 : secondsSince(state.oldestUnfinishedMs),
   problem: statusOf(consumer, state).problem,
   ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
   ...(state.lastFailure !== null && { hasFailed: true }),
+  ...(consumer !== undefined && isExample(consumer) && { isExample: true as const }),
   unread: state.unread,
   leased: state.leased,
   waiting: state.waiting,

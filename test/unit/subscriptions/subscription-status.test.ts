@@ -1,8 +1,11 @@
-// The limit that the state of a subscription names.
+// The limit that the state of a subscription names, and whether its backlog is a problem.
 import { expect, test } from 'vitest';
+import { problemsOfSubscription } from '../../../src/status/problems.ts';
 import type { SubscriptionState } from '../../../src/subscriptions/deliveries.ts';
 import type { PushTarget } from '../../../src/subscriptions/push-target.ts';
-import { limitOf, statusOf } from '../../../src/subscriptions/subscription-status.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { countsOf, limitOf, statusOf } from '../../../src/subscriptions/subscription-status.ts';
+import { EXAMPLES } from '../../../stack/up-files.ts';
 
 const BEHIND = { blockedBy: null, pausedUntilMs: null, unread: 1, waiting: 0, leased: 0, isAtRate: false };
 const push = { concurrency: 2, perSecond: 5 } as PushTarget;
@@ -32,4 +35,15 @@ test.each([
   [60_001, 'stopped'],
 ])('%i ms after the last report of the push workers, a subscription is %s', (ageMs, state) => {
   expect(statusOf({ push }, { ...BEHIND, receiver: { ageMs, problem: '' } } as SubscriptionState).state).toBe(state);
+});
+
+test.each([
+  ['demo', EXAMPLES.subscriptions, []],
+  ['billing', EXAMPLES.subscriptions, ['subscription-behind']],
+  ['demo', { ...EXAMPLES.subscriptions, sources: ['stripe'] }, ['subscription-behind']],
+  ['demo', {}, ['subscription-behind']],
+])('only the example of npm run up may be behind: %s with %j has the problems %j', (name, entry, kinds) => {
+  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { [name]: entry } })).get(name);
+  const state = { ...BEHIND, name, oldestUnfinishedMs: 0, halt: null, lastFailure: null, parked: 0, missed: 0 };
+  expect(problemsOfSubscription(countsOf(state as SubscriptionState, consumer)).map(({ kind }) => kind)).toEqual(kinds);
 });
