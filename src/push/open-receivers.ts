@@ -9,6 +9,7 @@ import type { StoredEntry } from '../setup/stored-entry.ts';
 import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
 import type { PushConfig } from './push-config.ts';
 import { type Mistake, readReceivers, type Receiver, signersIn } from './read-receivers.ts';
+import type { ServiceChannels } from './service-channel.ts';
 import { readSigners, type Signers } from './signers.ts';
 import { followStored, storedReceivers, storedSigners } from './stored-entries.ts';
 
@@ -18,7 +19,12 @@ type Receivers = ReadonlyMap<string, Receiver | Mistake>;
 const FIRST_ANSWER_MS = 3_000;
 
 /** Calls `use` with all receivers whenever one may have changed, until `stop`. Throws `ConfigError` for an invalid file. */
-export function openReceivers(config: PushConfig, use: (receivers: Receivers) => void, reporting: FileReporting) {
+export function openReceivers(
+  config: PushConfig,
+  channels: ServiceChannels,
+  use: (receivers: Receivers) => void,
+  reporting: FileReporting,
+) {
   const {
     SUBSCRIPTIONS_FILE: path,
     SOURCES_FILE: sources,
@@ -76,8 +82,7 @@ export function openReceivers(config: PushConfig, use: (receivers: Receivers) =>
     join();
   };
   const end = new AbortController();
-  const service = { baseUrl: config.ITEMS_URL, key: config.PUSH_KEY, logger: reporting.logger };
-  if (keyFile !== undefined) void followStored(service, useRecords, end.signal);
+  if (keyFile !== undefined) void followStored({ channels, logger: reporting.logger }, useRecords, end.signal);
   // Instances of version 0.4.0 never answer.
   const timer = setTimeout(() => records ?? useRecords([]), FIRST_ANSWER_MS).unref();
   return {

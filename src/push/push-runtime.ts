@@ -59,7 +59,7 @@ export async function startPush(config: PushConfig, version: string, logger: Log
       logger.error({ subscription: name, reason: receiver.mistake }, 'nothing is pushed for this subscription');
     }
   };
-  const receivers = openReceivers(config, replaced, { metrics, logger });
+  const receivers = openReceivers(config, channels, replaced, { metrics, logger });
   const readiness = new Readiness(Infinity);
   readiness.storeResponded(true);
   readiness.started();

@@ -6,13 +6,19 @@ import { problemFrom, unreachable } from '../../client/errors.ts';
 import type { Channel } from '../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../client/retry.ts';
 import type { Outage } from '../notices/notice.ts';
+import type { StoredEntry } from '../setup/stored-entry.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { readPulled } from './pulled-items.ts';
 
 type Response = { readonly status: number; readonly retryAfter: string | undefined; readonly body: Buffer };
 type Call = Parameters<Channel['send']>[2];
 
+/** `records` is null if they are still those of the known version. */
+type Sealed = { readonly version: string; readonly records: readonly StoredEntry[] | null };
+
 const OUTAGE_TIMEOUT_MS = 8_000;
+/** Longer than an instance waits for a change. */
+const SEALED_TIMEOUT_MS = 25_000;
 
 export class ServiceChannels {
   readonly #baseUrl: string;
@@ -53,6 +59,19 @@ export class ServiceChannels {
     } catch {
       return null;
     }
+  }
+
+  /**
+   * Waits for other stored entries than the known version. Not with fetch: after an abort, it opens a connection that sends
+   * nothing, and the instance of the small set-up would wait for that when it stops.
+   */
+  async sealed(known: string, signal: AbortSignal): Promise<Sealed> {
+    const url = new URL(`${this.#baseUrl}/v1/setup/sealed?known=${known}`);
+    const options = { ...this.#options, method: 'GET' };
+    const { status, body } = await this.#send(url, '', { signal, timeoutMs: SEALED_TIMEOUT_MS }, options);
+    // Instances of version 0.4.0 respond with 404.
+    if (status !== 200) throw new Error(`status ${status}`);
+    return JSON.parse(String(body)) as Sealed;
   }
 
   close(): void {

@@ -8,31 +8,21 @@ import type { OpenEntry } from '../setup/open-entry.ts';
 import { rulesFor, whyNotAllowed } from '../setup/push-targets.ts';
 import type { StoredEntry } from '../setup/stored-entry.ts';
 import { type Mistake, type Receiver, receiverOf } from './read-receivers.ts';
+import type { ServiceChannels } from './service-channel.ts';
 import type { Signers } from './signers.ts';
 
-/** Longer than an instance waits for a change. */
-const TIMEOUT_MS = 25_000;
 const RETRY_MS = 500;
 
-type Service = { readonly baseUrl: string; readonly key: string | undefined; readonly logger: Logger };
+type Service = { readonly channels: Pick<ServiceChannels, 'sealed'>; readonly logger: Logger };
 
 /** Calls `use` with the records whenever they have changed, until the signal. While no instance responds, the last ones stay. */
 export async function followStored(
-  { baseUrl, key, logger }: Service,
+  { channels, logger }: Service,
   use: (records: readonly StoredEntry[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
-  const ask = async (known: string) => {
-    const url = `${baseUrl.replace(/\/+$/, '')}/v1/setup/sealed?known=${known}`;
-    const response = await fetch(url, { headers, signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) });
-    const text = await response.text();
-    // Instances of version 0.4.0 respond with 404.
-    if (response.status !== 200) throw new Error(`status ${response.status}`);
-    return JSON.parse(text) as { readonly version: string; readonly records: readonly StoredEntry[] | null };
-  };
   for (let known = '', lastReason = ''; !signal.aborted;) {
-    const answer = await ask(known).catch((error: Error) => error);
+    const answer = await channels.sealed(known, signal).catch((error: Error) => error);
     if (signal.aborted) return;
     if (answer instanceof Error) {
       if (answer.message !== lastReason) logger.warn({ reason: answer.message }, 'stored entries cannot be read');

@@ -2,12 +2,14 @@
 import { channel } from 'node:diagnostics_channel';
 import { renameSync, writeFileSync } from 'node:fs';
 import type { ClientRequest, ServerResponse } from 'node:http';
-import { type ListenOptions, Server, type Socket } from 'node:net';
+import { connect, type ListenOptions, Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { isPushKey, PUSH_CALLER, pushMarkOf } from '../../../src/access/keyring.ts';
+import { addSetupKey } from '../../../src/access/setup-key.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { parseItemId } from '../../../src/items/log-id.ts';
+import { createLogger } from '../../../src/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -303,4 +305,27 @@ test('workers that other machines can reach push nothing to their own machine', 
 
   await expect.poll(reasonOf('public')).toMatch(/^the address of the receiver is not allowed/);
   expect(receiver.received).toEqual([]);
+});
+
+// In the small set-up the process goes on, and its instance would wait for such a connection.
+test('a stop while they wait for stored entries opens no further connection to the instance', async () => {
+  using instance = await startReceiver(() => {});
+  const sockets: Socket[] = [];
+  instance.server.on('connection', (socket: Socket) => sockets.push(socket));
+  const SETUP_KEY_FILE = join(dir, 'setup.key');
+  addSetupKey(SETUP_KEY_FILE);
+  const env = { PORT: '0', HOST: '127.0.0.1', ITEMS_URL: new URL(instance.url).origin, PUSH_KEY, SETUP_KEY_FILE };
+  const push = await startPush(
+    loadPushConfig(env, () => ''),
+    '1',
+    createLogger('silent'),
+  );
+  await expect.poll(() => instance.received).toHaveLength(1);
+  await push.close();
+  await expect.poll(() => sockets.every(({ closed }) => closed)).toBe(true);
+  // The server accepts connections in their order.
+  const last = connect(instance.port, '127.0.0.1').end('GET /last HTTP/1.0\r\n\r\n');
+  await expect.poll(() => instance.received).toHaveLength(2);
+  last.destroy();
+  expect(sockets).toHaveLength(2);
 });
