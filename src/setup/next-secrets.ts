@@ -82,6 +82,9 @@ export function secretsWith(given: NewSecrets, subject: Subject, present: Secret
     if (schemeOf(subject.entry) === undefined) throw invalid('', 'this source has no verify that needs a secret');
     for (const member of ['generate', 'url', 'authorization', 'headers'] as const)
       if (given[member] !== undefined) throw invalid(`/${member}`, 'is only for a push');
+    const apiKeyAt = given.secrets?.findIndex((secret) => STRIPE_API_KEY.test(secret)) ?? -1;
+    if (apiKeyAt >= 0 && schemeOf(subject.entry) === 'stripe')
+      throw invalid(`/secrets/${apiKeyAt}`, 'is an API key of Stripe; its signing secret begins with whsec_');
     const warnings = isDropped ? [SOURCE_DROPS, ...doubts] : doubts;
     return { secrets: { ...NO_SECRETS, secrets }, isGenerated: false, warnings };
   }
@@ -92,8 +95,10 @@ export function secretsWith(given: NewSecrets, subject: Subject, present: Secret
   return { ...result, isGenerated: result.isGenerated || generate };
 }
 
+/** Stripe calls it "secret key", and shows it first. Other senders, such as Paystack, do sign with such a key. */
+const STRIPE_API_KEY = /^[srp]k_(?:live|test)_/;
 const SOURCE_DROPS =
-  'A present secret is removed. Webhooks that the sender still signs with it are rejected; keep both until the sender has changed.';
+  'A present secret is removed. Webhooks that the sender still signs with it are rejected; keep both until the sender has changed. A handler that gets the original requests needs the new secret, too.';
 const PUSH_DROPS =
   'A present signing secret is removed. A receiver that still checks with it rejects every push; keep both until it has the new one.';
 

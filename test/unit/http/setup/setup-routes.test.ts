@@ -48,10 +48,23 @@ test('a source rejects everything until it has a secret, and takes two during a 
   expect((await put('/sources/stripe/secrets', { secrets: ['third'], keep: 2 })).body['errors']).toEqual([
     { pointer: '/secrets', detail: 'must contain 1 or 2 secrets' },
   ]);
-  await put('/sources/stripe/secrets', { keep: 1 });
+  expect((await put('/sources/stripe/secrets', { keep: 1 })).body['warnings']).toEqual([
+    expect.stringMatching(/the sender still signs[^]*A handler that gets the original requests/),
+  ]);
   expect(await both()).toEqual([401, 201]);
   const shown = [await send('GET', ''), await send('GET', '/history'), store.snapshot, service.log()];
   expect(JSON.stringify(shown)).not.toContain('secret_of_stripe');
+});
+
+test('an API key of Stripe is not taken for its signing secret', async () => {
+  const { service, put } = await withStripe();
+  const secrets = ['sk_test_the_key_of_an_account'];
+  expect((await put('/sources/stripe/secrets', { secrets })).body['errors']).toEqual([
+    { pointer: '/secrets/0', detail: expect.stringContaining('whsec_') },
+  ]);
+  expect(await statusFor(service, OLD)).toBe(201);
+  await put('/sources/other', { verify: { scheme: 'github' } });
+  expect((await put('/sources/other/secrets', { secrets })).status).toBe(200);
 });
 
 test('a mistake gets the message that it gets in a file, and its place', async () => {
