@@ -27,13 +27,17 @@ const pointerTo = (path: readonly PropertyKey[]): string =>
     .map((name) => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`)
     .join('');
 
+/** For the name of a member, zod says only that it is invalid. */
+const detailOf = (issue: z.core.$ZodIssue): string =>
+  ((issue.code === 'invalid_key' ? issue.issues[0] : undefined) ?? issue).message;
+
 function parse<T extends z.ZodType>(schema: T, input: unknown, where: Where): z.output<T> {
   const result = schema.safeParse(input);
   if (result.success) return result.data;
   const errors = result.error.issues.flatMap((issue) =>
     issue.code === 'unrecognized_keys'
       ? issue.keys.map((key) => ({ ...where([...issue.path, key]), detail: 'is not a known member' }))
-      : [{ ...where(issue.path), detail: issue.message }],
+      : [{ ...where(issue.path), detail: detailOf(issue) }],
   );
   throw new ProblemError('validation-failed', 'the request has invalid members or parameters', {
     errors: errors.slice(0, MAX_ERRORS),

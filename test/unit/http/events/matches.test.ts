@@ -57,3 +57,9 @@ test.each([
 ])('names the place of a mistake: case %#', async (body, pointer) => {
   expect((await ask(body)).json()).toMatchObject({ status: 422, errors: [{ pointer }] });
 });
+
+test('says how a place is written', async () => {
+  expect((await ask({ where: { type: 'ping' } })).json()).toMatchObject({
+    errors: [{ detail: expect.stringContaining('a JSON pointer like') as string }],
+  });
+});
