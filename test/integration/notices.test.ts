@@ -78,6 +78,8 @@ test('no list, search, count or subscription of a user has a notice or a heartbe
   };
   await expect.poll(() => pull('all')).toMatchObject({ deliveries: [{ item: { id: item.id } }] });
   expect(await pull('named')).toMatchObject({ deliveries: [] });
+  const { deliveries = [] } = (await client.timeline(item.id)) ?? {};
+  expect(deliveries.map(({ subscription }) => subscription).toSorted()).toEqual(['all', 'named']);
   // Operators find them through their subscription.
   expect((await client.events({ subscription: 'ops' })).events.map((event) => event.id)).toContain(id);
   expect(await client.subscription('ops').state()).toMatchObject({ warnings: [] });

@@ -5,6 +5,7 @@ import { type Entry, timelineOf } from '../../evidence/timeline.ts';
 import { isCredentialParameter } from '../../items/credentials.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
+import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
@@ -23,7 +24,10 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
-    const names = await visibleNames(request, deps);
+    // Operators see the subscriptions of notices, but those have nothing to do with an event.
+    const isEvent = 'source' in item && spaceOf(item.source) !== SERVICE_SPACE;
+    const isConcerned = (name: string): boolean => !isEvent || consumers().get(name)?.space !== SERVICE_SPACE;
+    const names = new Set([...(await visibleNames(request, deps))].filter(isConcerned));
     const [[states = []], histories, repeats, kept] = await Promise.all([
       deliveries.statesOf([...names], [item]),
       deliveries.historyOf(position),
