@@ -90,7 +90,7 @@ function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string
   const more =
     notWritten.length === 0
       ? ''
-      : `\n\nTo replace "demo", connect a sender in the console, or create ${notWritten.join(' and ')}.`;
+      : `\n\nConnect your own senders in the console. To replace "demo", create ${notWritten.join(' and ')}.`;
   return `${list('Your sources take webhooks at:', webhooks)}${list('Your subscriptions:', pulls)}${more}`;
 }
 

@@ -109,7 +109,7 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
     const until = record.expiresAt === null ? 'does not expire' : `expires at ${record.expiresAt}`;
     const about = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}, ${until}`;
     const where = isFirst
-      ? `Created ${path}. A service that reads it requires keys from now on; "up" must be started again for that.`
+      ? `Created ${path}. A service that reads it requires keys from now on; a running "up" does so within seconds.`
       : `Changed ${path}.`;
     return { text: `${key}\n\nThis is the only time that it is shown. ${about}.\n${where}` };
   }

@@ -20,7 +20,7 @@ test('without files of your own, there are examples', () => {
   expect(story).toContain(`curl -i ${URL}/v1/sources/demo`);
   expect(story).toContain(`curl ${URL}/v1/subscriptions/demo/pull`);
   expect(story).toContain('npm run demo');
-  expect(story).toContain('create sources.json and subscriptions.json');
+  expect(story).toContain('To replace "demo", create sources.json and subscriptions.json');
   expect(findings).toEqual([expect.stringContaining('source.json: warning: this file is not read')]);
 });
 
