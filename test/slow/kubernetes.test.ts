@@ -9,6 +9,7 @@ import { execFile } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
@@ -26,6 +27,7 @@ const WORKLOADS = ['statefulset/items-sentinel', 'statefulset/items-redis', 'dep
   'deployment/items-nginx',
 ]);
 const OPTIONS = ['--namespace=items-test', '--wait', '--timeout=10m', '--set=nginx.serviceType=NodePort'].concat(
+  '--set=clients.first.scopes={items:write,items:read,setup}',
   values === undefined ? [] : `--values=${values}`,
 );
 
@@ -45,6 +47,22 @@ const allReady = async (): Promise<void> => {
 /** A connection can close at the moment of a request. Clients repeat it, as documented. */
 const errorsIn = (repeats: Record<string, number>): string[] =>
   Object.keys(repeats).filter((reason) => reason !== 'no response');
+
+const SECRET = 'the secret of the code host';
+
+/** Once, and on a connection of its own, as GitHub does it. Returns the status, or 0 without a response. */
+async function postWebhook(baseUrl: string, id: string): Promise<number> {
+  const body = JSON.stringify({ id });
+  const headers = {
+    connection: 'close',
+    'content-type': 'application/json',
+    'x-github-delivery': id,
+    'x-hub-signature-256': `sha256=${createHmac('sha256', SECRET).update(body).digest('hex')}`,
+  };
+  const response = await fetch(`${baseUrl}/v1/sources/code`, { method: 'POST', headers, body }).catch(() => null);
+  await response?.arrayBuffer();
+  return response?.status ?? 0;
+}
 
 /** The pod of the Redis master. */
 async function master(): Promise<string> {
@@ -207,60 +225,66 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     expect(stored).toEqual(new Map([...saved].map(([content, id]) => [content, [id]])));
   });
 
-  test.skipIf(sharedClass === undefined)(
-    'pods that start without Redis hold the webhooks of a stored source',
-    async () => {
-      const spec = {
-        accessModes: ['ReadWriteMany'],
-        storageClassName: sharedClass,
-        resources: { requests: { storage: '1Gi' } },
-      };
-      const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'holding' }, spec };
-      writeFileSync(join(dir, 'claim.json'), JSON.stringify(claim));
-      await kubectl('apply', `--filename=${join(dir, 'claim.json')}`);
-      const holding = 'holdingClaim=holding,settings.HOLD_URL=/holding,clients.first.scopes={setup,items:read}';
-      await run('helm', 'upgrade', 'items', CHART, ...OPTIONS, '--reset-values', `--set=${holding}`);
-      await allReady();
-      const client = new ItemsClient({ baseUrl, apiKey });
-      const secret = 'the secret of the code host';
-      await client.setup.put('sources', 'code', { verify: { scheme: 'github' } });
-      await client.setup.setSecrets('sources', 'code', { secrets: [secret] });
-      const accepted: string[] = [];
-      const post = async (id: string): Promise<number> => {
-        const body = JSON.stringify({ id });
-        const signature = `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
-        const headers = {
-          'content-type': 'application/json',
-          'x-github-delivery': id,
-          'x-hub-signature-256': signature,
-        };
-        const { ok, status } = await fetch(`${baseUrl}/v1/sources/code`, { method: 'POST', headers, body });
-        if (ok) accepted.push(id);
-        return status;
-      };
-      const waitForStatus = (status: number, id: string) =>
-        waitFor(async () => (await post(id).catch(() => 0)) === status, { what: `no webhook gets ${status}` });
-      await waitForStatus(201, 'before');
+  test.skipIf(sharedClass === undefined)('without Redis, old and new pods hold webhooks', async () => {
+    const resources = { requests: { storage: '1Gi' } };
+    const spec = { accessModes: ['ReadWriteMany'], storageClassName: sharedClass, resources };
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'holding' }, spec };
+    writeFileSync(join(dir, 'claim.json'), JSON.stringify(claim));
+    await kubectl('apply', `--filename=${join(dir, 'claim.json')}`);
+    const setupKey = await read('secret items-setup', '.data.key');
+    const holding = 'holdingClaim=holding,settings.HOLD_URL=/holding';
+    await run('helm', 'upgrade', 'items', CHART, ...OPTIONS, '--reset-values', `--set=${holding}`);
+    await allReady();
+    expect(await read('secret items-setup', '.data.key')).toBe(setupKey);
+    const client = new ItemsClient({ baseUrl, apiKey });
+    await client.setup.put('sources', 'code', { verify: { scheme: 'github' } });
+    await client.setup.setSecrets('sources', 'code', { secrets: [SECRET] });
+    const instances = async (): Promise<string[]> =>
+      (await read('pods --selector=app.kubernetes.io/name=items-api', '.items[*].metadata.name')).split(' ');
+    const untilEachAccepts = () =>
+      waitFor(
+        async () => {
+          const logs = await Promise.all((await instances()).map((pod) => kubectl('logs', pod).catch(() => '')));
+          return logs.every((log) => /"route":"\/v1\/sources\/.*"status":20[01]/.test(log));
+        },
+        { what: 'an instance gets no webhook', everyMs: 1_000 },
+      );
+    await waitFor(async () => (await postWebhook(baseUrl, 'first')) === 201, { what: 'the source does not work' });
 
+    const statuses = new Map([['first', 201]]);
+    const end = new AbortController();
+    const sending = (async () => {
+      for (let n = 0; !end.signal.aborted; n++) {
+        const [status] = await Promise.all([postWebhook(baseUrl, `event-${n}`), sleep(100)]);
+        statuses.set(`event-${n}`, status);
+      }
+    })();
+    try {
       await kubectl('scale', 'statefulset/items-redis', '--replicas=0');
-      await kubectl('wait', 'pods', '--selector=app.kubernetes.io/name=items-redis', '--for=delete', '--timeout=10m');
-      await kubectl('delete', 'pods', '--selector=app.kubernetes.io/name in (items-api, items-nginx)');
+      const isNoneReady = async () => (await read('deployment items-api', '.status.readyReplicas')) === '';
+      await waitFor(isNoneReady, { what: 'instances stay ready', everyMs: 1_000 });
+      await kubectl('rollout', 'restart', 'deployment/items-nginx');
+      // In turn, because DNS can name a new pod 30 s late.
+      for (const pod of await instances()) {
+        await kubectl('delete', 'pod', pod);
+        await untilEachAccepts();
+      }
       await kubectl('rollout', 'status', 'deployment/items-nginx', '--timeout=10m');
-      await waitForStatus(200, 'first');
-      const statuses = new Set<number>();
-      for (let n = 0; n < 100; n++) statuses.add(await post(`held-${n}`));
-      expect([...statuses]).toEqual([200]);
-      expect(await read('deployment items-api', '.status.readyReplicas')).toBe('');
-
+      expect(await isNoneReady()).toBe(true);
       await kubectl('scale', 'statefulset/items-redis', '--replicas=3');
       await allReady();
-      const storedIds = async (): Promise<string[]> => {
-        const pages = await Array.fromAsync(client.list());
-        const events = pages.flatMap(({ items }) => items).filter(({ source }) => source === 'code');
-        return events.map(({ content }) => (content as { id: string }).id);
-      };
-      await waitFor(async () => (await storedIds()).length >= accepted.length, { what: 'they are not handed in' });
-      expect((await storedIds()).toSorted()).toEqual(accepted.toSorted());
-    },
-  );
+    } finally {
+      end.abort();
+      await sending;
+    }
+
+    console.log(`held: ${[...statuses.values()].filter((status) => status === 200).length} of ${statuses.size}`);
+    expect([...statuses].filter(([, status]) => status !== 200 && status !== 201)).toEqual([]);
+    const storedIds = async (): Promise<string[]> => {
+      const items = (await Array.fromAsync(client.list())).flatMap((page) => page.items);
+      return items.flatMap(({ source, content }) => (source === 'code' ? (content as { id: string }).id : []));
+    };
+    await waitFor(async () => (await storedIds()).length >= statuses.size, { what: 'they are not handed in' });
+    expect((await storedIds()).toSorted()).toEqual([...statuses.keys()].toSorted());
+  });
 });
