@@ -73,6 +73,13 @@ is_out() { ask "$1:6379" info replication | grep -qx 'master_link_status:down'; 
 only=${1:-}
 case $only in '' | --changed) ;; *) fail "unknown argument $only" ;; esac
 is_small=$(docker compose config --environment | sed -n 's/^SMALL=//p')
+# Empty in the first releases, whose servers are always restarted.
+version=
+if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi
+if [ -n "$is_small" ]; then
+  is_current redis-1 || renew redis-1
+  exit
+fi
 services=$(docker compose config --services | sort)
 sentinels=
 # Those of a Redis Cluster on one machine have two numbers. There, the others are in the compose file, but do not run.
@@ -81,13 +88,6 @@ if ! nodes=$(printf '%s\n' "$services" | grep -E '^redis-[0-9]+-[0-9]+$'); then
   printf '%s\n' "$services" | grep -qx cluster || sentinels=$(printf '%s\n' "$services" | grep -E '^sentinel-[0-9]+$') ||
     fail 'no Sentinels are in the compose file'
   nodes=$(printf '%s\n' "$services" | grep -E '^redis-[0-9]+$') || fail 'no Redis nodes are in the compose file'
-fi
-# Empty in the first releases, whose servers are always restarted.
-version=
-if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi
-if [ -n "$is_small" ]; then
-  is_current redis-1 || renew redis-1
-  exit
 fi
 settle
 for service in $sentinels; do is_current "$service" || renew "$service"; done

@@ -12,6 +12,7 @@ const DOCKER = `
 for service; do :; done
 case "$*" in
   *' config --services') cat services ;;
+  *' config --environment') cat environment ;;
   *' sh /ops/redis/settled.sh')
     echo settled >>calls
     [ "$(grep -c settled calls)" -ne "$(cat not-whole-at)" ] || { echo 'settled: not yet: something'; exit 1; } ;;
@@ -63,6 +64,8 @@ type Set = {
   readonly shards?: readonly string[];
   /** The masters of its shards. */
   readonly masters?: readonly string[];
+  /** The lines of .env. */
+  readonly environment?: string;
   readonly args?: readonly string[];
   /** What runs with other settings, or started with other files, than the directory has. */
   readonly otherSettings?: readonly string[];
@@ -79,6 +82,7 @@ function restart(set: Set = {}) {
   const files = {
     master,
     version,
+    environment: set.environment ?? '',
     moves: moves.join('\n'),
     link: `master_link_status:${link}`,
     'not-whole-at': `${notWholeAt}`,
@@ -119,6 +123,12 @@ test('--changed restarts only what runs with other settings or files', () => {
   expect(renewed).toEqual([...of('redis-1', 'sentinel-2', 'redis-3'), ...of('redis-2', 'redis-1')]);
   expect(status).toBe(0);
   expect(restart({ args: ['--changed'] }).calls).toEqual(['settled']);
+});
+
+test('of the small set-up, restarts the one node, and waits for no set', () => {
+  const { status, calls } = restart({ environment: 'SMALL=1', numbers: [1], sentinels: false });
+  expect(calls).toEqual(of('redis-1', 'redis-1'));
+  expect(status).toBe(0);
 });
 
 test('--changed restarts everything for a release without version.sh', () => {
