@@ -82,8 +82,8 @@ test('each series of the healthy system that tests the alerts exists', async () 
   const [, healthy = ''] = /^all is well\n([^]*?)\n=>/m.exec(readFileSync('test/slow/alert-faults.txt', 'utf8')) ?? [];
   const queries = healthy.split('\n').flatMap((line) => {
     const [name = '', job, , ...labels] = line.replace(/ = [^ ]*$/, '').split(' ');
-    // This system has no certificates, and any node can be master.
-    if (job === undefined || name.startsWith('certificate_')) return [];
+    // This system has no certificates and no second site, and any node can be master.
+    if (job === undefined || /^(certificate|standby)_/.test(name)) return [];
     const matchers = [`job="${job}"`, ...labels.map((label) => label.replace(/=(.*)/, '="$1"'))];
     return `${name}{${matchers.filter((matcher) => !matcher.startsWith('master_address')).join()}}`;
   });
