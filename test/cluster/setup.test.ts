@@ -34,7 +34,8 @@ const handlerUrl = `http://127.0.0.1:${(handler.address() as AddressInfo).port}`
 
 const dir = temporaryFolder('setup');
 const env = { ...setupSettings(dir, dir, {}), HOLD_URL: holdingPlace(dir, undefined), LOG_LEVEL: 'debug' };
-const stack = await openStack({ dir, env, push: true });
+// After a full sync, the data is only in snapshots, and compression would hide a secret in them.
+const stack = await openStack({ dir, env, push: true, redisArgs: ['--rdbcompression', 'no'] });
 const responses: string[] = [];
 const client = new ItemsClient({
   baseUrl: stack.url,
@@ -140,7 +141,7 @@ test('no secret is in the files of Redis, the holding place, a log or a response
   const files = paths.map((path) => readFileSync(join(dir, path), 'latin1'));
   // The search does see the stored entries.
   expect(paths.filter((_, i) => files[i]?.includes('sources/stripe'))).toEqual(
-    expect.arrayContaining(['holding/setup.json', expect.stringMatching(/^redis\/.*\.aof$/)]),
+    expect.arrayContaining(['holding/setup.json', expect.stringMatching(/^redis\/.*\/appendonly\.aof\./)]),
   );
   for (const secret of [SECRET, AUTHORIZATION, SECRET_PATH, signingSecret]) {
     expect(paths.filter((_, i) => files[i]?.includes(secret))).toEqual([]);

@@ -18,7 +18,7 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 const NAMES = Array.from({ length: 8 }, (_, n) => `shop-${n}`);
 const SECRET = 'whsec_never_in_the_clear';
 
-const aof = (when: string): unknown => expect.stringMatching(new RegExp(`^${when} redis/.*\\.aof$`));
+const aof = (when: string): unknown => expect.stringMatching(new RegExp(`^${when} redis/.*/appendonly\\.aof\\.`));
 
 test('entries, secrets, a position and a parked item outlast both, and no webhook is turned away', async () => {
   const dir = temporaryFolder('setup-loss');
@@ -26,7 +26,8 @@ test('entries, secrets, a position and a parked item outlast both, and no webhoo
   const archive = new FolderStore(join(dir, 'named'));
   const places = { ARCHIVE_URL: archive.place, HOLD_URL: holdingPlace(dir, undefined) };
   const env = { ...setupSettings(dir, dir, {}), ...places, LOG_LEVEL: 'debug' };
-  const stack = await openStack({ dir, env, archivers: 1 });
+  // After a full sync, the data is only in snapshots, and compression would hide a secret in them.
+  const stack = await openStack({ dir, env, archivers: 1, redisArgs: ['--rdbcompression', 'no'] });
   const responses: string[] = [];
   const recorded: typeof fetch = async (...args) => {
     const response = await fetch(...args);
