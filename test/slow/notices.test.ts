@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { Ports } from '../../stack/ports.ts';
@@ -140,28 +139,37 @@ test('the small set-up tells a stored chat of a dead Redis, also if its process 
 }, 900_000);
 
 test('a rebuild from the archive tells no problem again, and still tells its end', async () => {
-  const subscriptions = { ops: { space: '_service' }, billing: {} };
+  const subscriptions = { ops: { space: '_service' }, billing: {}, shipping: {} };
   const stack = await openStack({ ...archiveStack('64mb', subscriptions), instances: 2 });
   const client = new ItemsClient({ baseUrl: stack.url });
   const { item } = await client.save('an order');
-  for await (const delivery of client.subscription('billing').deliveries()) {
-    delivery.park('no currency');
-    break;
-  }
-  const told = async (): Promise<string[]> => {
+  const parkIn = async (subscription: string): Promise<void> => {
+    for await (const delivery of client.subscription(subscription).deliveries()) {
+      delivery.park('no currency');
+      break;
+    }
+  };
+  await parkIn('billing');
+  const told = async (subscription: string): Promise<string[]> => {
     const { events } = await client.events({ subscription: 'ops' });
     const contents = await Promise.all(events.map(async ({ id }) => (await client.get(id))?.content));
-    return (contents as { kind: string; state: string }[])
-      .filter(({ kind }) => kind === 'items-parked')
+    return (contents as { kind: string; name: string; state: string }[])
+      .filter(({ kind, name }) => kind === 'items-parked' && name === subscription)
       .map(({ state }) => state);
   };
-  await expect.poll(told, PROMISED).toEqual(['open']);
-  // The journal is written every ten seconds.
-  await sleep(15_000);
+  await expect.poll(() => told('billing'), PROMISED).toEqual(['open']);
+  const toldAtMs = Date.now();
+  const archivedUntilMs = async (): Promise<number> => {
+    const askedAtMs = Date.now();
+    const metrics = await (await fetch(`${stack.archivers[0]!.url}/metrics`)).text();
+    return askedAtMs - 1_000 * Number(/^archive_lag_seconds (\S+)$/m.exec(metrics)?.[1]);
+  };
+  await expect.poll(archivedUntilMs, PATIENT).toBeGreaterThan(toldAtMs);
   await loseAllData(stack.redis);
   await expect.poll(() => client.get(item.id).catch(() => null), PATIENT).not.toBeNull();
-  // A problem that seemed new would be told by now.
-  await sleep(60_000);
+  // A problem that seemed new would be told no later than one that begins now.
+  await parkIn('shipping');
+  await expect.poll(() => told('shipping'), PATIENT).toEqual(['open']);
   await client.subscription('billing').drop([item.id]);
-  await expect.poll(told, PATIENT).toEqual(['resolved', 'open']);
+  await expect.poll(() => told('billing'), PATIENT).toEqual(['resolved', 'open']);
 }, 900_000);
