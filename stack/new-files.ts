@@ -1,6 +1,7 @@
 // Applies the files that appear while `npm run up` runs. Instances notice changes only in the files that they were started with.
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { msUntilDue } from '../src/poll-loop.ts';
 import { PartError } from './part.ts';
 import type { UpFiles } from './up-files.ts';
 
@@ -19,7 +20,7 @@ export async function applyNewFiles(first: UpFiles, { read, apply, say, signal }
   let files = first;
   let reported = '';
   while (!signal.aborted && missingIn(files).length > 0) {
-    await sleep(POLL_MS, undefined, { signal }).catch(() => {});
+    await sleep(msUntilDue(POLL_MS), undefined, { signal }).catch(() => {});
     const found = missingIn(files).filter((path) => existsSync(path));
     if (signal.aborted || found.length === 0) continue;
     try {

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/archive/place.ts';
+import { msUntilDue, PollLoop } from '../src/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { checkDataKind } from './data-kind.ts';
 import { announce } from './demo/running-stack.ts';
@@ -156,7 +157,7 @@ async function reportMasters(redis: RedisServers, first: readonly string[]): Pro
     const names = isChanging ? await masterNames(redis, 0).catch(() => last) : last;
     for (const name of names) if (!last.includes(name)) say(`${name} is a master now.`);
     last = names;
-    await sleep(isChanging ? 500 : 1_000, undefined, { signal: stop.signal }).catch(() => {});
+    await sleep(msUntilDue(isChanging ? 500 : 1_000), undefined, { signal: stop.signal }).catch(() => {});
   }
 }
 
@@ -187,7 +188,9 @@ function stopOnSignals(force: () => void): void {
   // npm may end without forwarding the signal. Then our parent process changes.
   if (process.env['npm_lifecycle_event'] === undefined) return;
   const parent = process.ppid;
-  setInterval(() => {
-    if (process.ppid !== parent && !stop.signal.aborted) onSignal();
-  }, 1_000).unref();
+  const watch: PollLoop = new PollLoop(async () => {
+    if (process.ppid === parent) return;
+    watch.close();
+    if (!stop.signal.aborted) onSignal();
+  }, 1_000);
 }

@@ -1,6 +1,6 @@
 // When a poll loop polls.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { PollLoop } from '../../src/poll-loop.ts';
+import { msUntilDue, PollLoop } from '../../src/poll-loop.ts';
 import { useFakeTime } from '../support/fake-time.ts';
 
 beforeEach(useFakeTime);
@@ -27,12 +27,29 @@ test.each([
   expect(starts).toEqual(expected);
 });
 
+test.each([
+  [1_000, [0, 630, 1_630, 2_630, 3_630]],
+  [500, [0, 130, 630, 1_130, 1_630, 2_130, 2_630, 3_130, 3_630]],
+  [2_000, [0, 1_630, 3_630]],
+  // No even part of a second.
+  [900, [0, 900, 1_800, 2_700, 3_600]],
+])('an interval of %i ms meets the beat of the other loops, and is never longer', async (intervalMs, expected) => {
+  await vi.advanceTimersByTimeAsync(370);
+  const { starts } = loopOf(10, intervalMs);
+  await vi.advanceTimersByTimeAsync(3_700);
+  expect(starts).toEqual(expected);
+});
+
+test('a timer that fires a moment before the beat does not count twice', () => {
+  expect([999, 1_000, 1_001].map((startedAtMs) => msUntilDue(1_000, startedAtMs))).toEqual([2_000, 2_000, 2_000]);
+});
+
 test('a request between polls replaces the next one', async () => {
-  const { loop, starts } = loopOf(100);
+  const { loop, starts } = loopOf(100, 1_100);
   await vi.advanceTimersByTimeAsync(300);
   void loop.now();
-  await vi.advanceTimersByTimeAsync(2_100);
-  expect(starts).toEqual([0, 300, 1_300, 2_300]);
+  await vi.advanceTimersByTimeAsync(2_300);
+  expect(starts).toEqual([0, 300, 1_400, 2_500]);
 });
 
 test('requests during a poll lead to one more, right after it', async () => {
@@ -41,7 +58,7 @@ test('requests during a poll lead to one more, right after it', async () => {
   void loop.now();
   await vi.advanceTimersByTimeAsync(1_500);
   // A timer of 0 ms can take 1.
-  expect(starts.map((ms) => Math.round(ms / 10) * 10)).toEqual([0, 400, 1_400]);
+  expect(starts.map((ms) => Math.round(ms / 10) * 10)).toEqual([0, 400, 1_000]);
 });
 
 test.each([50, 500])('polls no more and leaves no timer if it is closed after %i ms', async (afterMs) => {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBefore, type LogPosition, positionOf } from '../../items/log-id.ts';
 import { retryDelayMs } from '../../items/retry.ts';
+import { msUntilDue } from '../../poll-loop.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { keyLine, keysOfSubscription } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
@@ -52,6 +53,8 @@ export class WorkWatch {
   #isCounting = false;
   #emptyReads = 0;
   #emptyCounts = 0;
+  /** Ends the longer pause between two counts. */
+  #pause: AbortController | null = null;
 
   constructor(shards: Shards, shard: Shard, cache: LogCache) {
     this.#shards = shards;
@@ -64,6 +67,7 @@ export class WorkWatch {
     const waiting = { ...awaited, wake };
     this.#waiting.add(waiting);
     this.#emptyReads = this.#emptyCounts = 0;
+    this.#pause?.abort();
     // The running read may have begun after entries that were read for another subscription.
     const isCached = (at: LogPosition): boolean =>
       endsAfter(this.#cache.pageAfter(positionOf(at.id, at.partition)), at);
@@ -112,10 +116,7 @@ export class WorkWatch {
   async #countWhileNeeded(): Promise<void> {
     this.#isCounting = true;
     while (this.#waiting.size > 0) {
-      // In steps, so that a new pull ends the longer pause.
-      await sleep(LOOK_EVERY_MS);
-      const looks = this.#emptyCounts++;
-      if (looks > IDLE_AFTER_LOOKS && looks % (IDLE_COUNT_MS / LOOK_EVERY_MS) !== 0) continue;
+      await (this.#emptyCounts++ < IDLE_AFTER_LOOKS ? sleep(LOOK_EVERY_MS) : this.#pauseLonger());
       const all = [...this.#waiting].filter(({ logs }) => logs.length > 0);
       const atOnce = Math.ceil(MAX_KEYS_IN_SCRIPT / (all[0]?.logs.length ?? 1));
       for (let from = 0; from < all.length; from += atOnce) {
@@ -124,6 +125,12 @@ export class WorkWatch {
       }
     }
     this.#isCounting = false;
+  }
+
+  async #pauseLonger(): Promise<void> {
+    const { signal } = (this.#pause = new AbortController());
+    await sleep(msUntilDue(IDLE_COUNT_MS), undefined, { signal }).catch(() => {});
+    this.#pause = null;
   }
 
   async #count(some: readonly Waiting[]): Promise<void> {

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import type { Identity } from '../../items/content.ts';
 import type { AnswerTally, CountedAnswer, Repeat } from '../../items/ports.ts';
-import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, partitionLockKey, partitionOf, repeatsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 
@@ -23,12 +22,12 @@ export class RedisAnswerTally implements AnswerTally {
   readonly #shards: Shards;
   /** By partition. */
   #unwritten = new Map<number, Answers>();
-  readonly #writes: PollLoop;
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
   #notesFromMs = 0;
 
   constructor(shards: Shards) {
     this.#shards = shards;
-    this.#writes = new PollLoop(async () => this.#write(), WRITE_INTERVAL_MS);
   }
 
   add(identity: Identity, answer: CountedAnswer, repeat?: Repeat): void {
@@ -44,7 +43,7 @@ export class RedisAnswerTally implements AnswerTally {
 
   /** Writes the rest without waiting, before anything else on this connection. */
   close(): void {
-    this.#writes.close();
+    this.#isClosed = true;
     this.#write();
   }
 
@@ -53,12 +52,15 @@ export class RedisAnswerTally implements AnswerTally {
     if (answers === undefined) {
       answers = { duplicates: 0, replayed: 0, repeats: new Map() };
       this.#unwritten.set(partition, answers);
+      if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#write(), WRITE_INTERVAL_MS).unref();
     }
     return answers;
   }
 
   /** Does not wait, so that a silent shard delays no other. */
   #write(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
     const unwritten = this.#unwritten;
     this.#unwritten = new Map();
     for (const [partition, answers] of unwritten) void this.#writeAt(partition, answers);

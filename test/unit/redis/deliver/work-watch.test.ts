@@ -126,6 +126,16 @@ test('subscriptions share one read and one count, five times a second, and none 
   expect(vi.getTimerCount()).toBe(0);
 });
 
+test('a new pull ends the longer pause between two counts', async () => {
+  const { counts, woken, add } = watching();
+  add('billing');
+  await vi.advanceTimersByTimeAsync(5_100);
+  counts['audit'] = 1;
+  add('audit');
+  await vi.advanceTimersByTimeAsync(200);
+  expect(woken).toEqual([['audit', false]]);
+});
+
 test.each([
   ['without open items', 0, 10],
   ['with an item that will be due', 1, 50],
