@@ -7,6 +7,7 @@ import { openArchiverStore } from '../redis/archiver-store/open-archiver-store.t
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
 import { siteStoreOf } from '../redis/holding/site-store.ts';
+import { VIEW_OF_ARCHIVERS } from '../redis/masters/times.ts';
 import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
 import { openMigration } from '../redis/topology/open-migration.ts';
 import type { SiteStore } from '../site/site-watch.ts';
@@ -32,7 +33,7 @@ export function connectToRedis(
   const { ACKS: acks, ACK_TIMEOUT_MS: ackTimeoutMs, REPLICA_GRACE_MS: replicaGraceMs, DURABILITY } = config;
   const open = access.target.kind === 'migrating' ? openMigration : openMasters;
   const topology = open(
-    { access, keyspace, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk' },
+    { access, keyspace, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk', view: VIEW_OF_ARCHIVERS },
     observer,
   );
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};

@@ -47,6 +47,8 @@ export class Keeper {
   async update(poll: Poll): Promise<void> {
     this.#latest = poll;
     this.#marks.update(poll);
+    // Nothing is to be done for an idle set, but a late failover must know when the master responded last.
+    if (poll.isShort === true) return void this.#lateFailover.update(poll);
     this.#nodes.keepOnly(poll.known);
     for (const node of this.states.keys()) if (!poll.known.has(node)) this.states.delete(node);
     // In parallel, so that a silent node does not delay the others.

@@ -1,22 +1,54 @@
-// Decides whether a Sentinel set is idle, so that it can be polled less often. No I/O.
-import { MAX_GAP_MS } from './times.ts';
-import type { Poll } from './watched-shard.ts';
+// Decides whether a Sentinel set is idle, so that short polls are enough. No I/O.
+import { MAX_GAP_MS, POLL_INTERVAL_MS } from './times.ts';
+import type { Poll, ViewOptions } from './watched-shard.ts';
 
 /** Longer than the pauses between the steps of a failover or a restart. */
 const IDLE_AFTER_MS = 5_000;
-/** A few real events. Without any, Sentinels and instances publish a few thousand bytes. */
-const MAX_BYTES_PER_POLL = 12_000;
+/** A few real events in one poll, or in a second. Without any, Sentinels and instances publish a few thousand bytes. */
+const MAX_BYTES = 12_000;
+/** Sentinels ping that often, and call a node down two seconds later. */
+const WITH_SENTINEL_EVERY_MS = 1_000;
+/** For a changed setting of a node, and so that a Sentinel's last report is within `MAX_REPORT_AGE_MS`. */
+const FULL_POLL_EVERY_MS = 8_000;
 
 /**
  * A set is idle while it is whole and replicates almost nothing. Then every replica is required and promotable, so a later
- * view can only require fewer. A node that hangs ends this with its first unanswered ping, before a Sentinel calls it down.
+ * view of the Sentinels can only require fewer. A short poll asks only the master, whose reply shows a failover and most
+ * faults. Some also ask one Sentinel, whose unanswered ping shows a replica that hangs, before anybody calls it down.
  */
 export class IdleTracker {
+  readonly #shortIntervalMs: number;
+  readonly #maxGapMs: number;
   #sinceMs: number | null = null;
+  #idlePolls = 0;
   #before: { readonly atMs: number; readonly offset: number } | null = null;
+
+  constructor({ shortPollIntervalMs = POLL_INTERVAL_MS, maxGapMs = MAX_GAP_MS }: ViewOptions) {
+    this.#shortIntervalMs = shortPollIntervalMs;
+    this.#maxGapMs = maxGapMs;
+  }
+
+  /** The time until the next poll. */
+  get intervalMs(): number {
+    return this.isIdle ? this.#shortIntervalMs : POLL_INTERVAL_MS;
+  }
 
   get isIdle(): boolean {
     return this.#sinceMs !== null && (this.#before?.atMs ?? 0) - this.#sinceMs >= IDLE_AFTER_MS;
+  }
+
+  /** Whom the next poll asks. */
+  get next(): 'all' | 'master' | 'master and a Sentinel' {
+    const isDue = (everyMs: number): boolean =>
+      this.#idlePolls % Math.max(1, Math.floor(everyMs / this.#shortIntervalMs)) === 0;
+    if (isDue(FULL_POLL_EVERY_MS)) return 'all';
+    return isDue(WITH_SENTINEL_EVERY_MS) ? 'master and a Sentinel' : 'master';
+  }
+
+  /** For a reason that no poll has shown yet. */
+  end(): void {
+    this.#sinceMs = null;
+    this.#idlePolls = 0;
   }
 
   update(poll: Poll): void {
@@ -26,8 +58,9 @@ export class IdleTracker {
     this.#before = { atMs, offset };
     const elapsedMs = atMs - (before?.atMs ?? Number.NEGATIVE_INFINITY);
     const bytes = offset - (before?.offset ?? 0);
-    const isQuiet = elapsedMs <= MAX_GAP_MS && bytes <= MAX_BYTES_PER_POLL;
+    const isQuiet = elapsedMs <= this.#maxGapMs && bytes <= MAX_BYTES * Math.max(1, elapsedMs / 1_000);
     this.#sinceMs = isQuiet && isWhole(poll) ? (this.#sinceMs ?? atMs) : null;
+    this.#idlePolls = this.isIdle ? this.#idlePolls + 1 : 0;
   }
 }
 
@@ -39,8 +72,9 @@ function isWhole({ confirmed, asked, answers, voters, known, required, inSync }:
   if (role.replicas.size !== replicas.length) return false;
   if (!replicas.every((node) => required.has(node) && inSync.sinceMs(node) !== null)) return false;
   return asked.every(
-    ({ reply }) =>
+    ({ reply, storeError }) =>
       !(reply instanceof Error) &&
+      !storeError &&
       reply.master === master &&
       reply.hasDoubt !== true &&
       !reply.isFailingOver &&

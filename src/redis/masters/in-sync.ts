@@ -23,20 +23,22 @@ type Sample = { readonly atMs: number; readonly offset: number };
 export class InSyncTracker {
   readonly #lagMs: number;
   readonly #startedAtMs: number;
+  readonly #maxGapMs: number;
   readonly #since = new Map<string, number>();
   readonly #last = new Map<string, number>();
   #master = '';
   #samples: Sample[] = [];
 
-  constructor(lagMs: number, startedAtMs: number) {
+  constructor(lagMs: number, startedAtMs: number, maxGapMs = MAX_GAP_MS) {
     this.#lagMs = lagMs;
     this.#startedAtMs = startedAtMs;
+    this.#maxGapMs = maxGapMs;
   }
 
   /** Adds a reading. Starts again after a gap, a new master, or a master whose offset decreased. */
   update(master: string, role: MasterRole, atMs: number): void {
     const before = this.#samples.at(-1) ?? { atMs, offset: 0 };
-    if (master !== this.#master || role.offset < before.offset || atMs - before.atMs > MAX_GAP_MS) {
+    if (master !== this.#master || role.offset < before.offset || atMs - before.atMs > this.#maxGapMs) {
       this.#samples = [];
       this.#since.clear();
       this.#master = master;

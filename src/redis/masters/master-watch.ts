@@ -7,8 +7,16 @@ import { slotOf } from './cluster-nodes.ts';
 import { ClusterVoters } from './cluster-voters.ts';
 import { IdleTracker } from './idle.ts';
 import { connectionsOf, SentinelVoters } from './sentinel-voters.ts';
-import { IDLE_POLL_INTERVAL_MS, POLL_INTERVAL_MS } from './times.ts';
-import { type Election, ONLY_SHARD, type Poll, type ViewOptions, type Voters, WatchedShard } from './watched-shard.ts';
+import { POLL_INTERVAL_MS } from './times.ts';
+import {
+  type Election,
+  ONLY_SHARD,
+  type Poll,
+  type ShortReplies,
+  type ViewOptions,
+  type Voters,
+  WatchedShard,
+} from './watched-shard.ts';
 
 type WatchOptions = ViewOptions & {
   /** How many partitions to find. 0 for the keeper, which needs the nodes only. Read before each poll. */
@@ -27,7 +35,7 @@ export class MasterWatch {
   readonly #shards = new Map<string, WatchedShard>();
   /** The name of the shard of each partition. */
   readonly #places: (string | null)[] = [];
-  readonly #idle = new IdleTracker();
+  readonly #idle: IdleTracker;
   #unowned: readonly number[] = [];
   /** Null with a URL, see `UrlWatch`. */
   readonly #voters: Voters | null;
@@ -36,8 +44,12 @@ export class MasterWatch {
   constructor(access: StoreAccess, options: WatchOptions, votersWith: (pollNow: () => void) => Voters | null) {
     this.#access = access;
     this.#options = options;
+    this.#idle = new IdleTracker(options);
     if (access.target.kind !== 'cluster') this.#updateShards(new Set([ONLY_SHARD]));
-    const voters = votersWith(() => void this.#polls?.now());
+    const voters = votersWith(() => {
+      this.#idle.end();
+      void this.#polls?.now();
+    });
     this.#voters = voters;
     this.#polls = voters && new PollLoop((askedAtMs) => this.#poll(voters, askedAtMs), POLL_INTERVAL_MS);
   }
@@ -59,7 +71,7 @@ export class MasterWatch {
 
   /** For the status page. Null for a single node. */
   reportOf(shard: WatchedShard): SetReport | null {
-    return this.#voters && shard.report(this.#voters.kind, this.#idle.isIdle);
+    return this.#voters && shard.report(this.#voters.kind);
   }
 
   close(): void {
@@ -68,6 +80,8 @@ export class MasterWatch {
   }
 
   async #poll(voters: Voters, askedAtMs: number): Promise<number | void> {
+    const { next } = this.#idle;
+    if (next !== 'all' && voters.askShortly) return this.#renew(await voters.askShortly(next !== 'master'), askedAtMs);
     const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs, this.#idle.isIdle);
     // It may have opened connections meanwhile.
     if (this.#polls?.isClosed) return voters.close();
@@ -84,7 +98,22 @@ export class MasterWatch {
       this.#options.onPoll?.(shard, poll);
     });
     await Promise.all(updates);
-    return this.#idle.isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    return this.#idle.intervalMs;
+  }
+
+  /** Returns the time until the next poll. Unless the set is still idle, a full one follows at once. */
+  #renew(replies: ShortReplies, askedAtMs: number): number {
+    const shard = this.#shards.get(ONLY_SHARD) as WatchedShard;
+    const poll = shard.renew(replies, askedAtMs, (renewed) => {
+      this.#idle.update(renewed);
+      return this.#idle.isIdle;
+    });
+    if (poll === null || this.#polls?.isClosed) {
+      this.#idle.end();
+      return 0;
+    }
+    this.#options.onPoll?.(shard, poll);
+    return this.#idle.intervalMs;
   }
 
   #updateShards(names: ReadonlySet<string>): void {

@@ -10,7 +10,7 @@ export type SentinelReply = VoterAnswer & {
   readonly quorum: number;
   /** Changes with each failover. */
   readonly state: string;
-  /** Whether a node is down, disconnected or late with its reply to a ping, or a Sentinel has joined. */
+  /** Whether a node is down, disconnected, or late with its reply to a ping. */
   readonly hasDoubt?: boolean;
 };
 

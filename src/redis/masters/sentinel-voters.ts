@@ -13,11 +13,11 @@ import {
 } from '../connection/connect.ts';
 import { peerOf } from '../connection/peers.ts';
 import type { SentinelTarget, StoreAccess } from '../connection/connection-options.ts';
-import { type MasterRole, parseRole } from './in-sync.ts';
+import { parseRole } from './in-sync.ts';
 import { SentinelRoster, type SentinelReply } from './sentinel-roster.ts';
 import { namedByMajority, type SeenNode } from './set-view.ts';
 import { POLL_INTERVAL_MS, TILT_PERIOD_MS } from './times.ts';
-import { type Election, ONLY_SHARD, type Voters } from './watched-shard.ts';
+import { type Election, ONLY_SHARD, type RoleReply, type ShortReplies, type Voters } from './watched-shard.ts';
 
 /**
  * How often Sentinels query the nodes, by default every 10 s. Saves would wait that long for a returning replica that lags.
@@ -56,10 +56,10 @@ export class SentinelVoters implements Voters {
   readonly #roster = new SentinelRoster(performance.now());
   readonly #sentinels = new Map<string, Redis>();
   readonly #stored = new WeakMap<Redis, StoreAttempt>();
-  /** The last reply of each Sentinel about the others. */
-  readonly #others = new WeakMap<Redis, string[][]>();
   readonly #master: Redis;
   #masterAddress: string | null = null;
+  #isIdle = false;
+  #turn = 0;
 
   /** `setsPace`: also sets the times of the Sentinels, which forget them when they restart. */
   constructor(
@@ -79,10 +79,11 @@ export class SentinelVoters implements Voters {
   }
 
   async ask(askedAtMs: number, isIdle = false): Promise<Election> {
+    this.#isIdle = isIdle;
     const [masterReply, ...asked] = await Promise.all([
       this.#askMaster(),
       ...[...this.#sentinels].map(async ([address, sentinel]) => {
-        const reply = await this.#askSentinel(sentinel, isIdle);
+        const reply = await this.#askSentinel(sentinel);
         const storeError = reply instanceof Error ? null : this.#storeState(sentinel, reply.state, askedAtMs);
         return { address, isListed: this.#listed.includes(address), reply, storeError };
       }),
@@ -101,13 +102,22 @@ export class SentinelVoters implements Voters {
     };
   }
 
+  async askShortly(withVoter: boolean): Promise<ShortReplies> {
+    this.#isIdle = true;
+    const [ofMaster, hasDoubt] = await Promise.all([this.#askMaster(), withVoter && this.#doubtsReplicas()]);
+    return { ofMaster, hasDoubt };
+  }
+
   close(): void {
     this.#connectTo([]);
     void leave([this.#master], 0);
   }
 
   #connectTo(addresses: readonly string[]): void {
-    const connect = (address: string): Redis => this.#connections.sentinel(address).on('ready', this.#pollNow);
+    // At other times, the next poll asks it anyway, and each attempt to reconnect would start one.
+    const pollIfIdle = (): void => void (this.#isIdle && this.#pollNow());
+    const connect = (address: string): Redis =>
+      this.#connections.sentinel(address).on('ready', this.#pollNow).on('close', pollIfIdle);
     connectOnly(this.#sentinels, new Set(addresses), connect);
   }
 
@@ -128,8 +138,7 @@ export class SentinelVoters implements Voters {
     return attempt.error;
   }
 
-  /** Null without a reply. The role is null if the node is not a master. */
-  async #askMaster(): Promise<{ readonly peer: string; readonly role: MasterRole | null } | null> {
+  async #askMaster(): Promise<RoleReply> {
     try {
       const peer = peerOf(this.#master);
       return { peer, role: parseRole(await this.#master.call('ROLE')) };
@@ -138,14 +147,23 @@ export class SentinelVoters implements Voters {
     }
   }
 
+  /** Asks the next Sentinel in turn. */
+  async #doubtsReplicas(): Promise<boolean> {
+    const sentinel = [...this.#sentinels.values()][this.#turn++ % this.#sentinels.size] as Redis;
+    try {
+      const replicas = (await sentinel.call('SENTINEL', 'REPLICAS', this.#masterName)) as string[][];
+      return replicas.some((fields) => isLate(fields) || seenIn(fields).priority === 0);
+    } catch {
+      return true;
+    }
+  }
+
   /** How a Sentinel sees the set, or why that failed. */
-  async #askSentinel(sentinel: Redis, isIdle: boolean): Promise<SentinelReply | Error> {
+  async #askSentinel(sentinel: Redis): Promise<SentinelReply | Error> {
     holdWrites(sentinel);
-    const pace = paceOf(isIdle ? IDLE_INFO_PERIOD_MS : POLL_INTERVAL_MS);
+    const pace = paceOf(this.#isIdle ? IDLE_INFO_PERIOD_MS : POLL_INTERVAL_MS);
     if (this.#setsPace) sentinel.call('SENTINEL', 'DEBUG', ...pace).catch(() => {});
     const name = this.#masterName;
-    // A third of the cost. A Sentinel that goes ends the idle time by its own silence, and a new one by their number.
-    const knownOthers = isIdle ? this.#others.get(sentinel) : undefined;
     try {
       const replies = Promise.all([
         sentinel.call('SENTINEL', 'MYID') as Promise<string>,
@@ -153,13 +171,11 @@ export class SentinelVoters implements Voters {
         sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name) as Promise<[string, string]>,
         sentinel.call('SENTINEL', 'MASTER', name) as Promise<string[]>,
         sentinel.call('SENTINEL', 'REPLICAS', name) as Promise<string[][]>,
-        knownOthers ?? (sentinel.call('SENTINEL', 'SENTINELS', name) as Promise<string[][]>),
+        sentinel.call('SENTINEL', 'SENTINELS', name) as Promise<string[][]>,
         sentinel.call('INFO', 'sentinel') as Promise<string>,
       ]);
       sendHeld(sentinel);
       const [id, address, master, replicas, others, info] = await replies;
-      this.#others.set(sentinel, others);
-      const hasNewOthers = Number(valueIn(master, 'num-other-sentinels')) > others.length;
       return {
         id,
         others: new Map(others.map((fields) => [valueIn(fields, 'runid'), addressIn(fields)])),
@@ -170,7 +186,7 @@ export class SentinelVoters implements Voters {
         isFailingOver: /\bfailover_in_progress\b/.test(valueIn(master, 'flags')),
         isInTilt: /^sentinel_tilt:1/m.test(info),
         masterSilentMs: Number(valueIn(master, 'last-ok-ping-reply')),
-        hasDoubt: hasNewOthers || [master, ...replicas].some(isLate),
+        hasDoubt: [master, ...replicas].some(isLate),
       };
     } catch (error) {
       if (/No such master/.test((error as Error).message)) return nameWatched(sentinel, error as Error);

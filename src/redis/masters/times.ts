@@ -4,8 +4,11 @@ import { QUERY_OPTIONS } from '../connection/connection-options.ts';
 
 /** How often instances and keepers query the Sentinels or the cluster, and the Sentinels the nodes. */
 export const POLL_INTERVAL_MS = 300;
-/** The same for an idle Sentinel set, see `IdleTracker`. Below `MAX_GAP_MS` and `MAX_VIEW_AGE_MS`, so that their rules hold. */
-export const IDLE_POLL_INTERVAL_MS = 800;
+/**
+ * The same for the short polls of instances in an idle Sentinel set, see `IdleTracker`. A lag of `REQUIRED_LAG_MS` shows as
+ * soon as at full pace. The keeper keeps its pace, because it acts on what it sees.
+ */
+const SHORT_POLL_INTERVAL_MS = 500;
 /** On a busy machine, polls are further apart. After a longer gap, a replica may have lagged unnoticed. */
 export const MAX_GAP_MS = 1_000;
 /** After this time, the promotable replicas may have changed. */
@@ -53,8 +56,18 @@ export const SILENT_FOR_MS = EXCLUDED_AFTER_MS + 4 * POLL_INTERVAL_MS;
  */
 export const TILT_PERIOD_MS = 5_000;
 
-/** See `InSyncTracker` and `SetViewTracker`. */
-export const VIEW_OF_INSTANCES = { inSyncLagMs: REQUIRED_LAG_MS, silentForMs: SILENT_FOR_MS } as const;
+/** See `InSyncTracker`, `SetViewTracker` and `IdleTracker`. */
+export const VIEW_OF_INSTANCES = {
+  inSyncLagMs: REQUIRED_LAG_MS,
+  silentForMs: SILENT_FOR_MS,
+  shortPollIntervalMs: SHORT_POLL_INTERVAL_MS,
+} as const;
+/** It reports no faults, and `MAX_ROLE_AGE_MS` allows this. A gap only makes it require a replica for longer. */
+export const VIEW_OF_ARCHIVERS = {
+  ...VIEW_OF_INSTANCES,
+  shortPollIntervalMs: 2_000,
+  maxGapMs: MAX_ROLE_AGE_MS,
+} as const;
 export const VIEW_OF_KEEPERS = { inSyncLagMs: PROMOTABLE_LAG_MS } as const;
 
 /** By default, saves through REDIS_URL wait so long for a replica that has dropped out. A provider could still promote it. */

@@ -6,7 +6,7 @@ import type { StoreAccess } from '../connection/connection-options.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import type { Asked } from './sentinel-roster.ts';
 import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
-import { IDLE_POLL_INTERVAL_MS, MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS } from './times.ts';
+import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS } from './times.ts';
 
 /** After this time without a master, the setup may be wrong. */
 const MAX_TIME_WITHOUT_MASTER_MS = 5_000;
@@ -24,17 +24,20 @@ export type FreshView = {
   readonly required: ReadonlySet<string>;
 };
 
+/** The node at our connection to the master; null without a reply. The role is null if the node is not a master. */
+export type RoleReply = { readonly peer: string; readonly role: MasterRole | null } | null;
+
+/** `hasDoubt`: the voter is silent, or sees a replica that is not well. */
+export type ShortReplies = { readonly ofMaster: RoleReply; readonly hasDoubt: boolean };
+
 export type PollReplies = {
   /** The time of the queries, monotonic. */
   readonly askedAtMs: number;
   readonly answers: VoterAnswers;
   /** The report from each connection to a Sentinel. */
   readonly asked?: readonly Asked[];
-  /** The node at our connection to this master, and its reported role. `peers` are the resolved addresses of the master. */
-  readonly roleOf: (
-    master: string | null,
-    peers: ReadonlySet<string>,
-  ) => { readonly peer: string; readonly role: MasterRole | null } | null;
+  /** `peers` are the resolved addresses of this master. */
+  readonly roleOf: (master: string | null, peers: ReadonlySet<string>) => RoleReply;
 };
 
 /** Those who elect a new master: Sentinels, or the masters of a Redis Cluster. */
@@ -42,6 +45,8 @@ export type Voters = {
   readonly kind: SetReport['voters']['kind'];
   /** Queries all of them once. `isIdle`: see `IdleTracker`. */
   ask(askedAtMs: number, isIdle?: boolean): Promise<Election>;
+  /** Queries the master, and with `withVoter` the next voter in turn about the replicas. Missing where a set is never idle. */
+  askShortly?(withVoter: boolean): Promise<ShortReplies>;
   close(): void;
 };
 
@@ -71,6 +76,8 @@ export type Poll = {
   readonly voters: number;
   readonly asked: readonly Asked[];
   readonly inSync: Pick<InSyncTracker, 'sinceMs'>;
+  /** Whether it only found an idle set as it was, see `IdleTracker`. */
+  readonly isShort?: boolean;
 };
 
 type ConfirmedPoll = Poll & { readonly confirmed: MasterReply };
@@ -85,6 +92,10 @@ export type ViewOptions = {
   readonly inSyncLagMs: number;
   /** See `SetViewTracker`. */
   readonly silentForMs?: number;
+  /** See `IdleTracker`. */
+  readonly shortPollIntervalMs?: number;
+  /** Instead of `MAX_GAP_MS`. */
+  readonly maxGapMs?: number;
 };
 
 /**
@@ -102,6 +113,8 @@ export class WatchedShard {
   #master: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
+  /** The time of that one, or of a later short poll that a silent Sentinel has spoilt. */
+  #masterSeenAtMs = Number.NEGATIVE_INFINITY;
   /** Whether anyone has named another master since then. */
   #isDisputed = false;
   /** When the master reported its role last, and every replica that was known since the last majority. */
@@ -113,13 +126,13 @@ export class WatchedShard {
   constructor(
     name: string,
     access: (master: () => string | null) => StoreAccess,
-    { inSyncLagMs, silentForMs }: ViewOptions,
+    { inSyncLagMs, silentForMs, maxGapMs }: ViewOptions,
     nowMs = (): number => performance.now(),
   ) {
     this.name = name;
     this.access = access(() => this.#master);
     this.#nowMs = nowMs;
-    this.#inSync = new InSyncTracker(inSyncLagMs, nowMs());
+    this.#inSync = new InSyncTracker(inSyncLagMs, nowMs(), maxGapMs);
     this.#tracker = new SetViewTracker((node) => this.#inSync.lastMs(node), silentForMs);
   }
 
@@ -169,6 +182,23 @@ export class WatchedShard {
     return poll;
   }
 
+  /**
+   * Adds a short poll: the last one with this reply of the master. Returns null after any doubt, or unless `isUnchanged`
+   * accepts the result, because only all voters together can change the view.
+   */
+  renew({ ofMaster, hasDoubt }: ShortReplies, askedAtMs: number, isUnchanged: (poll: Poll) => boolean): Poll | null {
+    const last = this.#lastPoll;
+    const confirmed = last?.confirmed && replyOf(last.confirmed.master, last.masterPeers, ofMaster);
+    if (!confirmed) return null;
+    this.#inSync.update(confirmed.master, confirmed.role, askedAtMs);
+    this.#masterSeenAtMs = askedAtMs;
+    const poll = { ...last, askedAtMs, confirmed, isShort: true };
+    if (hasDoubt || !isUnchanged(poll)) return null;
+    this.#lastPoll = this.#lastConfirmed = poll;
+    this.#roleAtMs = askedAtMs;
+    return poll;
+  }
+
   /** The majority decides who is master. Another one than before ends the last view, until it confirms its role. */
   async #withMajority(master: string, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
     this.#master = master;
@@ -199,6 +229,7 @@ export class WatchedShard {
   #confirm(poll: ConfirmedPoll): void {
     const last = this.#lastConfirmed;
     this.#lastConfirmed = poll;
+    this.#masterSeenAtMs = poll.askedAtMs;
     this.#isDisputed = false;
     const { master } = poll.confirmed;
     if (last === null || last.confirmed.master === master) return;
@@ -219,12 +250,11 @@ export class WatchedShard {
   }
 
   /** For the status page. As for saves, a master must have been confirmed within the last second. */
-  report(kind: SetReport['voters']['kind'], isIdle = false): SetReport {
+  report(kind: SetReport['voters']['kind']): SetReport {
     const poll = this.#lastPoll;
     const last = this.#lastConfirmed;
-    // Otherwise the master of an idle set would seem gone whenever a poll is a little late.
-    const maxAgeMs = MAX_VIEW_AGE_MS + (isIdle ? IDLE_POLL_INTERVAL_MS : 0);
-    const master = last !== null && this.#nowMs() - last.askedAtMs <= maxAgeMs ? last.confirmed.master : null;
+    const master =
+      last !== null && this.#nowMs() - this.#masterSeenAtMs <= MAX_VIEW_AGE_MS ? last.confirmed.master : null;
     return {
       name: this.name,
       master,
@@ -237,11 +267,7 @@ export class WatchedShard {
 }
 
 /** Null unless the answer is from one of the master's addresses, and says that it is master. */
-function replyOf(
-  master: string,
-  peers: ReadonlySet<string>,
-  answered: ReturnType<PollReplies['roleOf']>,
-): MasterReply | null {
+function replyOf(master: string, peers: ReadonlySet<string>, answered: RoleReply): MasterReply | null {
   if (answered === null || answered.role === null || !peers.has(answered.peer)) return null;
   return { master, role: answered.role };
 }

@@ -18,7 +18,7 @@ import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { watchMasters } from '../masters/master-watch.ts';
 import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
-import type { WatchedShard } from '../masters/watched-shard.ts';
+import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
 import { SetupCheck } from '../setup/setup-check.ts';
 
 /** The longest time that a healthy Redis needs for a command without WAIT. */
@@ -34,6 +34,8 @@ export type TopologySettings = {
   readonly replicaGraceMs?: number;
   /** Whether a save must be on disk, too, see `acknowledgement.ts`. */
   readonly isOnDisk?: boolean;
+  /** By default that of instances. */
+  readonly view?: ViewOptions;
   /** With it, each connection to a master has a gate. */
   readonly guardShard?: GuardShard | undefined;
   /** While it returns false, no gate lets a command pass. The guard would close it only at its next check. */
@@ -59,7 +61,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   const url = access.target.kind === 'standalone' ? watchUrl(settings, replicaGraceMs, observer) : null;
   const opened = new Map<WatchedShard, OpenShard>();
   const watch = watchMasters(access, observer, {
-    ...VIEW_OF_INSTANCES,
+    ...(settings.view ?? VIEW_OF_INSTANCES),
     get partitions() {
       return keyspace.possiblePartitions;
     },

@@ -160,6 +160,23 @@ test.each([
   expect([keeper.canFailOver, seen]).toEqual([isHelped, isHelped ? ['b forgets its loss', 'done b help'] : []]);
 });
 
+test('a short poll reads no node, and still counts as a sign of the master for a late failover', async () => {
+  let reads = 0;
+  const { keeper, seen, clock } = keeperOver(
+    async (node) => (reads++, node === 'a' ? null : { ...IN_SYNC, priority: 100 }),
+  );
+  clock.nowMs = 100_000;
+  await keeper.update(poll(5_000));
+  await keeper.update({ ...poll(9_500), isShort: true });
+  expect(reads).toBe(2);
+  const nodes = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
+  for (const atMs of [12_000, 27_000]) {
+    const answer = { master: 'a', nodes, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 9_500 };
+    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
+  }
+  expect(seen).toEqual(['b forgets its loss', 'done b help']);
+});
+
 test('knows the state of each node, and forgets nodes that have left', async () => {
   const { keeper } = keeperOver(async () => IN_SYNC);
   await keeper.update(poll(5_000));

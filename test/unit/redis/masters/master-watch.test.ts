@@ -6,6 +6,7 @@ import { addressOf } from '../../../../src/redis/connection/connection-options.t
 import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
 import { MasterWatch } from '../../../../src/redis/masters/master-watch.ts';
 import { SentinelVoters } from '../../../../src/redis/masters/sentinel-voters.ts';
+import { POLL_INTERVAL_MS, VIEW_OF_ARCHIVERS, VIEW_OF_INSTANCES } from '../../../../src/redis/masters/times.ts';
 
 const A = '10.0.0.1:6379';
 const B = '10.0.0.2:6379';
@@ -22,7 +23,6 @@ class FakeSentinel extends EventEmitter {
   isSilent = false;
 
   tilt = '0';
-  otherSentinels = '2';
   infoPeriods: string[] = [];
   id: string;
   epoch = '1';
@@ -53,7 +53,6 @@ class FakeSentinel extends EventEmitter {
         ...partsOf(A),
         flags: this.flags,
         quorum: '2',
-        'num-other-sentinels': this.otherSentinels,
         'config-epoch': this.epoch,
         'last-ok-ping-reply': '250',
       }).flat();
@@ -98,7 +97,7 @@ beforeEach(async () => {
   await vi.advanceTimersByTimeAsync(1);
 });
 
-function watchOver(listed: readonly string[]): MasterWatch {
+function watchOver(listed: readonly string[], view = {}): MasterWatch {
   const target = { kind: 'sentinel', sentinels: listed.map(addressOf), masterName: 'items' } as const;
   const connections = {
     sentinel: (address: string) => sentinels[Object.values(ADDRESSES).indexOf(address)] as unknown as Redis,
@@ -106,6 +105,7 @@ function watchOver(listed: readonly string[]): MasterWatch {
   };
   const options = {
     inSyncLagMs: 1_000,
+    ...view,
     partitions: 1,
     onMasterChange: (_shard: unknown, current: string) => changes.push(current),
     onPoll: (_shard: unknown, poll: Poll) => polls.push(poll),
@@ -251,46 +251,105 @@ test('a Sentinel gets the interval for its checks repeatedly, because it forgets
   ]);
 });
 
-/** The time between two polls, a moment later. */
-async function nextGapMs(): Promise<number> {
-  await pass(1_500);
-  const times = polls.slice(-2).map(({ askedAtMs }) => askedAtMs);
-  return Math.round(times[1]! - times[0]!);
+const FULL_PACE = 'INFO-PERIOD 300 TILT-PERIOD 5000';
+
+/** How long it takes until two full polls follow each other. */
+async function msUntilFullPace(withinMs = 1_000): Promise<number> {
+  const [fromMs, from] = [performance.now(), polls.length];
+  await pass(withinMs + 700);
+  const first = polls.find((poll, i) => i >= from && poll.isShort !== true && polls[i + 1]?.isShort !== true);
+  expect([polls.at(-1)!.isShort, sentinels[0]!.infoPeriods.at(-1)]).toEqual([undefined, FULL_PACE]);
+  return first!.askedAtMs - fromMs;
 }
+
+const stateNow = () => watch.reportOf(watch.shardOf(0)!);
 
 describe('a whole set without saves', () => {
   beforeEach(() => pass(10_000));
 
-  test('is polled less often, and its view never gets old', async () => {
-    for (let i = 0; i < 100; i++) {
-      await pass(37);
+  test('has short polls, and its view never gets old', async () => {
+    const [from, asked] = [polls.length, sentinels[0]!.infoPeriods.length];
+    for (let i = 0; i < 312; i++) {
+      await pass(50);
       expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
-      expect(watch.reportOf(watch.shardOf(0)!)).toMatchObject({ master: A, nodes: [{}, { state: 'in-sync' }] });
+      expect(stateNow()).toMatchObject({ master: A, nodes: [{}, { state: 'in-sync' }] });
     }
-    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([800, 'INFO-PERIOD 1800 TILT-PERIOD 5000']);
+    const full = polls.slice(from).filter(({ isShort }) => isShort !== true);
+    expect([polls.length - from, full.length]).toEqual([52, 2]);
+    expect(sentinels[0]!.infoPeriods.slice(asked)).toEqual(Array(2).fill('INFO-PERIOD 1800 TILT-PERIOD 5000'));
   });
 
-  test.each<[string, () => unknown]>([
-    ['saves', () => (master.role = ['master', 99_000, [['10.0.0.2', '6379', '99000']]])],
-    ['an unanswered ping', () => (sentinels[1]!.replica['last-ping-sent'] = '150')],
-    ['a closed connection to a node', () => (sentinels[1]!.replica['flags'] = 'slave,disconnected')],
-    ['a barred replica', () => (sentinels[2]!.replica['slave-priority'] = '0')],
-    ['a replica that has left the master', () => (master.role = ['master', 100, []])],
-    ['a master that does not respond', () => (master.role = new Error('Command timed out'))],
-    ['one Sentinel that names another master', () => (sentinels[1]!.master = B)],
-    ['a failover', () => (sentinels[1]!.flags = 'master,failover_in_progress')],
-    ['TILT', () => (sentinels[1]!.tilt = '1')],
-    ['a new Sentinel', () => (sentinels[1]!.otherSentinels = '3')],
-  ])('is polled at full pace from the first poll that shows %s', async (_what, cause) => {
-    cause();
-    expect([await nextGapMs(), sentinels[0]!.infoPeriods.at(-1)]).toEqual([300, 'INFO-PERIOD 300 TILT-PERIOD 5000']);
-  });
+  describe.each([0, 260, 1_110, 2_990, 4_500])('after %i ms more', (afterMs) => {
+    beforeEach(() => pass(afterMs));
 
-  test('is not idle with a silent Sentinel', async () => {
-    silence(1);
-    await pass(1_500);
-    expect(sentinels[0]!.infoPeriods.at(-1)).toBe('INFO-PERIOD 300 TILT-PERIOD 5000');
+    test.each<[string, () => unknown]>([
+      ['saves', () => (master.role = ['master', 99_000, [['10.0.0.2', '6379', '99000']]])],
+      ['a replica that has left the master', () => (master.role = ['master', 100, []])],
+      ['a master that does not respond', () => (master.role = new Error('Command timed out'))],
+      ['a master that has become a replica', () => (master.role = ['slave', '10.0.0.2', 6379, 'connected', 100])],
+      ['a closed connection to a Sentinel', () => sentinels[1]!.emit('close')],
+    ])('shows %s no later than a busy set would', async (_what, cause) => {
+      cause();
+      expect(await msUntilFullPace()).toBeLessThanOrEqual(300);
+    });
+
+    test('shows a replica that stops acknowledging no later than a busy set would', async () => {
+      master.role = ['master', 101, [['10.0.0.2', '6379', '100']]];
+      // A poll to see the write, and `inSyncLagMs` in whole polls.
+      await pass(300 + 1_200);
+      expect(stateNow()).toMatchObject({ nodes: [{}, { state: 'behind' }] });
+    });
+
+    test.each<[string, (sentinel: FakeSentinel) => unknown]>([
+      ['an unanswered ping', ({ replica }) => (replica['last-ping-sent'] = '150')],
+      ['a closed connection to a node', ({ replica }) => (replica['flags'] = 'slave,disconnected')],
+      ['a barred replica', ({ replica }) => (replica['slave-priority'] = '0')],
+    ])('shows %s within a second, which is before a node counts as down', async (_what, cause) => {
+      for (const sentinel of sentinels) cause(sentinel);
+      expect(await msUntilFullPace()).toBeLessThanOrEqual(1_001);
+    });
+
+    test.each<[string, () => unknown]>([
+      ['names another master', () => (sentinels[1]!.master = B)],
+      ['begins a failover', () => (sentinels[1]!.flags = 'master,failover_in_progress')],
+      ['is in TILT', () => (sentinels[1]!.tilt = '1')],
+    ])('shows that one Sentinel %s in the next full poll', async (_what, cause) => {
+      cause();
+      expect(await msUntilFullPace(8_000)).toBeLessThanOrEqual(8_000);
+    });
+
+    test('keeps its master while a Sentinel falls silent, and misses that one after ten seconds', async () => {
+      silence(1);
+      for (let i = 0; i < 420; i++) {
+        await pass(25);
+        expect([fresh()?.master, stateNow()?.master]).toEqual([A, A]);
+      }
+      expect([stateNow()?.voters.answering, sentinels[0]!.infoPeriods.at(-1)]).toEqual([2, FULL_PACE]);
+    });
   });
+});
+
+test('an idle instance sees a replica fall behind as soon as a busy one', () => {
+  const { inSyncLagMs, shortPollIntervalMs } = VIEW_OF_INSTANCES;
+  const latestMs = (intervalMs: number) => intervalMs + Math.ceil(inSyncLagMs / intervalMs) * intervalMs;
+  expect(latestMs(shortPollIntervalMs)).toBeLessThanOrEqual(latestMs(POLL_INTERVAL_MS));
+});
+
+test.each([
+  ['an instance', VIEW_OF_INSTANCES, 40],
+  ['the archiver', VIEW_OF_ARCHIVERS, 10],
+])('%s stays idle at its own pace, and can confirm a write at any time', async (_who, view, pollsIn20Seconds) => {
+  watch.close();
+  watch = watchOver(Object.values(ADDRESSES), view);
+  await pass(12_000);
+  const from = polls.length;
+  for (let i = 1; i <= 200; i++) {
+    // What three instances publish.
+    master.role = ['master', 100 + 750 * i, [['10.0.0.2', '6379', `${100 + 750 * i}`]]];
+    await pass(100);
+    expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
+  }
+  expect(polls.length - from).toBe(pollsIn20Seconds);
 });
 
 const errorOf = () => polls.at(-1)!.asked[0]!.storeError?.message;
@@ -300,6 +359,8 @@ test('a Sentinel stores its state once after each failover, and is asked again u
   await pass(6_000);
   expect([sentinel.stores, errorOf()]).toEqual([1, undefined]);
   [sentinel.epoch, sentinel.isDiskFull] = ['2', true];
+  // As after every failover.
+  master.emit('ready');
   await pass(1_000);
   sentinel.isDiskFull = false;
   await pass(1_000);
