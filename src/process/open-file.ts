@@ -1,6 +1,5 @@
 // Loads files that operators can change while the service runs.
-import { type BigIntStats, existsSync, statSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { doubtsAbout, findingText, locate, type ReadFiles } from '../access/file-findings.ts';
 import { FileError, type ReadFile, readTextFile } from '../access/json-file.ts';
 import type { OpenStore } from '../items/ports.ts';
@@ -8,6 +7,7 @@ import type { Logger } from '../observability/logger.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { type Config, ConfigError } from './config.ts';
+import { type FileVersion, haveChanged, versionOf } from './file-version.ts';
 
 /** Polling also notices files that are replaced, mounted or linked. */
 const POLL_INTERVAL_MS = 1_000;
@@ -31,7 +31,7 @@ export function openFile<T>(
   { metrics, logger, changed }: FileReporting,
   pollIntervalMs = POLL_INTERVAL_MS,
 ): () => void {
-  const versions = new Map<string, string>();
+  const versions = new Map<string, FileVersion>();
   const loadAll = (): T => {
     versions.clear();
     const texts = new Map<string, string>();
@@ -82,26 +82,6 @@ function filesOf(texts: ReadonlyMap<string, string>): ReadFiles {
   const [path = ''] = texts.keys();
   return { path, texts };
 }
-
-/** Asynchronous, because a network disk can hang. */
-async function haveChanged(versions: ReadonlyMap<string, string>): Promise<boolean> {
-  for (const [path, version] of versions)
-    if ((await stat(path, { bigint: true }).then(textOf, () => MISSING)) !== version) return true;
-  return false;
-}
-
-const MISSING = 'missing';
-
-function versionOf(path: string): string {
-  try {
-    return textOf(statSync(path, { bigint: true }));
-  } catch {
-    return MISSING;
-  }
-}
-
-const textOf = ({ dev, ino, size, mtimeNs, ctimeNs }: BigIntStats): string =>
-  [dev, ino, size, mtimeNs, ctimeNs].join(' ');
 
 /** The current entries of a file by name. */
 export type OpenEntries<T> = { readonly entries: () => ReadonlyMap<string, T>; readonly stop: () => void };
