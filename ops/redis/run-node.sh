@@ -96,7 +96,7 @@ flush_while_alive() {
   quiet=0
   each_second | while read -r _ && kill -0 "$1" 2>/dev/null; do
     if is_unchanged; then quiet=$((quiet + 1)); else quiet=0; fi
-    { true >"$dir/alive"; } 2>/dev/null || true
+    { true >"$dir/alive"; } 2>/dev/null || quiet=0
     # Once more after the last change, because a write sets the time of its file first. Also now and then, because clocks jump.
     if [ "$quiet" -gt 1 ] && [ $((quiet % 10)) -ne 0 ]; then continue; fi
     { true >"$dir/flushed"; } 2>/dev/null || true

@@ -160,6 +160,7 @@ if [ "${REPLICA_NO_FAILOVER:-yes}" = yes ]; then validity=0; else validity=10; f
 
 # An IP address, because ROLE and CLUSTER NODES must show the same address of a node.
 run_node "cluster-enabled yes
+hz 10
 cluster-config-file nodes.conf
 cluster-announce-ip $ANNOUNCE
 cluster-port ${REDIS_BUS_PORT:-0}

@@ -6,10 +6,9 @@ const RESOLUTION_MS = 250;
 /** Node's values include the resolution. Ours include that of prom-client, because alerts and dashboards expect it. */
 const USUAL_RESOLUTION_MS = 10;
 
-/** Replaces the gauges of prom-client in this set. Each scrape shows the time since the last one. */
+/** Replaces the gauges of prom-client in this set. Each scrape shows the time since the last one, and the first 0. */
 export function addEventLoopDelay(set: MetricSet): void {
   const monitor = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  monitor.enable();
   const delay = (ns: number): number => USUAL_RESOLUTION_MS + Math.max(0, ns / 1e6 - RESOLUTION_MS);
   const statistics = Object.entries({
     min: () => delay(monitor.min),
@@ -21,6 +20,8 @@ export function addEventLoopDelay(set: MetricSet): void {
     p99: () => delay(monitor.percentile(99)),
   });
   const collect = (): void => {
+    // From the first scrape on, so that it wakes no process that nobody scrapes.
+    monitor.enable();
     if (monitor.count === 0) return;
     for (const { gauge, readMs } of gauges) gauge.set(readMs() / 1_000);
     monitor.reset();

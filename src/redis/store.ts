@@ -112,6 +112,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const archive = openArchive(shards, settings.archive ?? null, observers);
   const { logs, trimmedKeys } = archive;
   const changes = new ChangeCheck();
+  let hasAllRights = false;
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, logs, deadlineMs);
@@ -163,7 +164,13 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     },
     archiveProblems: () => archive.health?.problems ?? [],
     lastBackup: () => data.lastBackup,
-    subscriptionProblem: () => subscriptionRightsProblem(shards),
+    async subscriptionProblem() {
+      // While nothing is written, nothing is delivered either.
+      if (hasAllRights && changes.wasSkipped) return null;
+      const problem = await subscriptionRightsProblem(shards);
+      hasAllRights = problem === null;
+      return problem;
+    },
     obstaclesFor: (release) => findObstacles(shards, release),
     usedFiles: data,
     ping: () =>

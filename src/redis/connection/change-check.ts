@@ -9,6 +9,11 @@ export class ChangeCheck {
   #before: readonly unknown[] = [];
   #skips = 0;
 
+  /** Whether the last call found nothing due. */
+  get wasSkipped(): boolean {
+    return this.#skips > 0;
+  }
+
   /** Call it before the check reads, so that no later write is missed. Never rejects. */
   async isDue(clients: readonly Redis[]): Promise<boolean> {
     const now = (await Promise.all(clients.map(async (client) => [client.stream, await changesAt(client)]))).flat();
