@@ -13,9 +13,10 @@ import type { Figure } from '../report.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { pidsOf, type Workshop } from '../workshop.ts';
 
-/** Until then, Node still collects the garbage of its start. */
-const SETTLE_MS = 30_000;
-const IDLE_MS = 30_000;
+/** Until then, Node still compiles, and collects the garbage of its start. */
+const SETTLE_MS = 60_000;
+/** Long enough for the jobs that run once a minute. */
+const IDLE_MS = 120_000;
 const RATE = 200;
 /** 240 MB of events, which is several trims and rewrites of its Redis. */
 const LOAD_MS = 200_000;
