@@ -1,15 +1,13 @@
 // Decides whether a Sentinel set is idle, so that short polls are enough. No I/O.
-import { MAX_GAP_MS, POLL_INTERVAL_MS } from './times.ts';
+import { MAX_GAP_MS, POLL_INTERVAL_MS, VOTER_TURN_MS } from './times.ts';
 import type { Poll, ViewOptions } from './watched-shard.ts';
 
 /** Longer than the pauses between the steps of a failover or a restart. */
 const IDLE_AFTER_MS = 5_000;
 /** A few real events in one poll, or in a second. Without any, Sentinels and instances publish a few thousand bytes. */
 const MAX_BYTES = 12_000;
-/** Sentinels ping that often, and call a node down two seconds later. */
-const WITH_SENTINEL_EVERY_MS = 1_000;
-/** For a changed setting of a node, and so that a Sentinel's last report is within `MAX_REPORT_AGE_MS`. */
-const FULL_POLL_EVERY_MS = 8_000;
+/** For what is no fault, such as a changed setting of a node. */
+const FULL_POLL_EVERY_MS = 10_000;
 
 /**
  * A set is idle while it is whole and replicates almost nothing. Then every replica is required and promotable, so a later
@@ -42,7 +40,7 @@ export class IdleTracker {
     const isDue = (everyMs: number): boolean =>
       this.#idlePolls % Math.max(1, Math.floor(everyMs / this.#shortIntervalMs)) === 0;
     if (isDue(FULL_POLL_EVERY_MS)) return 'all';
-    return isDue(WITH_SENTINEL_EVERY_MS) ? 'master and a Sentinel' : 'master';
+    return isDue(VOTER_TURN_MS) ? 'master and a Sentinel' : 'master';
   }
 
   /** For a reason that no poll has shown yet. */

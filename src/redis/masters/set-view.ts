@@ -68,6 +68,11 @@ export class SetViewTracker {
     return [...this.#last.values()].filter(({ atMs }) => atMs >= sinceMs).map(({ answer }) => answer);
   }
 
+  /** Notes that every Sentinel has responded since then, without a new report. */
+  heardSince(sinceMs: number): void {
+    for (const [id, { answer, atMs }] of this.#last) this.#last.set(id, { answer, atMs: Math.max(atMs, sinceMs) });
+  }
+
   /** All nodes that any Sentinel lists, including current and former masters. */
   get known(): ReadonlySet<string> {
     return new Set(

@@ -9,6 +9,8 @@ export const POLL_INTERVAL_MS = 300;
  * soon as at full pace. The keeper keeps its pace, because it acts on what it sees.
  */
 const SHORT_POLL_INTERVAL_MS = 500;
+/** So often, a short poll asks the next Sentinel. They ping that often, and call a node down two seconds later. */
+export const VOTER_TURN_MS = 1_000;
 /** On a busy machine, polls are further apart. After a longer gap, a replica may have lagged unnoticed. */
 export const MAX_GAP_MS = 1_000;
 /** After this time, the promotable replicas may have changed. */

@@ -6,7 +6,7 @@ import type { StoreAccess } from '../connection/connection-options.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import type { Asked } from './sentinel-roster.ts';
 import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
-import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS } from './times.ts';
+import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS, VOTER_TURN_MS } from './times.ts';
 
 /** After this time without a master, the setup may be wrong. */
 const MAX_TIME_WITHOUT_MASTER_MS = 5_000;
@@ -196,6 +196,7 @@ export class WatchedShard {
     if (hasDoubt || !isUnchanged(poll)) return null;
     this.#lastPoll = this.#lastConfirmed = poll;
     this.#roleAtMs = askedAtMs;
+    this.#tracker.heardSince(askedAtMs - poll.voters * VOTER_TURN_MS);
     return poll;
   }
 

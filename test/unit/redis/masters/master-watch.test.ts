@@ -269,13 +269,13 @@ describe('a whole set without saves', () => {
 
   test('has short polls, and its view never gets old', async () => {
     const [from, asked] = [polls.length, sentinels[0]!.infoPeriods.length];
-    for (let i = 0; i < 312; i++) {
+    for (let i = 0; i < 396; i++) {
       await pass(50);
       expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
       expect(stateNow()).toMatchObject({ master: A, nodes: [{}, { state: 'in-sync' }] });
     }
     const full = polls.slice(from).filter(({ isShort }) => isShort !== true);
-    expect([polls.length - from, full.length]).toEqual([52, 2]);
+    expect([polls.length - from, full.length]).toEqual([66, 2]);
     expect(sentinels[0]!.infoPeriods.slice(asked)).toEqual(Array(2).fill('INFO-PERIOD 1800 TILT-PERIOD 5000'));
   });
 
@@ -315,14 +315,15 @@ describe('a whole set without saves', () => {
       ['is in TILT', () => (sentinels[1]!.tilt = '1')],
     ])('shows that one Sentinel %s in the next full poll', async (_what, cause) => {
       cause();
-      expect(await msUntilFullPace(8_000)).toBeLessThanOrEqual(8_000);
+      expect(await msUntilFullPace(10_000)).toBeLessThanOrEqual(10_000);
     });
 
-    test('keeps its master while a Sentinel falls silent, and misses that one after ten seconds', async () => {
+    test('keeps its master while a Sentinel falls silent, and misses that one after seven to ten seconds', async () => {
       silence(1);
       for (let i = 0; i < 420; i++) {
         await pass(25);
         expect([fresh()?.master, stateNow()?.master]).toEqual([A, A]);
+        if (i < 260) expect(stateNow()?.voters.answering).toBe(3);
       }
       expect([stateNow()?.voters.answering, sentinels[0]!.infoPeriods.at(-1)]).toEqual([2, FULL_PACE]);
     });
