@@ -45,8 +45,10 @@ export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
     // Workers that start while Redis is away need the address of the chat to say so.
     if (!known && setup.known.snapshot.stamp !== '' && !deps.readiness.report().storeReachable)
       return sendFresh(reply, sealedOf(setup));
+    // A site that is not active has only the copy from the holding place, and would fail each request until a takeover.
+    const isActive = (): boolean => deps.readiness.passiveBecause === null;
     // An instance that is behind must not take the workers back.
-    await setup.known.refresh();
+    if (isActive()) await setup.known.refresh();
     if (sealedOf(setup).version === known && !deps.readiness.isDraining) {
       const wait = new AbortController();
       const timer = setTimeout(() => wait.abort(), WAIT_MS);
@@ -60,7 +62,7 @@ export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
     if (version === known) return sendFresh(reply, { version, records: null });
     // The first report of a push worker would be lost on a subscription that the store has not begun yet.
     const pushed = [...(deps.subscriptions?.consumers().values() ?? [])].filter(({ push }) => push !== undefined);
-    await Promise.all(pushed.map(async (consumer) => deps.subscriptions?.deliveries.create(consumer)));
+    if (isActive()) await Promise.all(pushed.map(async (consumer) => deps.subscriptions?.deliveries.create(consumer)));
     return sendFresh(reply, { version, records });
   });
 }
