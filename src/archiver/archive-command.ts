@@ -82,7 +82,10 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
       ? given
       : withSettingsOfUp(values.data, command === 'recover' ? 'instance' : 'archiver', given);
   const settings = readSettings(filesSchema, deps.env, deps.readFile);
-  if (settings.ARCHIVE_URL === undefined) throw new ConfigError('ARCHIVE_URL is unset: name a folder or a bucket');
+  if (settings.ARCHIVE_URL === undefined)
+    throw new ConfigError(
+      'ARCHIVE_URL is unset: name a folder or a bucket. If you use "up --keep DIR", add --data DIR',
+    );
   await using undo = new AsyncDisposableStack();
   const files = undo.adopt(await openArchiveFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
   if (command === 'verify') return await verify(files, deps);

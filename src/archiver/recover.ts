@@ -39,11 +39,15 @@ const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition
 
 /** Returns the exit code: 0 only if the old site can have nothing more. */
 export async function recover(deps: RecoverDeps): Promise<number> {
-  const { own, other, holding, say } = deps;
+  const { site, own, other, holding, say } = deps;
   const listing = await listSites(holding);
   const [into, newest] = [await readLabel(own), newestOf(listing.claims)];
-  if (into === null || newest?.site !== deps.site.name || newest.archive !== into)
-    throw refusal('This site has not taken over. Run "archive recover" at the site that has.');
+  if (newest !== null && newest.site !== site.name)
+    throw refusal(`The last takeover was for the site ${newest.site}. Run "archive recover" there.`);
+  if (into === null || newest?.archive !== into)
+    throw refusal(
+      `The site ${site.name} has not taken over. Run "archive take-over" at the standby first, or again if it was interrupted.`,
+    );
   if (other === null)
     throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover PLACE".');
   const from = await readLabel(other);

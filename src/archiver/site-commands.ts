@@ -23,6 +23,10 @@ async function placesOf({ config, own, undo }: Opened, other?: ArchiveLocation):
 }
 
 export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof SitePlaces>): Promise<number> {
+  if (opened.config.REDIS_USERNAME === 'service')
+    throw new ConfigError(
+      'take-over rebuilds Redis, so run it with the settings of the archiver: see docs/second-site.md',
+    );
   return takeOver({ ...(await placesOf(opened)), ...deps });
 }
 

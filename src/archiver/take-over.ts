@@ -59,7 +59,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
 
   // Behind a claim of ours, another run may be at its cut.
   const failure = newest?.site === site.name ? await whyUnreadable(deps) : await copy(deps, newest);
-  const from = await checkCopy(deps, failure);
+  const from = await checkCopy(deps, newest, failure);
   await sayWhatIsMissing(deps, failure);
   if (!deps.isConfirmed) return unconfirmed(deps);
 
@@ -92,7 +92,9 @@ function unconfirmed({ say }: TakeOverDeps): number {
 }
 
 async function finish(deps: TakeOverDeps, claim: Claim): Promise<number> {
-  await deps.rebuild();
+  await deps.rebuild().catch((error: Error) => {
+    throw new Error(`${explain(error)}\nUntil a takeover has ended, both sites only hold webhooks. Run this again.`);
+  });
   const newest = await newestClaim(deps);
   if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
   if (!(await untilInstancesWork(deps, claim))) deps.say('No instance uses Redis yet. Start them, or read their log.');
@@ -146,12 +148,17 @@ async function copy(deps: TakeOverDeps, newest: Claim | null): Promise<string | 
 }
 
 /** Refuses before the claim whatever would make the rebuild fail after it. Returns the id of the copy. */
-async function checkCopy({ own, look, acceptsLoss }: TakeOverDeps, failure: string | null): Promise<string> {
+async function checkCopy(deps: TakeOverDeps, newest: Claim | null, failure: string | null): Promise<string> {
+  const { site, own, look, acceptsLoss } = deps;
   const label = await readLabel(own);
   if (label === null || (await readNewestParts(own)).length === 0)
     throw refusal(`${own.place} has no complete copy yet: ${failure ?? 'the other archive has no journal file'}.`);
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
-    throw refusal(`This site is no standby, because its Redis has data. See "Go back" in ${MANUAL}.`);
+    throw refusal(
+      newest !== null && newest.site !== site.name
+        ? `The site ${newest.site} has taken over. To go back, first run "archive recover" there. Then see "Go back" in ${MANUAL}.`
+        : `The site ${site.name} is no standby, because its Redis has data. Run "archive take-over" at the standby.`,
+    );
   if (!acceptsLoss && !(await hasNoGaps(own)))
     throw refusal('The copy lacks files, which "archive verify" names. Bring them back, or add --accept-loss.');
   return label;

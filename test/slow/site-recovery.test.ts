@@ -119,9 +119,9 @@ test('the standby verifies by stored set-up and holds, and the active site saves
 });
 
 test('neither command changes a site that it is not meant for', async () => {
-  await expect(a.command('take-over --yes')).rejects.toThrow('This site is no standby');
+  await expect(a.command('take-over --yes')).rejects.toThrow(/The site a is no standby.* at the standby\./);
   await expect(b.command('take-over --yes --own-data')).rejects.toThrow('only for a site that has stepped down');
-  await expect(b.command('recover')).rejects.toThrow('This site has not taken over');
+  await expect(b.command('recover')).rejects.toThrow('The site b has not taken over. Run "archive take-over"');
   expect(await b.command('take-over')).toMatchObject({ code: 0, output: expect.stringContaining('will be missing') });
   expect(readdirSync(join(dir, 'holding/sites')).filter((name) => name.startsWith('claim'))).toEqual([]);
 });
@@ -135,8 +135,9 @@ test('a takeover can be repeated after each step, and a forgotten copy job is re
   await waitFor(isCopied, { what: 'the copy lacks items', everyMs: 1_000 });
   rmSync(way);
 
-  for (const step of [/^1\. /, /^2\. /, /^3\. /, /^4\. /, /^6 of 12 partitions/])
+  for (const step of [/^1\. /, /^2\. /, /^3\. /, /^4\. /])
     await expect(b.command('take-over --yes', step)).rejects.toThrow('stopped');
+  await expect(b.command('take-over --yes', /^6 of 12 partitions/)).rejects.toThrow(/stopped\n.*Run this again/);
   await expect.poll(() => b.role()).toBe('taking-over');
   expect(await b.hook('plain', { n: 'held meanwhile' })).toEqual({ isHeld: true });
   for (const _ of ['ends', 'changes nothing']) expect((await b.command('take-over --yes')).code).toBe(0);
@@ -203,6 +204,10 @@ test('the old site steps down once it reaches the place, and stays down without 
   });
   symlinkSync(dir, way);
   await expect.poll(() => a.role()).toBe('stepped-down');
+  await expect(a.command('recover')).rejects.toThrow('for the site b. Run "archive recover" there');
+  await expect(a.command('take-over --yes')).rejects.toThrow(
+    /The site b has taken over\. .*first run "archive recover"/,
+  );
   expect(await a.hook('plain', { n: 'at the old site' })).toEqual({ isHeld: true });
   await expect.poll(() => has('plain {"n":"at the old site"}')).toBe(true);
   await expect.poll(async () => (await b.command('recover')).code, { interval: 1_000 }).toBe(0);

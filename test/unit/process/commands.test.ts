@@ -43,4 +43,5 @@ test('the archive command ends with 1 for a problem that it finds, and for an er
   const settings = { ARCHIVE_URL: temporaryFolder('archive') };
   expect(await run('archiver/command.ts', ['verify'], settings)).toEqual([1, containing('has 1 problem'), '']);
   expect(await run('archiver/command.ts', ['verify'])).toEqual([1, '', containing('ARCHIVE_URL is unset')]);
+  expect(await run('archiver/command.ts', ['take-over'])).toEqual([1, '', containing('--data DIR')]);
 });
