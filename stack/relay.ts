@@ -13,9 +13,10 @@ export class Relay implements Disposable {
     this.to = to;
   }
 
-  static async start(to: number | null): Promise<Relay> {
+  /** `host` is where it listens. Containers cannot reach loopback. */
+  static async start(to: number | null, host = '127.0.0.1'): Promise<Relay> {
     const relay = new Relay(to);
-    await once(relay.#server.listen(0, '127.0.0.1'), 'listening');
+    await once(relay.#server.listen(0, host), 'listening');
     return relay;
   }
 
