@@ -1,5 +1,6 @@
 // `npm run archive`: what an operator does with the archive by hand. Archivers may run meanwhile.
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { unlessLost } from '../archive/errors.ts';
 import type { FileStore } from '../archive/file-store.ts';
@@ -7,7 +8,7 @@ import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
 import { type ArchiveLocation, parsePlace, PLACE_FORMS } from '../archive/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
-import { retryUntil } from '../items/retry.ts';
+import { retryDelayMs, retryUntil } from '../items/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../process/config.ts';
 import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
@@ -65,8 +66,6 @@ const ARGUMENTS: Readonly<Record<string, readonly number[]>> = {
 const FLAG = { type: 'boolean' } as const;
 
 const ignore = (): void => {};
-const isInterrupted = (error: Error): boolean => error instanceof Interrupted;
-
 /** Returns the exit code. */
 export async function runArchiveCommand(args: readonly string[], given: CommandDeps): Promise<number> {
   const options = { data: { type: 'string' }, 'accept-loss': FLAG, 'own-data': FLAG, yes: FLAG, help: FLAG } as const;
@@ -152,10 +151,17 @@ function withSettingsOfUp(dir: string, role: 'archiver' | 'instance', deps: Comm
 
 /** Repeats work that a failover or another archiver has interrupted. */
 async function patiently<T>(work: () => Promise<T>): Promise<T> {
-  // The time counts from the first interruption, because the work itself can take hours.
-  return work().catch((error: Error) =>
-    isInterrupted(error) ? retryUntil(performance.now() + PATIENCE_MS, work, isInterrupted) : Promise.reject(error),
-  );
+  for (let deadlineMs = Infinity; ; await sleep(retryDelayMs())) {
+    const startedMs = performance.now();
+    try {
+      return await work();
+    } catch (error) {
+      const nowMs = performance.now();
+      // The work itself can take hours, so the time counts anew after an attempt that has got somewhere.
+      if (deadlineMs === Infinity || nowMs - startedMs > PATIENCE_MS / 2) deadlineMs = nowMs + PATIENCE_MS;
+      if (!(error instanceof Interrupted) || nowMs >= deadlineMs) throw error;
+    }
+  }
 }
 
 async function openContext(

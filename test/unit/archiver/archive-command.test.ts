@@ -43,6 +43,13 @@ test('--help after a command does not run it', async () => {
   expect([await run('repair', '--help'), said]).toEqual([0, [ARCHIVE_HELP]]);
 });
 
+test('work that goes on for a while between its interruptions is not given up', async () => {
+  const { run, states } = await command();
+  for (let i = 0; i < 4; i++) states.mockImplementationOnce(() => failAfter(20_000, new Interrupted('no master')));
+  states.mockRejectedValue(new Error('the end'));
+  expect(await run('sweep')).toBe('Error: the end');
+});
+
 test('work that is interrupted after hours is repeated for 30 seconds', async () => {
   const { run, states } = await command();
   const failover = new Interrupted('no master');
