@@ -59,7 +59,10 @@ function problemOfRole({ site: { name }, role, newest, reports, failure }: SiteV
   if (role === 'taking-over')
     return `The site ${name} has claimed the service, but its Redis lacks the items: it only holds webhooks. Unless "archive take-over --yes" is running, run it again.`;
   if (failure !== null) return `The site ${name} would not notice a takeover: ${failure}.`;
-  if (role === 'standby' && reports?.some(({ site, copy }) => site !== name && copy === null) === false)
+  const other = reports?.find(({ site, copy }) => site !== name && copy === null)?.site;
+  if (role === 'active' && newest === null && other !== undefined)
+    return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see ${MANUAL}. If ${other} is only a former name, delete ${reportName(other)} in the holding place.`;
+  if (role === 'standby' && reports !== null && other === undefined)
     return `The standby ${name} finds no active site in the holding place, so nobody may save what it holds. Give both the same HOLD_URL, and each its own SITE.`;
   return null;
 }
