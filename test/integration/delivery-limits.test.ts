@@ -46,3 +46,21 @@ test('an item on trial holds up the next trial for 30 seconds, however long its 
   await redis.hset(state, 'trial', [beganMs, ...item].join(' '));
   expect(idsOf([...first, ...(await take())]).toSorted()).toEqual(ids.toSorted());
 });
+
+test('new items do not wait for a great many that are on trial', async () => {
+  const partitions = 12;
+  const { deliveries, redis, keyspace, save } = await openRedisStore(partitions);
+  const { name, take, settle, state } = await subscribe({ deliveries });
+  await save(numbered(1_500));
+  for (let silence = 0; silence < 2; silence++) {
+    for (let leased = 0; leased < 1_500;) leased += (await take()).length;
+    // As if the leases had ended.
+    for (let partition = 0; partition < partitions; partition++) {
+      const { open } = keysOfSubscription(keyspace, partition, name);
+      await redis.zadd(open, ...(await redis.zrange(open, '0', '-1')).flatMap((member) => [1, member]));
+    }
+  }
+  await save(numbered(200, { isNew: true }));
+  for (let pulls = 0; pulls < 20; pulls++) await settle(await take(), DONE);
+  expect(await state()).toMatchObject({ unread: 0 });
+});

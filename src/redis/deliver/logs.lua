@@ -22,6 +22,7 @@ local spent = 0
 
 local function spend(cost) spent = spent + cost end
 local function isSpent() return spent >= BUDGET end
+local function isHalfSpent() return 2 * spent >= BUDGET end
 
 local function command(...)
   spent = spent + 1

@@ -157,7 +157,8 @@ local function nextRetry(take, isPullEmpty)
       return item
     end
     postpone(item, tries, isWaiting and now + TRIAL_RETRY_MS or now)
-    if isSpent() then return nil end
+    -- The other half is for new items, which would otherwise come one by one, too.
+    if isHalfSpent() then return nil end
   end
 end
 
