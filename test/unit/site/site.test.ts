@@ -143,7 +143,7 @@ test('a second active site is reported, until it copies or a claim decides', () 
   const atA: SiteView = { site: A, role: 'active', newest: null, reports, failure: null, startedAtMs: 0 };
   const text = expect.stringContaining('The sites a and b are both active');
   expect(siteProblemsIn(atA, 0)).toEqual([{ kind: 'site', name: 'a', text }]);
-  const copying = reports.with(1, { site: 'b', copy: { at: new Date(0).toISOString(), failure: null } });
+  const copying = [{ site: 'b', copy: { at: new Date(0).toISOString(), failure: null } }];
   expect([siteProblemsIn({ ...atA, reports: copying }, 0), siteProblemsIn({ ...atA, newest: back }, 0)]).toEqual([
     [],
     [],

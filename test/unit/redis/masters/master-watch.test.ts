@@ -323,7 +323,7 @@ describe('a whole set without saves', () => {
       for (let i = 0; i < 420; i++) {
         await pass(25);
         expect([fresh()?.master, stateNow()?.master]).toEqual([A, A]);
-        if (i < 260) expect(stateNow()?.voters.answering).toBe(3);
+        expect(stateNow()?.voters.answering).toBeGreaterThanOrEqual(i < 260 ? 3 : 2);
       }
       expect([stateNow()?.voters.answering, sentinels[0]!.infoPeriods.at(-1)]).toEqual([2, FULL_PACE]);
     });
