@@ -66,6 +66,7 @@ const ARGUMENTS: Readonly<Record<string, readonly number[]>> = {
 const FLAG = { type: 'boolean' } as const;
 
 const ignore = (): void => {};
+
 /** Returns the exit code. */
 export async function runArchiveCommand(args: readonly string[], given: CommandDeps): Promise<number> {
   const options = { data: { type: 'string' }, 'accept-loss': FLAG, 'own-data': FLAG, yes: FLAG, help: FLAG } as const;
@@ -157,7 +158,7 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
       return await work();
     } catch (error) {
       const nowMs = performance.now();
-      // The work itself can take hours, so the time counts anew after an attempt that has got somewhere.
+      // A rebuild can take hours. An attempt that ran for a while has made progress, so the deadline starts again.
       if (deadlineMs === Infinity || nowMs - startedMs > PATIENCE_MS / 2) deadlineMs = nowMs + PATIENCE_MS;
       if (!(error instanceof Interrupted) || nowMs >= deadlineMs) throw error;
     }

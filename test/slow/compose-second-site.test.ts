@@ -37,7 +37,7 @@ test.skipIf(!HAS_GARAGE)('a standby takes over from a killed site, and recovers'
   const a = await operatorsClone({ ...keys, SMALL: '1', SITE: 'a' });
   const b = await operatorsClone({ ...keys, SMALL: '1', SITE: 'b' });
   const bucket = new URL(ARCHIVE_URL);
-  // Containers reach this machine at the first address of the bridge. Docker 20.10 does not always name it.
+  // Containers reach the host at the bridge's gateway. Docker 20.10 can omit it, but it is the subnet's first address.
   const gateway = (await a.run(BRIDGE)).trim().replace(/0\/\d+$/, '1');
   expect(isIPv4(gateway)).toBe(true);
   using relay = await Relay.start(Number(bucket.port), gateway);

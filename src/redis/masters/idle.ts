@@ -1,4 +1,4 @@
-// Decides whether a Sentinel set is idle, so that short polls are enough. No I/O.
+// Decides whether a Sentinel set is idle, and so whether the next poll must ask all Sentinels or only the master. No I/O.
 import { MAX_GAP_MS, POLL_INTERVAL_MS, VOTER_TURN_MS } from './times.ts';
 import type { Poll, ViewOptions } from './watched-shard.ts';
 

@@ -5,11 +5,11 @@ import { QUERY_OPTIONS } from '../connection/connection-options.ts';
 /** How often instances and keepers query the Sentinels or the cluster, and the Sentinels the nodes. */
 export const POLL_INTERVAL_MS = 300;
 /**
- * The same for the short polls of instances in an idle Sentinel set, see `IdleTracker`. A lag of `REQUIRED_LAG_MS` shows as
- * soon as at full pace. The keeper keeps its pace, because it acts on what it sees.
+ * How often an instance polls an idle Sentinel set, see `IdleTracker`. It divides `REQUIRED_LAG_MS`, so a lagging replica is
+ * found no later than otherwise. The keeper stays at `POLL_INTERVAL_MS`, because it must bar such a replica.
  */
 const SHORT_POLL_INTERVAL_MS = 500;
-/** So often, a short poll asks the next Sentinel. They ping that often, and call a node down two seconds later. */
+/** How often a short poll also asks one Sentinel. Sentinels ping once a second, and call a node down two seconds later. */
 export const VOTER_TURN_MS = 1_000;
 /** On a busy machine, polls are further apart. After a longer gap, a replica may have lagged unnoticed. */
 export const MAX_GAP_MS = 1_000;

@@ -1,4 +1,4 @@
-// Changes of a file on a local disk, and on one that another thread must ask.
+// Noticing that a file has changed, on local disks and on network disks.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// What the push workers of a site get while another one is active.
+// What push workers get from the route at a site that is not active, such as a standby.
 import { expect, test } from 'vitest';
 import { PUSH_CALLER } from '../../../../src/access/keyring.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
