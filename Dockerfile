@@ -18,7 +18,7 @@ COPY console ./console
 RUN node console/build.mjs
 
 FROM node:24.21.0-slim
-LABEL org.opencontainers.image.version=0.4.0
+LABEL org.opencontainers.image.version=0.5.0
 ENV NODE_ENV=production
 WORKDIR /app
 # Owned by root, so that the process cannot change its own code.
