@@ -18,7 +18,7 @@ import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type Context, LIMITS } from './context.ts';
-import { HAND_OVER_MS } from './hand-over.ts';
+import { HAND_OVER_MS } from './site/hand-over.ts';
 import { dropLostItems } from './losses.ts';
 
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
@@ -99,7 +99,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
   const acceptsLoss = values['accept-loss'] === true;
   if (command === 'take-over' || command === 'recover') {
     // They need most of an instance, which the other commands do not load.
-    const { runRecover, runTakeOver } = await import('./site-commands.ts');
+    const { runRecover, runTakeOver } = await import('./site/site-commands.ts');
     const opened = { config: loadArchiverConfig(deps.env, deps.readFile), own: files, undo };
     const { say, handOverMs = HAND_OVER_MS } = deps;
     if (command === 'recover')

@@ -15,8 +15,8 @@ import { Archiver, type Job } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
 import { TOLERANCE_MS } from './problem-report.ts';
-import { SiteJob } from './site-job.ts';
-import { openSitePlaces } from './site-places.ts';
+import { SiteJob } from './site/site-job.ts';
+import { openSitePlaces } from './site/site-places.ts';
 
 const CONNECT_INTERVAL_MS = 200;
 const STANDBY_INTERVAL_MS = 1_000;

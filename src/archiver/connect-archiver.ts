@@ -6,7 +6,7 @@ import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
 import { openArchiverStore } from '../redis/archiver-store/open-archiver-store.ts';
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
-import { siteStoreOf } from '../redis/holding/site-store.ts';
+import { siteStoreOf } from '../redis/site/site-store.ts';
 import { VIEW_OF_ARCHIVERS } from '../redis/masters/times.ts';
 import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
 import { openMigration } from '../redis/topology/open-migration.ts';

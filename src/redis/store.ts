@@ -27,7 +27,7 @@ import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { RedisHoldingStore } from './holding/holding-store.ts';
 import { RedisNoticeStore } from './notices/notices.ts';
-import { siteStoreOf } from './holding/site-store.ts';
+import { siteStoreOf } from './site/site-store.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';

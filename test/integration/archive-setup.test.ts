@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { FolderStore } from '../../src/archive/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
-import { StandbyCopy } from '../../src/archiver/standby-copy.ts';
+import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { setupKeys } from '../../src/redis/data/keys.ts';
 import { readSetup } from '../../src/archive/setup-file.ts';
 import {

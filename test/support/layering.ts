@@ -108,7 +108,7 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'setup'],
-  ['read-through', 'holding', 'notices', 'definitions'],
+  ['read-through', 'holding', 'site', 'notices', 'definitions'],
   ['archiver-store'],
   ['topology'],
 ];

@@ -1,10 +1,10 @@
 // Keeps the copy of a standby current. Most passes copy only new journal files, because a whole one lists both archives.
-import { readWhole } from '../archive/file-reader.ts';
-import { type FileStore, writeVerified } from '../archive/file-store.ts';
-import { type JournalPart, readJournalParts } from '../archive/journal-file.ts';
-import { readLabel } from '../archive/label.ts';
-import { JOURNAL, listOurs, listOursBackwards } from '../archive/names.ts';
-import { copyArchive } from '../archive/verify.ts';
+import { readWhole } from '../../archive/file-reader.ts';
+import { type FileStore, writeVerified } from '../../archive/file-store.ts';
+import { type JournalPart, readJournalParts } from '../../archive/journal-file.ts';
+import { readLabel } from '../../archive/label.ts';
+import { JOURNAL, listOurs, listOursBackwards } from '../../archive/names.ts';
+import { copyArchive } from '../../archive/verify.ts';
 
 /** Deleted files are announced by no journal file, and they can have erased items. */
 const WHOLE_PASS_MS = 300_000;

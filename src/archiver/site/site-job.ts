@@ -1,11 +1,11 @@
 // What the archiver does for its site: as a standby it copies the other archive, and after stepping down it completes its own.
-import { explain, isMissing, unlessLost } from '../archive/errors.ts';
-import { readLabel } from '../archive/label.ts';
-import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
-import { PollLoop } from '../poll-loop.ts';
-import { readReport, reportName, type SiteReport, writeReport } from '../site/site-files.ts';
-import { claimsIn, handOverNote, type SiteStore, SiteWatch } from '../site/site-watch.ts';
-import type { Archiver } from './archiver.ts';
+import { explain, isMissing, unlessLost } from '../../archive/errors.ts';
+import { readLabel } from '../../archive/label.ts';
+import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
+import { PollLoop } from '../../poll-loop.ts';
+import { readReport, reportName, type SiteReport, writeReport } from '../../site/site-files.ts';
+import { claimsIn, handOverNote, type SiteStore, SiteWatch } from '../../site/site-watch.ts';
+import type { Archiver } from '../archiver.ts';
 import type { SitePlaces } from './site-places.ts';
 import { onlyWhile, StandbyCopy } from './standby-copy.ts';
 

@@ -1,9 +1,9 @@
 // Opens the places that the archiver of a site needs besides its own archive.
-import type { FileStore } from '../archive/file-store.ts';
-import type { ArchiveLocation } from '../archive/place.ts';
-import { type Config, siteOf } from '../process/config.ts';
-import { openArchiveFiles } from '../process/open-archive-files.ts';
-import type { Site } from '../site/site-watch.ts';
+import type { FileStore } from '../../archive/file-store.ts';
+import type { ArchiveLocation } from '../../archive/place.ts';
+import { type Config, siteOf } from '../../process/config.ts';
+import { openArchiveFiles } from '../../process/open-archive-files.ts';
+import type { Site } from '../../site/site-watch.ts';
 
 export type SitePlaces = {
   readonly site: Site;

@@ -1,13 +1,13 @@
 // Reads the items that an archive has after a cut, from its segments and its journal.
-import { unlessLost } from '../archive/errors.ts';
-import { openFile } from '../archive/file-reader.ts';
-import type { FileStore } from '../archive/file-store.ts';
-import { chainOf, describeRange, type Journaled, type JournalRange, readJournal } from '../archive/inventory.ts';
-import { type ArchivedItem, itemIn } from '../archive/line.ts';
-import { listSegments } from '../archive/names.ts';
-import type { AboutSegment } from '../archive/table.ts';
-import { compareIds, earliest, type IdRange, isAfter, isIn, latest, type LogId, NO_ID } from '../items/log-id.ts';
-import type { SharedUpTo } from '../site/history.ts';
+import { unlessLost } from '../../archive/errors.ts';
+import { openFile } from '../../archive/file-reader.ts';
+import type { FileStore } from '../../archive/file-store.ts';
+import { chainOf, describeRange, type Journaled, type JournalRange, readJournal } from '../../archive/inventory.ts';
+import { type ArchivedItem, itemIn } from '../../archive/line.ts';
+import { listSegments } from '../../archive/names.ts';
+import type { AboutSegment } from '../../archive/table.ts';
+import { compareIds, earliest, type IdRange, isAfter, isIn, latest, type LogId, NO_ID } from '../../items/log-id.ts';
+import type { SharedUpTo } from '../../site/history.ts';
 
 /** Gets a sentence about items that cannot be read. The others go on. */
 type OnLoss = (text: string) => void;
