@@ -6,8 +6,19 @@ import type { PushTarget } from './push-target.ts';
 export const LOOPBACK_NAME = /(^|\.)localhost\.?$/;
 /** Credentials of the machine are there, and other parts of the service. */
 const NEVER: ReadonlySet<string> = new Set(['loopback', 'linkLocal', 'unspecified', 'multicast', 'broadcast']);
-/** Metadata of clouds outside the link-local ranges: AWS, Alibaba, Azure. */
-const METADATA: ReadonlySet<string> = new Set(['fd00:ec2::254', '100.100.100.200', '168.63.129.16']);
+/** Metadata of clouds outside the link-local ranges. */
+const METADATA: ReadonlySet<string> = new Set([
+  'fd00:ec2::254', // AWS
+  'fd00:ec2::23', // AWS, the credentials of pods
+  'fd20:ce::254', // Google Cloud
+  'fd00:c1::a9fe:a9fe', // Oracle
+  '192.0.0.192', // Oracle
+  'fd00:a9fe:a9fe::1', // Akamai (Linode)
+  'fd00:42::42', // Scaleway
+  'fd00:100::100:200', // Alibaba
+  '100.100.100.200', // Alibaba
+  '168.63.129.16', // Azure
+]);
 /** NAT64 (RFC 6052) embeds an IPv4 address in the last two parts. */
 const NAT64 = 'rfc6052';
 

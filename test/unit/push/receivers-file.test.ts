@@ -30,13 +30,15 @@ describe('an address', () => {
     ['refused', 'fc00::5db8:d70e fe80::5db8:d70e fc00::a02:304'],
     // Metadata of clouds, also if the range is allowed.
     ['refused', '169.254.169.254 ::ffff:169.254.169.254 64:ff9b::a9fe:a9fe fd00:ec2::254 168.63.129.16'],
+    ['refused', 'fd00:ec2::23 fd20:ce::254 FD20:00CE:0::0254 fd00:c1::a9fe:a9fe fd00:c1::169.254.169.254'],
+    ['refused', 'fd00:a9fe:a9fe::1 fd00:42::42 fd00:100::100:200'],
   ])('is %s: %s', (expected, addresses) => {
     for (const address of addresses.split(' ')) {
       expect(reachOf(address, { allow, allowsLoopback: false }), address).toBe(expected);
     }
   });
 
-  test.each(['0.0.0.0', '::', '224.0.0.1', '255.255.255.255', 'fe80::1', '100.100.100.200'])(
+  test.each(['0.0.0.0', '::', '224.0.0.1', '255.255.255.255', 'fe80::1', '100.100.100.200', '192.0.0.192'])(
     '%s is refused even if everything is allowed',
     (address) => {
       const all: Receiver['allow'] = [
