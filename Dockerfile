@@ -17,6 +17,11 @@ COPY client ./client
 COPY console ./console
 RUN node console/build.mjs
 
+# Of git, the context has only the files that name the commit.
+FROM node:24.21.0-slim AS commit
+COPY . /app
+RUN node --print "require('/app/src/process/commit.ts').readCommit() ?? ''" >/COMMIT
+
 FROM node:24.21.0-slim
 LABEL org.opencontainers.image.version=0.5.0
 ENV NODE_ENV=production
@@ -31,6 +36,7 @@ COPY docs/openapi.json ./docs/
 COPY --from=console /app/console/dist ./console/dist
 # A new volume gets the owner of this folder.
 RUN install -d -o node -g node /archive
+COPY --from=commit /COMMIT ./
 USER node
 EXPOSE 3000
 STOPSIGNAL SIGTERM

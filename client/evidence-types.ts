@@ -25,6 +25,10 @@ export type TestNotice = { readonly id: string; readonly subscriptions: readonly
 
 /** The state of the whole service. Its other members are for the console, and may change. */
 export type ServiceStatus = {
+  /** Of the instance that answered. Releases up to 0.5.0 lack both. */
+  readonly version?: string;
+  /** Null if the service was built without git. */
+  readonly commit?: string | null;
   /** Version 0.4.0 lacks it. */
   readonly openProblems?: readonly OpenProblem[];
   /** Some of those, with the kinds of version 0.4.0. */

@@ -114,6 +114,9 @@ async function buildService() {
     cpSync(join(ROOT, 'node_modules/swagger-ui-dist', name), join(DIST, 'swagger-ui', name));
   cpSync(join(ROOT, 'release/command.mjs'), join(DIST, 'command.mjs'));
   chmodSync(join(DIST, 'command.mjs'), 0o755);
+  // Empty without git.
+  const { stdout: commit } = spawnSync('git', ['--git-dir=.git', 'rev-parse', 'HEAD'], { cwd: ROOT, encoding: 'utf8' });
+  writeFileSync(join(DIST, 'COMMIT'), commit ?? '');
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const imports = { '#package': './package.json', '#older-node': './older-node.js', '#swagger-ui/*': './swagger-ui/*' };
   writeFileSync(join(DIST, 'package.json'), JSON.stringify({ version, type: 'module', imports }));

@@ -297,6 +297,8 @@ const ACCESS = {
 
 const status = z
   .looseObject({
+    version: text('Of the instance that answered. Releases up to 0.5.0 lack it.').optional(),
+    commit: text('The first seven digits of its commit. Null if it was built without git.').nullable().optional(),
     problems: z
       .array(
         z.strictObject({
@@ -504,10 +506,12 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `openProblems`, `problems` and `holding` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `version`, `commit`, `openProblems`, `problems` and `holding` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {
+          version: '1.2.3',
+          commit: '0a1b2c3',
           problems: [{ kind: 'parked', name: 'billing', text: 'Subscription billing: 33 items are parked.' }],
           openProblems: [OPEN_PROBLEM],
           holding: { webhooks: 0, since: null },

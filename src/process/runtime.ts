@@ -6,6 +6,7 @@ import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
 import { ANONYMOUS } from '../access/key-file.ts';
 import { pushMarkOf } from '../access/keyring.ts';
 import type { AppDeps } from '../http/app-deps.ts';
+import { withCommit } from './commit.ts';
 import { accessOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { BatchAdmission } from '../http/save/batch-admission.ts';
@@ -172,7 +173,12 @@ export async function start(
   );
   undo.defer(() => holding?.close());
   // The host name identifies containers, the port identifies processes on one machine.
-  const self = { id: randomUUID(), name: `${hostname()}:${config.PORT}`, version, startedAt: Date.now() };
+  const self = {
+    id: randomUUID(),
+    name: `${hostname()}:${config.PORT}`,
+    version: withCommit(version),
+    startedAt: Date.now(),
+  };
   const evidence = { recorder, store: store.evidence };
   const sourceHealth = new SourceHealth({ evidence, kept, metrics, maxContentBytes: config.MAX_CONTENT_BYTES });
   const status = new StatusAggregator({

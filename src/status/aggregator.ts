@@ -168,7 +168,7 @@ export class StatusAggregator {
     this.#receive(own);
     this.#askStorage(atMs);
     if (this.#isDraining) return;
-    this.#next.resolve(this.#snapshot(own.id));
+    this.#next.resolve(this.#snapshot(own));
     this.#next = Promise.withResolvers();
   }
 
@@ -202,7 +202,7 @@ export class StatusAggregator {
     );
   }
 
-  #snapshot(reporterId: string): Snapshot {
+  #snapshot(own: InstanceReport): Snapshot {
     const nowMs = performance.now();
     for (const [id, { atMs }] of this.#received) if (nowMs - atMs > PAST_SECONDS * 1_000) this.#received.delete(id);
     for (const id of this.#findings.keys()) if (!this.#received.has(id)) this.#findings.delete(id);
@@ -233,9 +233,12 @@ export class StatusAggregator {
       storage: this.#storage,
     };
     const findings = instances.flatMap((instance) => this.#findingsOf(instance));
+    const [version = '', commit = null] = own.version.split('+');
     return {
       ...figures,
-      reporterId,
+      reporterId: own.id,
+      version,
+      commit,
       ...problemsIn({ ...figures, findings, ofSources: this.#ofSources }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,

@@ -39,6 +39,7 @@ const instanceReport = z.strictObject({
   /** A new id after each start. */
   id: name,
   name,
+  /** With `+` and the commit, if that is known. Not a member of its own, because earlier releases would reject it. */
   version: name,
   /** In milliseconds since 1970. */
   startedAt: count,
@@ -203,6 +204,9 @@ export type Snapshot = {
   /** In milliseconds since 1970. */
   readonly at: number;
   readonly reporterId: string;
+  /** Of the instance that reports. */
+  readonly version: string;
+  readonly commit: string | null;
   readonly problems: readonly ReleasedProblem[];
   /** Instances of 0.4.0 do not report it. */
   readonly openProblems?: readonly Problem[];

@@ -176,7 +176,7 @@ export const InstanceName = ({ instance, atMs }: { readonly instance: Instance; 
   <>
     {instance.name}
     <span class="muted small below">
-      {instance.version}, up for {duration(atMs - instance.startedAt)}
+      {instance.version.replace('+', ', commit ')}, up for {duration(atMs - instance.startedAt)}
     </span>
   </>
 );

@@ -293,3 +293,15 @@ test.each([
   channel.publish(text);
   expect(namesIn(await after(1))).toEqual(['a']);
 });
+
+test.each([
+  ['1.2.3+0a1b2c3', '0a1b2c3'],
+  ['1.2.3', null],
+])('it names the version and commit of %s, in a message that earlier releases accept', async (version, commit) => {
+  const next = open('a', () => ({ version }))
+    .watch()
+    ?.next();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(await next).toMatchObject({ version: '1.2.3', commit, instances: [{ version }] });
+  expect(published.join()).not.toContain('commit');
+});
