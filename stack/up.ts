@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
-import { parsePlace } from '../src/archive/place.ts';
+import { parsePlace } from '../src/files/place.ts';
 import { msUntilDue, PollLoop } from '../src/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { checkDataKind } from './data-kind.ts';

@@ -1,6 +1,6 @@
 // Lists of erased ids. They stay for ever, so that no rebuild and no restored backup brings an erased item back.
 import { openFile } from './file-reader.ts';
-import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { FileWriter } from './file-writer.ts';
 import { splitItemId } from '../items/log-id.ts';
 import { newErasedName } from './names.ts';

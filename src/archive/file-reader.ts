@@ -1,8 +1,9 @@
 // Reads the parts of a file. Each is checked before it is used, so the result is what was written, or an `ArchiveError`.
 import type { TermLists } from '../search/query.ts';
 import { TERMS_VERSION } from '../search/terms.ts';
-import { ArchiveError, damaged } from './errors.ts';
-import type { FileStore, StoredFile } from './file-store.ts';
+import { ArchiveError } from '../files/errors.ts';
+import { damaged } from './errors.ts';
+import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { type ItemKey, keysIn, type Line, splitLines } from './line.ts';
 import { hasChecksumOf, type Segment } from './names.ts';
 import { blocksWith, PAGE_BYTES } from './search-filter.ts';

@@ -1,6 +1,6 @@
 // Builds a file: blocks of lines, then the keys, the search filter and the table in frames that other readers skip.
 import { TERMS_VERSION } from '../search/terms.ts';
-import { type FileStore, writeVerified } from './file-store.ts';
+import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { type ArchivedItem, itemIn, type ItemKey, keyText, lineOf } from './line.ts';
 import { newSegment, type Segment } from './names.ts';
 import { FilterWriter, PAGE_BYTES } from './search-filter.ts';

@@ -5,7 +5,7 @@ import type { TermLists } from '../search/query.ts';
 import { mixed, TERMS_VERSION } from '../search/terms.ts';
 import { checksum } from '../zstd.ts';
 import { damaged } from './errors.ts';
-import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { fromSortable, type IdRange, sortable } from '../items/log-id.ts';
 
 const FOLDER = 'filters';

@@ -1,6 +1,6 @@
 // Finds out from the files alone which items an archive has.
-import { unlessLost } from './errors.ts';
-import type { FileStore, StoredFile } from './file-store.ts';
+import { unlessLost } from '../files/errors.ts';
+import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { compareIds, gapsIn, type IdRange, isAfter, isEmpty, latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readJournalParts } from './journal-file.ts';
 import { JOURNAL, listOurs, type Segment } from './names.ts';

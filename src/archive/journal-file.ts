@@ -1,7 +1,7 @@
 // Journal files: the newest items of all partitions, and the rest of what a rebuild needs.
-import { unlessLost } from './errors.ts';
+import { unlessLost } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
-import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { FileWriter } from './file-writer.ts';
 import type { IdRange } from '../items/log-id.ts';
 import { JOURNAL, listOursBackwards, newJournalName } from './names.ts';

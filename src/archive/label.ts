@@ -1,7 +1,8 @@
 // The file that gives an archive its id. Redis has the same id, which reveals a missing volume or a wrong bucket.
-import { damaged, isMissing } from './errors.ts';
+import { isMissing } from '../files/errors.ts';
+import { damaged } from './errors.ts';
 import { newerFormat } from './file-reader.ts';
-import { type FileStore, writeVerified } from './file-store.ts';
+import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { LABEL } from './names.ts';
 import { FORMAT } from './table.ts';
 

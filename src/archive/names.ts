@@ -1,13 +1,11 @@
 // The names of files. Each contains a checksum and a random part, so no name is ever used for other bytes or by two writers.
 import { hash, randomBytes } from 'node:crypto';
-import type { FileStore, StoredFile } from './file-store.ts';
+import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { fromSortable, type IdRange, sortable } from '../items/log-id.ts';
 
 export const LABEL = 'archive.json';
 export const JOURNAL = 'journal';
 export const ERASED = 'erased';
-/** Files that a folder store is writing. */
-export const UNFINISHED = 'unfinished';
 export const segmentFolder = (partition: number): string => `items/${String(partition).padStart(3, '0')}`;
 
 const EXTENSION = '.ndjson.zst';

@@ -1,10 +1,9 @@
 // Reads segments for an instance, in limited memory and time. A name always has the same bytes, so nothing cached gets stale.
 import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
-import { withTimeout } from '../timeout.ts';
-import { ArchiveError } from './errors.ts';
+import { inTime, tooLate } from '../files/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
-import type { FileStore } from './file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { type IdRange, isAfter, isIn } from '../items/log-id.ts';
 import type { ItemKey, Line } from './line.ts';
 import type { Segment } from './names.ts';
@@ -15,8 +14,6 @@ const CACHE_BYTES = 32 * 1024 * 1024;
 const CACHED_TABLES = 256;
 const CACHED_KEYS = 100_000;
 const READS_AT_ONCE = 16;
-/** With the wait for a turn. A network volume can hang for ever. */
-const READ_TIMEOUT_MS = 8_000;
 
 type Load<T> = () => Promise<T>;
 
@@ -69,20 +66,4 @@ export class SegmentCache {
       context: () => inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(tooLate()) : load()))),
     });
   }
-}
-
-const tooLate = (): ArchiveError => new ArchiveError('unavailable', 'the archive responds too slowly');
-
-/** Rejects after the time limit of a read, even if the work goes on. */
-export async function inTime<T>(work: (isLate: () => boolean) => Promise<T>): Promise<T> {
-  let isLate = false;
-  const giveUp = (): ArchiveError => {
-    isLate = true;
-    return tooLate();
-  };
-  return withTimeout(
-    work(() => isLate),
-    READ_TIMEOUT_MS,
-    giveUp,
-  );
 }

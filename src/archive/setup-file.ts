@@ -1,8 +1,8 @@
 // Files with the stored sources and subscriptions, whose secrets are encrypted. They have no lines, so no query takes them for items.
 import { hash } from 'node:crypto';
-import { unlessLost } from './errors.ts';
+import { unlessLost } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
-import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { FileWriter } from './file-writer.ts';
 import { endingFor, listOurs } from './names.ts';
 

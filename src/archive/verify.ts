@@ -1,7 +1,7 @@
 // Checks a whole archive, and copies one.
-import { isMissing, isLost } from './errors.ts';
+import { isMissing, isLost } from '../files/errors.ts';
 import { openFile, readWhole } from './file-reader.ts';
-import { type FileStore, type StoredFile, writeVerified } from './file-store.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { listGathered } from './gathered-filter.ts';
 import { chainOf, describeRange, type Journaled, lostRanges, readJournal } from './inventory.ts';
 import { readNewestParts } from './journal-file.ts';

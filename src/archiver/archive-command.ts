@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { unlessLost } from '../archive/errors.ts';
-import type { FileStore } from '../archive/file-store.ts';
+import { unlessLost } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
-import { type ArchiveLocation, parsePlace, PLACE_FORMS } from '../archive/place.ts';
+import { type ArchiveLocation, parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
 import { retryDelayMs, retryUntil } from '../items/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../process/config.ts';

@@ -1,5 +1,5 @@
 // The metrics that only the archiver has.
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { type CommonLabels, createCommonMetrics } from '../observability/common-metrics.ts';
 import { type Archiver, JOBS } from './archiver.ts';
 

@@ -1,5 +1,5 @@
 // Composition root of the archiver: opens its parts, connects them, and closes them in reverse order.
-import { explain } from '../archive/errors.ts';
+import { explain } from '../files/errors.ts';
 import { buildOpsApp, urlOf } from '../http/app.ts';
 import { observeConnections } from '../observability/common-metrics.ts';
 import type { Logger } from '../observability/logger.ts';

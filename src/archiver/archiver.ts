@@ -1,6 +1,6 @@
 // Runs the four jobs of the archiver, which README.md explains. They are as independent as two archivers are.
-import { explain } from '../archive/errors.ts';
-import { inTime } from '../archive/segment-cache.ts';
+import { explain } from '../files/errors.ts';
+import { inTime } from '../files/in-time.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { Context } from './context.ts';

@@ -1,6 +1,6 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
 import { readErased } from '../archive/erased-file.ts';
-import { ArchiveError, unlessLost } from '../archive/errors.ts';
+import { ArchiveError, unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
 import { isAfter, latest, NO_ID } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';

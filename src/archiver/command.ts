@@ -1,5 +1,5 @@
 // Process entry of `npm run archive`.
-import { explain } from '../archive/errors.ts';
+import { explain } from '../files/errors.ts';
 import { readProcessConfig } from '../process/entry.ts';
 import { runArchiveCommand } from './archive-command.ts';
 

@@ -1,5 +1,5 @@
 // Opens Redis and the files for the archiver and for its command.
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { readNewestParts } from '../archive/journal-file.ts';
 import { accessOf } from '../process/config.ts';
 import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';

@@ -1,5 +1,5 @@
 // What the jobs of the archiver share.
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import type { Segment } from '../archive/names.ts';
 import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
 

@@ -1,5 +1,5 @@
 // Finds damaged and missing segments, and writes them again where Redis or the journal still has their items.
-import { ColdFile, unlessLost } from '../archive/errors.ts';
+import { ColdFile, unlessLost } from '../files/errors.ts';
 import { openFile, openSegment, readWhole } from '../archive/file-reader.ts';
 import { readJournal } from '../archive/inventory.ts';
 import { gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, NO_ID } from '../items/log-id.ts';

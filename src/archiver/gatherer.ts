@@ -1,7 +1,7 @@
 // Keeps the gathered filters in step with the catalog. They are derived data: a search without one is only slower.
-import { ColdFile, isLost } from '../archive/errors.ts';
+import { ColdFile, isLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import {
   type Column,
   columnOf,

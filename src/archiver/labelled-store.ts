@@ -1,6 +1,6 @@
 // A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns.
-import { ArchiveError } from '../archive/errors.ts';
-import type { FileStore } from '../archive/file-store.ts';
+import { ArchiveError } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { readLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';
 

@@ -1,5 +1,5 @@
 // Release 0.3.0 leaves no note when it erases, so its erasures show only as archived items that the index lacks.
-import { unlessLost } from '../archive/errors.ts';
+import { unlessLost } from '../files/errors.ts';
 import { openFile } from '../archive/file-reader.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs } from '../archive/names.ts';

@@ -1,6 +1,6 @@
 // Says what keeps the archive from working, in sentences for the status page and the console. Not everybody has Prometheus.
 import { lostFileText } from '../archive/errors.ts';
-import type { DiskSpace } from '../archive/file-store.ts';
+import type { DiskSpace } from '../files/file-store.ts';
 
 /** Longer than a failover. */
 export const TOLERANCE_MS = 45_000;

@@ -1,7 +1,7 @@
 // Makes sure that this Redis and this archive belong together, and that Redis is not the older one, before any job works.
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
-import { ArchiveError } from '../archive/errors.ts';
+import { ArchiveError } from '../files/errors.ts';
 import { latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';

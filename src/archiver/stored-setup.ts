@@ -1,5 +1,5 @@
 // Keeps the stored sources and subscriptions in the archive, and gives them back. The archiver has no key for their secrets.
-import type { StoredFile } from '../archive/file-store.ts';
+import type { StoredFile } from '../files/file-store.ts';
 import { hasStamp, readSetup, readSetupFile, type SavedSetup, storeSetup } from '../archive/setup-file.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';

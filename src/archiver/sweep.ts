@@ -1,11 +1,12 @@
 // Removes erased items and expired contents from the files, and deletes the files that nobody can need any more.
-import { unlessLost } from '../archive/errors.ts';
+import { unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
-import type { StoredFile } from '../archive/file-store.ts';
+import type { StoredFile } from '../files/file-store.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
-import { JOURNAL, listOurs, listSegments, type Segment, UNFINISHED } from '../archive/names.ts';
+import { JOURNAL, listOurs, listSegments, type Segment } from '../archive/names.ts';
+import { UNFINISHED } from '../files/folder-store.ts';
 import { SETUP } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';

@@ -1,5 +1,5 @@
 // Finds the segments of a partition among the files, and writes those that are missing up to the end of the journal.
-import { unlessLost } from '../archive/errors.ts';
+import { unlessLost } from '../files/errors.ts';
 import { openFile, openSegment } from '../archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';

@@ -1,8 +1,8 @@
 // The folder or bucket: its files, its limits, and whether it can be written.
 import { randomUUID } from 'node:crypto';
-import { explain, isMissing } from '../archive/errors.ts';
-import { type FileStore, writeVerified } from '../archive/file-store.ts';
-import { UNFINISHED } from '../archive/names.ts';
+import { explain, isMissing } from '../files/errors.ts';
+import { type FileStore, writeVerified } from '../files/file-store.ts';
+import { UNFINISHED } from '../files/folder-store.ts';
 import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile } from './held-file.ts';
 import { LABEL, readLabel, writeLabel } from './label.ts';
 

@@ -1,6 +1,6 @@
 // Runs the holding place of one instance: holds webhooks, watches the place, and hands in when Redis can save.
-import type { FileStore } from '../archive/file-store.ts';
-import { FolderStore } from '../archive/folder-store.ts';
+import type { FileStore } from '../files/file-store.ts';
+import { FolderStore } from '../files/folder-store.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { HandIn } from './hand-in.ts';

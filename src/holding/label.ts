@@ -2,8 +2,8 @@
 //
 // It also names the owner of new files, for instances that have not reached Redis yet. The owner stands for the data in Redis.
 // Files of another owner are not handed in: a Redis that came back empty would lose them again when its backup is restored.
-import { isMissing } from '../archive/errors.ts';
-import type { FileStore } from '../archive/file-store.ts';
+import { isMissing } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { FORMAT } from './held-file.ts';
 
 export const LABEL = 'holding.json';

@@ -1,7 +1,7 @@
 // The copy of the stored set-up in the holding place, with its secrets still encrypted. An instance that starts while Redis is
 // away verifies webhooks by it.
-import { isMissing } from '../archive/errors.ts';
-import type { FileStore } from '../archive/file-store.ts';
+import { isMissing } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
 import type { SetupSnapshot } from '../setup/stored-entry.ts';
 import { reasonOf } from './holding-place.ts';
 import { LABEL, readLabel } from './label.ts';

@@ -1,6 +1,7 @@
 // Opens a folder or bucket with the settings for the archive.
-import type { FileStore } from '../archive/file-store.ts';
-import { openFileStore, type ArchiveLocation } from '../archive/place.ts';
+import type { FileStore } from '../files/file-store.ts';
+import type { ArchiveLocation } from '../files/place.ts';
+import { openFileStore } from '../archive/place.ts';
 import { HAS_CHECKSUM } from '../zstd.ts';
 import { type Config, ConfigError } from './config.ts';
 

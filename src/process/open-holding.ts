@@ -1,6 +1,7 @@
 // Opens the holding place, and reports it in the metrics and the log.
-import type { FileStore } from '../archive/file-store.ts';
-import { openFileStore, type ArchiveLocation } from '../archive/place.ts';
+import type { FileStore } from '../files/file-store.ts';
+import type { ArchiveLocation } from '../files/place.ts';
+import { openFileStore } from '../archive/place.ts';
 import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';

@@ -1,6 +1,6 @@
 // Opens the stored sources and subscriptions, and keeps those in force up to date.
 import { EventEmitter } from 'node:events';
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import { SetupCopy } from '../holding/setup-copy.ts';
 import type { SetupDeps } from '../http/app-deps.ts';
 import { ServiceFailure } from '../items/errors.ts';

@@ -1,5 +1,5 @@
 // Runs an instance as part of a site: it uses Redis only while that site is active. See docs/second-site.md.
-import { inTime } from '../archive/segment-cache.ts';
+import { inTime } from '../files/in-time.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { AppDeps } from '../http/app-deps.ts';
 import type { ItemHistory } from '../http/request/cursors.ts';

@@ -1,7 +1,7 @@
 // The settings: one schema with defaults, types, units and documentation.
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
-import { parsePlace, PLACE_FORMS } from '../archive/place.ts';
+import { parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
 import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
 import { SITE_NAME } from '../site/site-files.ts';

@@ -1,5 +1,5 @@
 // Opens and closes everything that uses Redis.
-import type { FileStore } from '../archive/file-store.ts';
+import type { FileStore } from '../files/file-store.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { HoldingStore } from '../holding/ports.ts';

@@ -1,7 +1,7 @@
 // What sites write into the holding place. docs/second-site.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
-import { ArchiveError } from '../archive/errors.ts';
-import { type FileStore, type StoredFile, writeVerified } from '../archive/file-store.ts';
+import { ArchiveError } from '../files/errors.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { LogId } from '../items/log-id.ts';
 
 const FOLDER = 'sites';

@@ -1,7 +1,7 @@
 // Finds out whether this site is active. A holding place that is away changes nothing: the site keeps its role.
-import { explain } from '../archive/errors.ts';
-import type { FileStore } from '../archive/file-store.ts';
-import { inTime } from '../archive/segment-cache.ts';
+import { explain } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
+import { inTime } from '../files/in-time.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { type Claim, claimIn, listSites, newestOf, type SiteListing } from './site-files.ts';
 

@@ -7,8 +7,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { ColdFile, explain } from '../../src/archive/errors.ts';
-import { type BucketAccess, openFileStore, parsePlace } from '../../src/archive/place.ts';
+import { ColdFile, explain } from '../../src/files/errors.ts';
+import { type BucketAccess, parsePlace } from '../../src/files/place.ts';
+import { openFileStore } from '../../src/archive/place.ts';
 import { atEnd } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 

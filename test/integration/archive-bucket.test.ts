@@ -1,8 +1,9 @@
 // The archive in a bucket of a real S3 server.
 import pLimit from 'p-limit';
 import { describe, expect, test } from 'vitest';
-import { explain } from '../../src/archive/errors.ts';
-import { openFileStore, parsePlace } from '../../src/archive/place.ts';
+import { explain } from '../../src/files/errors.ts';
+import { parsePlace } from '../../src/files/place.ts';
+import { openFileStore } from '../../src/archive/place.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { atEnd } from '../support/ending.ts';

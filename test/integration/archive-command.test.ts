@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { readLabel } from '../../src/archive/label.ts';
 import { LABEL } from '../../src/archive/names.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../src/archiver/archive-command.ts';

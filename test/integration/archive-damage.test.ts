@@ -1,7 +1,7 @@
 // A lost file needs a person only if it has the last copy of a content.
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../src/archive/errors.ts';
+import { ArchiveError } from '../../src/files/errors.ts';
 import { segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';

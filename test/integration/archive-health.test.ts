@@ -1,7 +1,7 @@
 // An instance knows when the archive does not work, and an archiver that stops leaves nothing behind in silence.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { ArchiveHealth } from '../../src/redis/read-through/archive-health.ts';
 import {

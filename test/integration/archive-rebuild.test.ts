@@ -2,7 +2,7 @@
 import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { FAULT_POINTS } from '../../src/archiver/context.ts';
 import { LABEL } from '../../src/archive/names.ts';

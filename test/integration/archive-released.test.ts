@@ -5,7 +5,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openSegment } from '../../src/archive/file-reader.ts';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { itemIn } from '../../src/archive/line.ts';
 import { listSegments } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';

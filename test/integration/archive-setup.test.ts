@@ -1,7 +1,7 @@
 // Stored sources and subscriptions go into the archive, and come back into an empty or older Redis.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { setupKeys } from '../../src/redis/data/keys.ts';

@@ -1,12 +1,13 @@
 // Which files a sweep writes again or removes, and when an erasure counts as done.
 import { expect, test, vi } from 'vitest';
 import { readErased } from '../../src/archive/erased-file.ts';
-import { ColdFile } from '../../src/archive/errors.ts';
+import { ColdFile } from '../../src/files/errors.ts';
 import { openSegment } from '../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
 import { NO_ID } from '../../src/items/log-id.ts';
 import { storeJournal } from '../../src/archive/journal-file.ts';
-import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder, UNFINISHED } from '../../src/archive/names.ts';
+import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { UNFINISHED } from '../../src/files/folder-store.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import type { MemoryFiles } from '../support/memory-files.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';

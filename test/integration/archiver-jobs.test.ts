@@ -3,7 +3,8 @@ import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { expect, inject, test, vi } from 'vitest';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
-import { LABEL, UNFINISHED } from '../../src/archive/names.ts';
+import { LABEL } from '../../src/archive/names.ts';
+import { UNFINISHED } from '../../src/files/folder-store.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../src/archiver/archiver-runtime.ts';

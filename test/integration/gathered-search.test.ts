@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { listGathered } from '../../src/archive/gathered-filter.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { parseItemId } from '../../src/items/log-id.ts';

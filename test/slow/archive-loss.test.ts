@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { Stack } from '../../stack/stack.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Stripe } from 'stripe';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
-import { FolderStore } from '../../src/archive/folder-store.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import { listOurs } from '../../src/archive/names.ts';
 import { readSetupFile, SETUP } from '../../src/archive/setup-file.ts';

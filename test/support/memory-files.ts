@@ -1,6 +1,6 @@
 // The files of an archive in memory.
-import { missing } from '../../src/archive/errors.ts';
-import type { FileStore, StoredFile } from '../../src/archive/file-store.ts';
+import { missing } from '../../src/files/errors.ts';
+import type { FileStore, StoredFile } from '../../src/files/file-store.ts';
 
 export class MemoryFiles implements FileStore {
   readonly place = 'memory';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addSetupKey } from '../../src/access/setup-key.ts';
-import type { FileStore } from '../../src/archive/file-store.ts';
+import type { FileStore } from '../../src/files/file-store.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
 import { ServiceFailure } from '../../src/items/errors.ts';
 import { createLogger } from '../../src/observability/logger.ts';

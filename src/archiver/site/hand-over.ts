@@ -1,8 +1,8 @@
 // Waits until the archive of a site that has stepped down has all that this site has acknowledged.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { readNewestParts } from '../../archive/journal-file.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import { type Claim, newestOf } from '../../site/site-files.ts';
 import { claimsIn, isHandedOver } from '../../site/site-watch.ts';
 

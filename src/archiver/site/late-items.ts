@@ -1,7 +1,7 @@
 // Reads the items that an archive has after a cut, from its segments and its journal.
-import { unlessLost } from '../../archive/errors.ts';
+import { unlessLost } from '../../files/errors.ts';
 import { openFile } from '../../archive/file-reader.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { chainOf, describeRange, type Journaled, type JournalRange, readJournal } from '../../archive/inventory.ts';
 import { type ArchivedItem, itemIn } from '../../archive/line.ts';
 import { listSegments } from '../../archive/names.ts';

@@ -1,7 +1,7 @@
 // `archive recover`: repeats here what the old site has erased and saved after the cut. Its items take the way of any save.
 import { readErased } from '../../archive/erased-file.ts';
-import { ArchiveError, unlessLost } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { ArchiveError, unlessLost } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import { ERASED, listOurs } from '../../archive/names.ts';

@@ -1,6 +1,6 @@
 // Wires `archive take-over` and `archive recover`. The first has the Redis user of the archiver, the second that of an instance.
-import type { FileStore } from '../../archive/file-store.ts';
-import type { ArchiveLocation } from '../../archive/place.ts';
+import type { FileStore } from '../../files/file-store.ts';
+import type { ArchiveLocation } from '../../files/place.ts';
 import { systemClock } from '../../items/ports.ts';
 import { SaveQueue } from '../../items/save-queue.ts';
 import { type Config, ConfigError } from '../../process/config.ts';

@@ -1,5 +1,5 @@
 // What the archiver does for its site: as a standby it copies the other archive, and after stepping down it completes its own.
-import { explain, isMissing, unlessLost } from '../../archive/errors.ts';
+import { explain, isMissing, unlessLost } from '../../files/errors.ts';
 import { readLabel } from '../../archive/label.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
 import { PollLoop } from '../../poll-loop.ts';

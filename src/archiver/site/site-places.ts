@@ -1,6 +1,6 @@
 // Opens the places that the archiver of a site needs besides its own archive.
-import type { FileStore } from '../../archive/file-store.ts';
-import type { ArchiveLocation } from '../../archive/place.ts';
+import type { FileStore } from '../../files/file-store.ts';
+import type { ArchiveLocation } from '../../files/place.ts';
 import { type Config, siteOf } from '../../process/config.ts';
 import { openArchiveFiles } from '../../process/open-archive-files.ts';
 import type { Site } from '../../site/site-watch.ts';

@@ -1,6 +1,6 @@
 // Keeps the copy of a standby current. Most passes copy only new journal files, because a whole one lists both archives.
 import { readWhole } from '../../archive/file-reader.ts';
-import { type FileStore, writeVerified } from '../../archive/file-store.ts';
+import { type FileStore, writeVerified } from '../../files/file-store.ts';
 import { type JournalPart, readJournalParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
 import { JOURNAL, listOurs, listOursBackwards } from '../../archive/names.ts';

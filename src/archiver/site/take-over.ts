@@ -1,12 +1,12 @@
 // `archive take-over`: makes the standby the active site. ../../site/README.md says why it can be repeated after each step.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ArchiveError, explain, isMissing } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { ArchiveError, explain, isMissing } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { chainOf, readJournal } from '../../archive/inventory.ts';
 import { readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../archive/label.ts';
 import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../../archive/names.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import { copyArchive, hasNoGaps, type Progress } from '../../archive/verify.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
 import { latest, NO_ID } from '../../items/log-id.ts';

@@ -1,9 +1,9 @@
 // Decides whether the Redis behind a connection lacks items of the archive, which an instance would save again or call absent.
-import { explain } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { explain } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { GatedRedis } from '../connection/gated-redis.ts';

@@ -1,7 +1,7 @@
 // Keeps the connections of an instance closed while their Redis may be older than the archive: after each connect, and when
 // the check of each second finds that it has gone back. They are also closed while the site is not the active one.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import type { StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { ChangeCheck } from '../connection/change-check.ts';

@@ -1,10 +1,11 @@
 // What an instance can tell about the archive, for the status page: the archiver's report, its silence, and lost files.
-import { type ArchiveError, isLost, lostFileText, unlessLost } from '../../archive/errors.ts';
+import { type ArchiveError, isLost, unlessLost } from '../../files/errors.ts';
+import { lostFileText } from '../../archive/errors.ts';
 import { readWhole } from '../../archive/file-reader.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { idBefore } from '../../items/log-id.ts';
 import { type Segment, segmentIn } from '../../archive/names.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { countsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';

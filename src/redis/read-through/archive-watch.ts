@@ -1,8 +1,8 @@
 // Checks that an instance can read the archive, and notes that for the archiver.
-import { explain } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { explain } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { readLabel } from '../../archive/label.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import type { OpenStore, StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, metaKey } from '../data/keys.ts';

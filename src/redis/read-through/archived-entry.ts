@@ -1,5 +1,5 @@
 // Log entries as items of the archive, and back. Their texts are taken as they are, so an entry returns byte for byte.
-import { ArchiveError } from '../../archive/errors.ts';
+import { ArchiveError } from '../../files/errors.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
 

@@ -1,6 +1,6 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
-import { ArchiveError, isMissing } from '../../archive/errors.ts';
+import { ArchiveError, isMissing } from '../../files/errors.ts';
 import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';

@@ -1,6 +1,6 @@
 // The catalog of a partition says which files are its segments. A member is the name of a file, which begins with its last id.
 import type { Redis } from 'ioredis';
-import { ArchiveError } from '../../archive/errors.ts';
+import { ArchiveError } from '../../files/errors.ts';
 import { isAfter, sortable } from '../../items/log-id.ts';
 import { type Segment, segmentFolder, segmentIn } from '../../archive/names.ts';
 import { archiveKeys, type Keyspace } from '../data/keys.ts';

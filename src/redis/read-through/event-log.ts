@@ -1,7 +1,7 @@
 // Goes through the items of a partition for lists and searches, newest first: through the log, then through the segments.
 import type { Redis } from 'ioredis';
-import { ArchiveError, isLost, isMissing } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { ArchiveError, isLost, isMissing } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import {
   idBefore,
   idOf,

@@ -1,6 +1,6 @@
 // Passes over the segments that the gathered filters rule out. Whatever is wrong with such a file, it then rules out nothing.
-import { ArchiveError } from '../../archive/errors.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import { ArchiveError } from '../../files/errors.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import {
   type GatheredFile,
   type GatheredTable,
@@ -10,7 +10,7 @@ import {
 } from '../../archive/gathered-filter.ts';
 import { earliest, type IdRange, isAfter, isIn, latest, msOf } from '../../items/log-id.ts';
 import type { Segment } from '../../archive/names.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import type { ScanOptions } from '../../search/event-log.ts';
 
 /** All partitions of a page share one listing. */

@@ -1,5 +1,5 @@
 // Opens what an instance needs of the archive. Also without one: items that have left Redis are then errors, not absent.
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { SegmentCache } from '../../archive/segment-cache.ts';
 import type { SaveStore } from '../../items/ports.ts';
 import { redisLogReader } from '../data/log-reader.ts';

@@ -1,11 +1,11 @@
 // Goes through the lines of a segment, newest first. It uses no cache, so that a search takes no blocks from subscriptions.
-import { ArchiveError } from '../../archive/errors.ts';
+import { ArchiveError } from '../../files/errors.ts';
 import { openSegment } from '../../archive/file-reader.ts';
-import type { FileStore } from '../../archive/file-store.ts';
+import type { FileStore } from '../../files/file-store.ts';
 import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, itemWith, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
-import { inTime } from '../../archive/segment-cache.ts';
+import { inTime } from '../../files/in-time.ts';
 import type { Block } from '../../archive/table.ts';
 import type { ScanOptions } from '../../search/event-log.ts';
 import { stringsIn } from '../../search/json-tokens.ts';

@@ -1,7 +1,7 @@
 // A check of an archive misses no problem, and a copy never destroys the last good file.
 import { expect, test } from 'vitest';
 import { storeErased } from '../../../src/archive/erased-file.ts';
-import { ArchiveError } from '../../../src/archive/errors.ts';
+import { ArchiveError } from '../../../src/files/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/items/log-id.ts';
 import { readJournal } from '../../../src/archive/inventory.ts';

@@ -1,6 +1,6 @@
 // When an archiver runs its jobs, and what it tells an operator about them.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { FileStore } from '../../../src/archive/file-store.ts';
+import type { FileStore } from '../../../src/files/file-store.ts';
 import type { Segment } from '../../../src/archive/names.ts';
 import { createArchiverMetrics } from '../../../src/archiver/archiver-metrics.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';

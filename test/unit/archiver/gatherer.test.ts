@@ -1,7 +1,7 @@
 // Gathered filters follow the catalog, never rule out a segment with the term, and keep nothing of a replaced one.
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { ArchiveError } from '../../../src/archive/errors.ts';
+import { ArchiveError } from '../../../src/files/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { listGathered, readGatheredTable, segmentsWithout } from '../../../src/archive/gathered-filter.ts';
 import type { Segment } from '../../../src/archive/names.ts';

@@ -1,10 +1,10 @@
 // Holding and handing in, with files and a store in memory, and a clock that the test moves.
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../../src/archive/errors.ts';
-import type { FileStore } from '../../../src/archive/file-store.ts';
-import { FolderStore } from '../../../src/archive/folder-store.ts';
-import { ThreadShare } from '../../../src/archive/thread-share.ts';
+import { ArchiveError } from '../../../src/files/errors.ts';
+import type { FileStore } from '../../../src/files/file-store.ts';
+import { FolderStore } from '../../../src/files/folder-store.ts';
+import { ThreadShare } from '../../../src/files/thread-share.ts';
 import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { Holding } from '../../../src/holding/holding.ts';
 import { LIMITS } from '../../../src/holding/holding-place.ts';

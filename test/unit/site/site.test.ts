@@ -2,7 +2,7 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../../src/archive/folder-store.ts';
+import { FolderStore } from '../../../src/files/folder-store.ts';
 import { listHeld } from '../../../src/holding/holding-place.ts';
 import { acrossTakeovers, cursorsFor } from '../../../src/http/request/cursors.ts';
 import { MAX_ID, positionOf } from '../../../src/items/log-id.ts';

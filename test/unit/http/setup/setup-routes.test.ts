@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { addSetupKey } from '../../../../src/access/setup-key.ts';
-import { FolderStore } from '../../../../src/archive/folder-store.ts';
+import { FolderStore } from '../../../../src/files/folder-store.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { MemorySetupStore, newKeyFile, openSetupApp } from '../../../support/setup-app.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';

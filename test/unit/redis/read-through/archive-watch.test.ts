@@ -1,6 +1,6 @@
 // Whether an instance tells the archiver that it can read the archive.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../../../src/archive/errors.ts';
+import { ArchiveError } from '../../../../src/files/errors.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
 import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';

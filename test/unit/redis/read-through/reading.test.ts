@@ -1,7 +1,7 @@
 // Readers skip no item and show no erased or expired one, whatever happens to the log and the files while they read.
 import type { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
-import { ArchiveError } from '../../../../src/archive/errors.ts';
+import { ArchiveError } from '../../../../src/files/errors.ts';
 import { openSegment } from '../../../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../../../src/archive/file-writer.ts';
 import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/items/log-id.ts';

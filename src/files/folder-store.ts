@@ -1,11 +1,13 @@
-// The archive in a folder.
+// Files in a folder.
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { ArchiveError, missing } from './errors.ts';
 import type { FileStore, StoredFile } from './file-store.ts';
-import { UNFINISHED } from './names.ts';
 import { ThreadShare } from './thread-share.ts';
+
+/** Files that a folder store is writing. */
+export const UNFINISHED = 'unfinished';
 
 const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 

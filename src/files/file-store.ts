@@ -1,9 +1,10 @@
-// What the archive needs of a folder or a bucket. Redis decides between writers, so there are no locks or conditional writes.
+// What the archive, the holding place and the sites need of a folder or a bucket. Redis decides between writers,
+// so there are no locks or conditional writes.
 import { ArchiveError, unlessLost } from './errors.ts';
 
 export type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
 
-/** `name` is a path from the top of the archive. */
+/** `name` is a path from the top of the place. */
 export type StoredFile = { readonly name: string; readonly size: number };
 
 export type FormerCopies = { readonly text: string; readonly isCertain: boolean };

@@ -1,4 +1,4 @@
-// The archive in an S3-compatible bucket. The SDK signs requests, finds the credentials of a role, and retries.
+// Files in an S3-compatible bucket. The SDK signs requests, finds the credentials of a role, and retries.
 import {
   DeleteObjectCommand,
   GetObjectCommand,
