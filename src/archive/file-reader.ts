@@ -1,7 +1,7 @@
-// Reads the parts of a file. Each is checked before it is used, so the result is what was written, or an `ArchiveError`.
+// Reads the parts of a file. Each is checked before it is used, so the result is what was written, or an `FileError`.
 import type { TermLists } from '../search/query.ts';
 import { TERMS_VERSION } from '../search/terms.ts';
-import { ArchiveError } from '../files/errors.ts';
+import { FileError } from '../files/errors.ts';
 import { damaged } from './errors.ts';
 import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { type ItemKey, keysIn, type Line, splitLines } from './line.ts';
@@ -122,8 +122,8 @@ async function readTable<About>({ name, size: fileSize }: StoredFile, read: Read
   return table;
 }
 
-export const newerFormat = (name: string, format: number): ArchiveError =>
-  new ArchiveError('refused', `${name} in the archive has format ${format}: start the newer version that wrote it`);
+export const newerFormat = (name: string, format: number): FileError =>
+  new FileError('refused', `${name} in the archive has format ${format}: start the newer version that wrote it`);
 
 async function unpack(name: string, stored: Buffer, { length, size, crc }: Frame): Promise<Buffer> {
   if (stored.length !== length || size > MAX_FRAME_BYTES || checksum(stored) !== crc) throw damaged(name);

@@ -82,7 +82,7 @@ export async function storeGathered(
   await writeVerified(files, name, bytes);
 }
 
-/** A file with another version of terms counts as damaged. All readers throw `ArchiveError`. */
+/** A file with another version of terms counts as damaged. All readers throw `FileError`. */
 export async function readGatheredTable(files: Read, { name, size, tableBytes }: GatheredFile): Promise<GatheredTable> {
   const bytes = await files.read(name, 0, tableBytes);
   const text = bytes.subarray(0, -CRC_BYTES);

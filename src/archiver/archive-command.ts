@@ -6,7 +6,7 @@ import { unlessLost } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
-import { type ArchiveLocation, parsePlace, PLACE_FORMS } from '../files/place.ts';
+import { type FileLocation, parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
 import { retryDelayMs, retryUntil } from '../items/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../process/config.ts';
@@ -117,7 +117,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
   return await patiently(() => run(archiver, context, { ...deps, acceptsLoss }));
 }
 
-function placeIn(text: string): ArchiveLocation {
+function placeIn(text: string): FileLocation {
   const place = parsePlace(text);
   if (place === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
   return place;

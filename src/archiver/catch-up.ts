@@ -1,6 +1,6 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
 import { readErased } from '../archive/erased-file.ts';
-import { ArchiveError, unlessLost } from '../files/errors.ts';
+import { FileError, unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
 import { isAfter, latest, NO_ID } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
@@ -20,8 +20,8 @@ import { ChainPlan } from './whole-chain.ts';
 
 const KEYS_PER_STEP = 1_000;
 
-const lossRefused = (losses: readonly string[]): ArchiveError =>
-  new ArchiveError(
+const lossRefused = (losses: readonly string[]): FileError =>
+  new FileError(
     'refused',
     `the archive lacks ${losses.join('; ')}. Bring the files back, or run "rebuild --accept-loss"`,
   );
@@ -48,7 +48,7 @@ export async function catchUp(
   for (const state of states) {
     const journaled = journal.partitions.get(state.partition);
     if (journaled === undefined)
-      throw new ArchiveError('refused', `no journal file describes partition ${state.partition}`);
+      throw new FileError('refused', `no journal file describes partition ${state.partition}`);
     checkLayout(context, journaled);
     const plan = await ChainPlan.make(context, state, journaled);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
@@ -78,7 +78,7 @@ export async function catchUp(
 function checkLayout({ store: { keyspace } }: Context, { newest: { meta } }: Journaled): void {
   if (Number(meta['partitions']) === keyspace.partitions && Number(meta['buckets']) === keyspace.buckets) return;
   const layout = `PARTITIONS=${meta['partitions']} and INDEX_BUCKETS=${meta['buckets']}`;
-  throw new ArchiveError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
+  throw new FileError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
 }
 
 /** Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read. */
@@ -208,7 +208,7 @@ class PartitionCatchUp {
       const extra = items.find(({ id }) => !ids.has(id));
       if (extra === undefined) continue;
       const text = `Redis has the item ${extra.id}-${extra.partition}, and ${segment.name} has others in its place`;
-      throw new ArchiveError('refused', `${text}: this Redis and this archive have different histories`);
+      throw new FileError('refused', `${text}: this Redis and this archive have different histories`);
     }
   }
 

@@ -1,12 +1,12 @@
 // A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns.
-import { ArchiveError } from '../files/errors.ts';
+import { FileError } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { readLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';
 
 /** Throws if the place has no archive. */
 export async function requireLabel(files: FileStore): Promise<void> {
-  if ((await readLabel(files)) === null) throw new ArchiveError('refused', `${files.place} no longer has the archive`);
+  if ((await readLabel(files)) === null) throw new FileError('refused', `${files.place} no longer has the archive`);
 }
 
 /** The same store, whose writes fail unless the label is beside the new file. */

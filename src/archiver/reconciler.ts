@@ -1,7 +1,7 @@
 // Makes sure that this Redis and this archive belong together, and that Redis is not the older one, before any job works.
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
-import { ArchiveError } from '../files/errors.ts';
+import { FileError } from '../files/errors.ts';
 import { latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
@@ -18,7 +18,7 @@ export type ReconcilerOptions = {
   readonly acceptsLoss?: boolean;
 };
 
-const refusal = (text: string): ArchiveError => new ArchiveError('refused', text);
+const refusal = (text: string): FileError => new FileError('refused', text);
 
 export class ArchiveReconciler {
   /** The newest journal entry of each partition that this archiver has written or seen. */

@@ -10,7 +10,7 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3';
 import { hash } from 'node:crypto';
-import { ArchiveError, ColdFile, missing } from './errors.ts';
+import { FileError, ColdFile, missing } from './errors.ts';
 import type { FileStore, FormerCopies, StoredFile } from './file-store.ts';
 import type { Bucket, BucketAccess } from './place.ts';
 
@@ -214,9 +214,9 @@ const NOT_IMPLEMENTED = 501;
 /** Missing rights, an object lock, or a server that does not know the request. Asking again does not help. */
 const isRefusal = (error: unknown): boolean => [400, 403, 405, NOT_IMPLEMENTED].includes(statusOf(error));
 
-function unavailable(action: string, cause: unknown): ArchiveError {
+function unavailable(action: string, cause: unknown): FileError {
   const code = cause instanceof S3ServiceException ? ` (${cause.$metadata.httpStatusCode} ${cause.name})` : '';
-  return new ArchiveError('unavailable', `the archive cannot ${action}${code}`, { cause });
+  return new FileError('unavailable', `the archive cannot ${action}${code}`, { cause });
 }
 
 async function readAtMost(body: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer> {

@@ -1,15 +1,15 @@
 // Why files cannot be used.
 
 /** `refused`: the files are readable, but using them with this Redis or this version could lose items. */
-export type ArchiveErrorCode = 'missing' | 'damaged' | 'unavailable' | 'refused';
+export type FileErrorCode = 'missing' | 'damaged' | 'unavailable' | 'refused';
 
-export class ArchiveError extends Error {
-  override readonly name = 'ArchiveError';
-  readonly code: ArchiveErrorCode;
+export class FileError extends Error {
+  override readonly name = 'FileError';
+  readonly code: FileErrorCode;
   /** The name of the file, if one is missing or damaged. */
   readonly file: string | undefined;
 
-  constructor(code: ArchiveErrorCode, message: string, options?: ErrorOptions & { readonly file?: string }) {
+  constructor(code: FileErrorCode, message: string, options?: ErrorOptions & { readonly file?: string }) {
     super(message, options);
     this.code = code;
     this.file = options?.file;
@@ -17,7 +17,7 @@ export class ArchiveError extends Error {
 }
 
 /** One file cannot be read until somebody restores it from a cold storage class. The others can. */
-export class ColdFile extends ArchiveError {
+export class ColdFile extends FileError {
   constructor(name: string, cause: unknown) {
     super(
       'unavailable',
@@ -27,14 +27,14 @@ export class ColdFile extends ArchiveError {
   }
 }
 
-export const missing = (name: string): ArchiveError =>
-  new ArchiveError('missing', `${name} is missing in the archive`, { file: name });
+export const missing = (name: string): FileError =>
+  new FileError('missing', `${name} is missing in the archive`, { file: name });
 
-export const isMissing = (error: unknown): boolean => error instanceof ArchiveError && error.code === 'missing';
+export const isMissing = (error: unknown): boolean => error instanceof FileError && error.code === 'missing';
 
 /** Whether a file is missing or damaged, so that reading it again will not help. */
 export const isLost = (error: unknown): boolean =>
-  isMissing(error) || (error instanceof ArchiveError && error.code === 'damaged');
+  isMissing(error) || (error instanceof FileError && error.code === 'damaged');
 
 /** Null if the file is missing or damaged. */
 export async function unlessLost<T>(read: Promise<T>): Promise<T | null> {

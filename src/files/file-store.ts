@@ -1,6 +1,6 @@
 // What the archive, the holding place and the sites need of a folder or a bucket. Redis decides between writers,
 // so there are no locks or conditional writes.
-import { ArchiveError, unlessLost } from './errors.ts';
+import { FileError, unlessLost } from './errors.ts';
 
 export type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
 
@@ -9,7 +9,7 @@ export type StoredFile = { readonly name: string; readonly size: number };
 
 export type FormerCopies = { readonly text: string; readonly isCertain: boolean };
 
-/** All methods throw `ArchiveError`. */
+/** All methods throw `FileError`. */
 export interface FileStore {
   /** The folder or URL, for messages. */
   readonly place: string;
@@ -36,5 +36,5 @@ export async function writeVerified(files: FileStore, name: string, bytes: Buffe
   const stored = await unlessLost(files.read(name, 0, bytes.length + 1));
   if (stored?.equals(bytes) === true) return;
   await files.remove(name);
-  throw new ArchiveError('unavailable', `${name} was written to the archive, and came back changed`);
+  throw new FileError('unavailable', `${name} was written to the archive, and came back changed`);
 }

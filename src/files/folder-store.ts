@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { ArchiveError, missing } from './errors.ts';
+import { FileError, missing } from './errors.ts';
 import type { FileStore, StoredFile } from './file-store.ts';
 import { ThreadShare } from './thread-share.ts';
 
@@ -77,8 +77,8 @@ export class FolderStore implements FileStore {
   close(): void {}
 }
 
-const unavailable = (action: string, cause: unknown): ArchiveError =>
-  new ArchiveError('unavailable', `the archive cannot ${action}`, { cause });
+const unavailable = (action: string, cause: unknown): FileError =>
+  new FileError('unavailable', `the archive cannot ${action}`, { cause });
 
 async function readPart(path: string, at: number, length: number): Promise<Buffer> {
   const file = await open(path);

@@ -10,7 +10,7 @@ export type Bucket = {
   /** Empty, or ends with a slash. */
   readonly prefix: string;
 };
-export type ArchiveLocation = Bucket | { readonly kind: 'folder'; readonly path: string };
+export type FileLocation = Bucket | { readonly kind: 'folder'; readonly path: string };
 
 /** Without `credentials`, the SDK of AWS looks for those of a role or profile. */
 export type BucketAccess = {
@@ -21,7 +21,7 @@ export type BucketAccess = {
 export const PLACE_FORMS = 'a folder, s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX, without password or query';
 
 /** Null unless the text has one of `PLACE_FORMS`. */
-export function parsePlace(text: string): ArchiveLocation | null {
+export function parsePlace(text: string): FileLocation | null {
   if (!/^[a-z][a-z0-9+.-]+:/i.test(text)) return { kind: 'folder', path: text };
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.username + url.password + url.search + url.hash !== '') return null;

@@ -87,7 +87,7 @@ export class HoldingPlace {
     });
   }
 
-  /** Throws `ArchiveError`. */
+  /** Throws `FileError`. */
   async list(): Promise<void> {
     this.#written = [];
     const listed = await listHeld(this.#store);
@@ -100,7 +100,7 @@ export class HoldingPlace {
     this.#freeBytes = (disk?.freeBytes ?? Infinity) - reserveBytes;
   }
 
-  /** Null if it is gone: another instance has handed it in. Throws `ArchiveError`. */
+  /** Null if it is gone: another instance has handed it in. Throws `FileError`. */
   async read(file: HeldFile): Promise<Buffer | null> {
     try {
       return await this.#store.read(file.name, 0, file.size + 1);
@@ -111,7 +111,7 @@ export class HoldingPlace {
     }
   }
 
-  /** Throws `ArchiveError`. */
+  /** Throws `FileError`. */
   async remove(file: HeldFile): Promise<void> {
     await this.#store.remove(file.name);
     this.#forget(file);
@@ -148,7 +148,7 @@ export class HoldingPlace {
   }
 }
 
-/** Throws `ArchiveError`. */
+/** Throws `FileError`. */
 export async function listHeld(store: FileStore): Promise<HeldFile[]> {
   const files: HeldFile[] = [];
   for await (const found of store.list(HELD)) {

@@ -11,7 +11,7 @@ export const LABEL = 'holding.json';
 export const ANYBODY = 'any';
 const MAX_LABEL_BYTES = 4_096;
 
-/** The owner; null without a label. Throws `ArchiveError`. */
+/** The owner; null without a label. Throws `FileError`. */
 export async function readLabel(files: FileStore): Promise<string | null> {
   try {
     const text = (await files.read(LABEL, 0, MAX_LABEL_BYTES)).toString();

@@ -30,7 +30,7 @@ export class SetupCopy {
     );
   }
 
-  /** Null if there is none that this version can read. Throws `ArchiveError`. */
+  /** Null if there is none that this version can read. Throws `FileError`. */
   async read(): Promise<SetupSnapshot | null> {
     try {
       for (let length = FIRST_READ_BYTES; ; length *= 8) {

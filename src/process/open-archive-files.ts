@@ -1,13 +1,13 @@
 // Opens a folder or bucket with the settings for the archive.
 import type { FileStore } from '../files/file-store.ts';
-import type { ArchiveLocation } from '../files/place.ts';
+import type { FileLocation } from '../files/place.ts';
 import { openFileStore } from '../archive/place.ts';
 import { HAS_CHECKSUM } from '../zstd.ts';
 import { type Config, ConfigError } from './config.ts';
 
 type BucketSettings = Pick<Config, 'ARCHIVE_REGION' | 'ARCHIVE_ACCESS_KEY_ID' | 'ARCHIVE_SECRET_ACCESS_KEY'>;
 
-export async function openArchiveFiles(place: ArchiveLocation, settings: BucketSettings): Promise<FileStore> {
+export async function openArchiveFiles(place: FileLocation, settings: BucketSettings): Promise<FileStore> {
   // Otherwise every file would look damaged.
   if (!HAS_CHECKSUM) throw new ConfigError('ARCHIVE_URL needs Node 20.15 or later');
   const {

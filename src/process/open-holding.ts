@@ -1,6 +1,6 @@
 // Opens the holding place, and reports it in the metrics and the log.
 import type { FileStore } from '../files/file-store.ts';
-import type { ArchiveLocation } from '../files/place.ts';
+import type { FileLocation } from '../files/place.ts';
 import { openFileStore } from '../archive/place.ts';
 import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
@@ -27,7 +27,7 @@ export type OpenHolding = {
   close(): void;
 };
 
-export function openHoldingFiles(place: ArchiveLocation, config: Config): Promise<FileStore> {
+export function openHoldingFiles(place: FileLocation, config: Config): Promise<FileStore> {
   const accessKeyId = config.HOLD_ACCESS_KEY_ID ?? config.ARCHIVE_ACCESS_KEY_ID;
   const secretAccessKey = config.HOLD_SECRET_ACCESS_KEY ?? config.ARCHIVE_SECRET_ACCESS_KEY;
   const hasKey = accessKeyId !== undefined && secretAccessKey !== undefined;

@@ -1,6 +1,6 @@
 // What sites write into the holding place. docs/second-site.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
-import { ArchiveError } from '../files/errors.ts';
+import { FileError } from '../files/errors.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { LogId } from '../items/log-id.ts';
 
@@ -54,11 +54,11 @@ export function nextClaim(newest: Claim | null, site: string, from: string, keep
   const fresh = isRepeat ? newest.archive : hash('sha256', `${number} ${site} ${from}`).slice(0, 32);
   const archive = keepsData ? from : fresh;
   const key = [String(number).padStart(6, '0'), site, from, archive, randomBytes(4).toString('hex')].join('_');
-  if (claimIn(key) === null) throw new ArchiveError('refused', `"${from}" is not the id of an archive`);
+  if (claimIn(key) === null) throw new FileError('refused', `"${from}" is not the id of an archive`);
   return { key, number, site, from, archive };
 }
 
-/** Like all functions here, it throws `ArchiveError`. */
+/** Like all functions here, it throws `FileError`. */
 export async function listSites(place: FileStore): Promise<SiteListing> {
   const files = await Array.fromAsync(place.list(FOLDER));
   const named = (kind: string): StoredFile[] =>
@@ -111,8 +111,8 @@ async function readJson<T>(place: FileStore, name: string, maxBytes = MAX_SMALL_
   } catch {
     // Reported below.
   }
-  if (typeof found?.format !== 'number') throw new ArchiveError('damaged', `${name} in ${place.place} is damaged`);
+  if (typeof found?.format !== 'number') throw new FileError('damaged', `${name} in ${place.place} is damaged`);
   if (found.format !== FORMAT)
-    throw new ArchiveError('refused', `${name} in ${place.place} was written by a later version: update this one`);
+    throw new FileError('refused', `${name} in ${place.place} was written by a later version: update this one`);
   return found as T;
 }

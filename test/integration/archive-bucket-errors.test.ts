@@ -59,7 +59,7 @@ async function bucketWith(answers: readonly Answer[], access: BucketAccess = KEY
   return { files, requests };
 }
 
-const UNAVAILABLE = { name: 'ArchiveError', code: 'unavailable' };
+const UNAVAILABLE = { name: 'FileError', code: 'unavailable' };
 
 test.each([
   ['SlowDown', failure(503, 'SlowDown')],

@@ -1,7 +1,7 @@
 // A lost file needs a person only if it has the last copy of a content.
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../src/files/errors.ts';
+import { FileError } from '../../src/files/errors.ts';
 import { segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
@@ -118,7 +118,7 @@ test('a segment that another archiver has replaced meanwhile is not reported as 
 
 test('a store that does not respond has lost nothing', async () => {
   const { files, check, lost } = await withoutFiles(6);
-  files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
+  files.read = () => Promise.reject(new FileError('unavailable', 'no response'));
   await expect(check(0)).rejects.toThrow('no response');
   expect(lost()).toEqual([]);
 });

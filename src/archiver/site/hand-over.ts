@@ -12,7 +12,7 @@ const POLL_MS = 500;
 
 /**
  * Returns whether it has. Gives up after `patienceMs` without a sign of life: a site that knows the claim and still writes
- * its journal is waited for. Throws `ArchiveError`.
+ * its journal is waited for. Throws `FileError`.
  */
 export async function untilHandedOver(
   files: FileStore,

@@ -1,6 +1,6 @@
 // `archive recover`: repeats here what the old site has erased and saved after the cut. Its items take the way of any save.
 import { readErased } from '../../archive/erased-file.ts';
-import { ArchiveError, unlessLost } from '../../files/errors.ts';
+import { FileError, unlessLost } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
@@ -34,7 +34,7 @@ export type RecoverDeps = SitePlaces & {
 type Store = { readonly submit: (request: SaveRequest, waiter: Waiter) => void; readonly erasure: ItemErasure };
 type Stored = Extract<SaveOutcome, { item: unknown }>;
 
-const refusal = (text: string): ArchiveError => new ArchiveError('refused', text);
+const refusal = (text: string): FileError => new FileError('refused', text);
 const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition}`;
 
 /** Returns the exit code: 0 only if the old site can have nothing more. */

@@ -1,6 +1,6 @@
 // Wires `archive take-over` and `archive recover`. The first has the Redis user of the archiver, the second that of an instance.
 import type { FileStore } from '../../files/file-store.ts';
-import type { ArchiveLocation } from '../../files/place.ts';
+import type { FileLocation } from '../../files/place.ts';
 import { systemClock } from '../../items/ports.ts';
 import { SaveQueue } from '../../items/save-queue.ts';
 import { type Config, ConfigError } from '../../process/config.ts';
@@ -16,7 +16,7 @@ const MAX_BUSY_MS = 30_000;
 
 type Opened = { readonly config: Config; readonly own: FileStore; readonly undo: AsyncDisposableStack };
 
-async function placesOf({ config, own, undo }: Opened, other?: ArchiveLocation): Promise<SitePlaces> {
+async function placesOf({ config, own, undo }: Opened, other?: FileLocation): Promise<SitePlaces> {
   const places = await openSitePlaces(config, own, undo, other);
   if (places === null) throw new ConfigError('SITE is unset: see docs/second-site.md');
   return places;
@@ -32,7 +32,7 @@ export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof
 
 export async function runRecover(
   opened: Opened,
-  place: ArchiveLocation | undefined,
+  place: FileLocation | undefined,
   deps: Pick<RecoverDeps, 'say' | 'handOverMs'>,
 ): Promise<number> {
   const { config, own, undo } = opened;

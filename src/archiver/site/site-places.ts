@@ -1,6 +1,6 @@
 // Opens the places that the archiver of a site needs besides its own archive.
 import type { FileStore } from '../../files/file-store.ts';
-import type { ArchiveLocation } from '../../files/place.ts';
+import type { FileLocation } from '../../files/place.ts';
 import { type Config, siteOf } from '../../process/config.ts';
 import { openArchiveFiles } from '../../process/open-archive-files.ts';
 import type { Site } from '../../site/site-watch.ts';
@@ -19,11 +19,11 @@ export async function openSitePlaces(
   config: Config,
   own: FileStore,
   undo: AsyncDisposableStack,
-  otherPlace: ArchiveLocation | undefined = config.STANDBY_OF,
+  otherPlace: FileLocation | undefined = config.STANDBY_OF,
 ): Promise<SitePlaces | null> {
   const site = siteOf(config);
   if (site === null || config.HOLD_URL === undefined) return null;
-  const open = async (place: ArchiveLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
+  const open = async (place: FileLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
     const files = await openArchiveFiles(place, {
       ARCHIVE_REGION: config[`${kind}_REGION`] ?? config.ARCHIVE_REGION,
       ARCHIVE_ACCESS_KEY_ID: config[`${kind}_ACCESS_KEY_ID`] ?? config.ARCHIVE_ACCESS_KEY_ID,

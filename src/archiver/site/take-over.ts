@@ -1,6 +1,6 @@
 // `archive take-over`: makes the standby the active site. ../../site/README.md says why it can be repeated after each step.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ArchiveError, explain, isMissing } from '../../files/errors.ts';
+import { FileError, explain, isMissing } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import { chainOf, readJournal } from '../../archive/inventory.ts';
 import { readNewestParts } from '../../archive/journal-file.ts';
@@ -42,7 +42,7 @@ export type TakeOverDeps = SitePlaces & {
   readonly handOverMs: number;
 };
 
-const refusal = (text: string): ArchiveError => new ArchiveError('refused', `${text} Nothing was changed.`);
+const refusal = (text: string): FileError => new FileError('refused', `${text} Nothing was changed.`);
 
 /** Returns the exit code. */
 export async function takeOver(deps: TakeOverDeps): Promise<number> {
@@ -118,8 +118,8 @@ async function newestClaim({ holding, own }: TakeOverDeps): Promise<Claim | null
   return newestOf([...(await listSites(holding)).claims, ...claimsIn(notes)]);
 }
 
-const overtakenBy = ({ site }: Claim): ArchiveError =>
-  new ArchiveError('refused', `Another takeover, for the site ${site}, has begun meanwhile. This one has stopped.`);
+const overtakenBy = ({ site }: Claim): FileError =>
+  new FileError('refused', `Another takeover, for the site ${site}, has begun meanwhile. This one has stopped.`);
 
 async function checkIsNewest({ holding }: TakeOverDeps, expected: Claim | null): Promise<void> {
   const newest = newestOf((await listSites(holding)).claims);

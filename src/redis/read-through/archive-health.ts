@@ -1,5 +1,5 @@
 // What an instance can tell about the archive, for the status page: the archiver's report, its silence, and lost files.
-import { type ArchiveError, isLost, unlessLost } from '../../files/errors.ts';
+import { type FileError, isLost, unlessLost } from '../../files/errors.ts';
 import { lostFileText } from '../../archive/errors.ts';
 import { readWhole } from '../../archive/file-reader.ts';
 import type { FileStore } from '../../files/file-store.ts';
@@ -45,7 +45,7 @@ export class ArchiveHealth {
     this.#polls?.close();
   }
 
-  readFailed(error: ArchiveError): void {
+  readFailed(error: FileError): void {
     if (isLost(error) && error.file !== undefined) this.#lost ??= segmentIn({ name: error.file, size: 0 });
   }
 

@@ -1,5 +1,5 @@
 // Log entries as items of the archive, and back. Their texts are taken as they are, so an entry returns byte for byte.
-import { ArchiveError } from '../../files/errors.ts';
+import { FileError } from '../../files/errors.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
 
@@ -12,7 +12,7 @@ export function archivedItemOf([id, fields]: StreamEntry, partition: number, dig
   const [, content = '', , meta = '', , details = null, , original = null] = fields;
   const [, kind, source = '', token = ''] = META.exec(meta) ?? [];
   if (kind === undefined || fields.some((name, i) => i % 2 === 0 && name !== FIELD_NAMES[i / 2])) {
-    throw new ArchiveError('refused', `item ${id}-${partition} was saved by a newer version: update the archiver`);
+    throw new FileError('refused', `item ${id}-${partition} was saved by a newer version: update the archiver`);
   }
   return { partition, id, digest, source, kind: kind === 'j' ? 'json' : 'string', token, details, original, content };
 }

@@ -1,6 +1,6 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
-import { ArchiveError, isMissing } from '../../files/errors.ts';
+import { FileError, isMissing } from '../../files/errors.ts';
 import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../items/log-id.ts';
 import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
@@ -11,7 +11,7 @@ import type { Keyspace } from '../data/keys.ts';
 import { Catalog } from './catalog.ts';
 import { existing } from './index-entries.ts';
 
-export type ArchiveObserver = { archiveFailed(error: ArchiveError): void };
+export type ArchiveObserver = { archiveFailed(error: FileError): void };
 
 export type ArchiveRead = {
   readonly partition: number;
@@ -100,11 +100,11 @@ export class ArchivedItems {
   async #reading<T>(read: (cache: SegmentCache) => Promise<T>): Promise<T> {
     const cache = this.#cache;
     try {
-      if (cache === null) throw new ArchiveError('unavailable', NOT_SET);
+      if (cache === null) throw new FileError('unavailable', NOT_SET);
       // A sweep can replace a segment between the look into the catalog and the read.
       return await read(cache).catch((error: unknown) => (isMissing(error) ? read(cache) : Promise.reject(error)));
     } catch (error) {
-      if (!(error instanceof ArchiveError)) throw error;
+      if (!(error instanceof FileError)) throw error;
       this.#observer.archiveFailed(error);
       throw new ServiceFailure('store-unavailable', 'cannot read the archive', { cause: error });
     }

@@ -1,6 +1,6 @@
 // The catalog of a partition says which files are its segments. A member is the name of a file, which begins with its last id.
 import type { Redis } from 'ioredis';
-import { ArchiveError } from '../../files/errors.ts';
+import { FileError } from '../../files/errors.ts';
 import { isAfter, sortable } from '../../items/log-id.ts';
 import { type Segment, segmentFolder, segmentIn } from '../../archive/names.ts';
 import { archiveKeys, type Keyspace } from '../data/keys.ts';
@@ -12,8 +12,7 @@ export const memberOf = ({ name, size }: Segment): string => `${name.slice(name.
 export function segmentOf(partition: number, member: string): Segment {
   const [name, size] = member.split(' ');
   const segment = segmentIn({ name: `${segmentFolder(partition)}/${name}`, size: Number(size) });
-  if (segment === null)
-    throw new ArchiveError('damaged', `the catalog of partition ${partition} has an invalid member`);
+  if (segment === null) throw new FileError('damaged', `the catalog of partition ${partition} has an invalid member`);
   return segment;
 }
 
@@ -47,6 +46,6 @@ export class Catalog {
   async continuing(id: string): Promise<Segment> {
     const [segment] = await this.after(id, 1);
     if (segment !== undefined && !isAfter(segment.after, id)) return segment;
-    throw new ArchiveError('damaged', `the catalog of partition ${this.#partition} has no segment after ${id}`);
+    throw new FileError('damaged', `the catalog of partition ${this.#partition} has no segment after ${id}`);
   }
 }

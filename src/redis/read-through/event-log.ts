@@ -1,6 +1,6 @@
 // Goes through the items of a partition for lists and searches, newest first: through the log, then through the segments.
 import type { Redis } from 'ioredis';
-import { ArchiveError, isLost, isMissing } from '../../files/errors.ts';
+import { FileError, isLost, isMissing } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import {
   idBefore,
@@ -159,7 +159,7 @@ export class RedisEventLog implements EventLog {
     const { files, shards, observer } = this.#deps;
     let { last } = range;
     let segment: Segment | undefined;
-    const unreadable = (error: ArchiveError, after: string): Step => {
+    const unreadable = (error: FileError, after: string): Step => {
       observer.archiveFailed(error);
       if (!isAfter(last, trimmed)) {
         const detail = isLost(error) ? 'a file of the archive is missing or damaged' : 'the archive is not available';
@@ -169,7 +169,7 @@ export class RedisEventLog implements EventLog {
       return { ...NOTHING, last };
     };
     try {
-      if (files === null) throw new ArchiveError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
+      if (files === null) throw new FileError('unavailable', 'items are in the archive, and ARCHIVE_URL is not set');
       segment = await this.#segmentWith(partition, last);
       const skip = await gathered?.skip(segment, range);
       if (skip) return yield { ...NOTHING, ...skip };
@@ -188,7 +188,7 @@ export class RedisEventLog implements EventLog {
         items.clear();
       }
     } catch (error) {
-      if (!(error instanceof ArchiveError)) throw error;
+      if (!(error instanceof FileError)) throw error;
       // A sweep can replace a segment at any time. The next steps then go through the new one.
       if (isMissing(error) && (await this.#segmentWith(partition, last)).name !== segment?.name) return;
       yield unreadable(error, isLost(error) ? latest(range.after, segment?.after ?? NO_ID) : range.after);
@@ -203,10 +203,10 @@ export class RedisEventLog implements EventLog {
     const { keyspace } = this.#deps.shards;
     const found = await this.#read(partition, (redis) =>
       read(new Catalog(redis, keyspace, partition)).catch((error: Error) =>
-        error instanceof ArchiveError ? error : Promise.reject(error),
+        error instanceof FileError ? error : Promise.reject(error),
       ),
     );
-    if (found instanceof ArchiveError) throw found;
+    if (found instanceof FileError) throw found;
     return found;
   }
 

@@ -1,5 +1,5 @@
 // Passes over the segments that the gathered filters rule out. Whatever is wrong with such a file, it then rules out nothing.
-import { ArchiveError } from '../../files/errors.ts';
+import { FileError } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import {
   type GatheredFile,
@@ -113,7 +113,7 @@ const NONE: ReadonlyMap<string, Segment> = new Map();
 const orElse =
   <T>(value: T) =>
   (error: unknown): T => {
-    if (error instanceof ArchiveError) return value;
+    if (error instanceof FileError) return value;
     throw error;
   };
 

@@ -1,5 +1,5 @@
 // Goes through the lines of a segment, newest first. It uses no cache, so that a search takes no blocks from subscriptions.
-import { ArchiveError } from '../../files/errors.ts';
+import { FileError } from '../../files/errors.ts';
 import { openSegment } from '../../archive/file-reader.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../items/log-id.ts';
@@ -17,12 +17,12 @@ export type SegmentStep = {
   /** The ids up to this one are left. */
   readonly last: string;
   /** The block of this step could not be read. */
-  readonly damage?: ArchiveError;
+  readonly damage?: FileError;
   readonly covered: number;
   readonly archiveBytes: number;
 };
 
-/** Each step reads at most one block, and the last one ends the segment or the range. Throws `ArchiveError`. */
+/** Each step reads at most one block, and the last one ends the segment or the range. Throws `FileError`. */
 export async function* scanSegment(
   files: FileStore,
   segment: Segment,
@@ -66,8 +66,8 @@ export async function* scanSegment(
     // A step of its own, so that newer items of other partitions need not wait for this block.
     if (isAfter(last, lastIn(block))) yield stepTo(lastIn(block));
     const before = lastIn(blocks[blocks.indexOf(block) - 1]);
-    const lines: Line[] | ArchiveError = await reader.lines(block).catch(whenDamaged);
-    if (lines instanceof ArchiveError) return yield { ...stepTo(before), damage: lines };
+    const lines: Line[] | FileError = await reader.lines(block).catch(whenDamaged);
+    if (lines instanceof FileError) return yield { ...stepTo(before), damage: lines };
     const kept: ArchivedItem[] = [];
     for (const line of lines.toReversed()) {
       const item = isIn(line.id, range) ? await paced(itemInSteps(line), pace) : null;
@@ -83,7 +83,7 @@ function* itemInSteps(line: Line): Work<ArchivedItem> {
   return itemWith(line, yield* stringsIn(yield* textOf(line.bytes)));
 }
 
-function whenDamaged(error: unknown): ArchiveError {
-  if (error instanceof ArchiveError && error.code === 'damaged') return error;
+function whenDamaged(error: unknown): FileError {
+  if (error instanceof FileError && error.code === 'damaged') return error;
   throw error;
 }

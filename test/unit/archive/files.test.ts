@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { readErased, storeErased } from '../../../src/archive/erased-file.ts';
-import { ArchiveError } from '../../../src/files/errors.ts';
+import { FileError } from '../../../src/files/errors.ts';
 import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
 import { writeVerified } from '../../../src/files/file-store.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
@@ -121,8 +121,8 @@ test('of a changed or cut file, a reader gets the right items or an error', asyn
       const file = isListed ? { ...segment, size: changed.length } : segment;
       await expect(allItems(files, file, 'whole')).rejects.toMatchObject({ code: 'damaged' });
       const result = await allItems(files, file, 'parts').catch((error: unknown) => error);
-      if (result instanceof ArchiveError) errors++;
-      expect(result instanceof ArchiveError ? events : result).toEqual(events);
+      if (result instanceof FileError) errors++;
+      expect(result instanceof FileError ? events : result).toEqual(events);
       expect(files.longestRead).toBeLessThanOrEqual(bytes.length + 1);
     }),
     { ...SEEDED, numRuns: 400 },

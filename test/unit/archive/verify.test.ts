@@ -1,7 +1,7 @@
 // A check of an archive misses no problem, and a copy never destroys the last good file.
 import { expect, test } from 'vitest';
 import { storeErased } from '../../../src/archive/erased-file.ts';
-import { ArchiveError } from '../../../src/files/errors.ts';
+import { FileError } from '../../../src/files/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/items/log-id.ts';
 import { readJournal } from '../../../src/archive/inventory.ts';
@@ -92,7 +92,7 @@ test('a file that cannot be read for the moment is not reported as damaged', asy
   const { files, segment } = await archiveOf('ours');
   const read = files.read.bind(files);
   files.read = (name, ...part) =>
-    name === segment ? Promise.reject(new ArchiveError('unavailable', 'no response')) : read(name, ...part);
+    name === segment ? Promise.reject(new FileError('unavailable', 'no response')) : read(name, ...part);
   await expect(problemsOf(files)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
@@ -188,7 +188,7 @@ test('a copy fails if a replaced file stays in it, because that can have erased 
   const [replaced = ''] = await journalOf(files);
   await addJournal(files, 2);
   await files.remove(replaced);
-  backup.remove = () => Promise.reject(new ArchiveError('unavailable', 'access denied'));
+  backup.remove = () => Promise.reject(new FileError('unavailable', 'access denied'));
   await expect(copy(files, backup)).rejects.toThrow('access denied');
 });
 

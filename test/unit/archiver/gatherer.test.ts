@@ -1,7 +1,7 @@
 // Gathered filters follow the catalog, never rule out a segment with the term, and keep nothing of a replaced one.
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { ArchiveError } from '../../../src/files/errors.ts';
+import { FileError } from '../../../src/files/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
 import { listGathered, readGatheredTable, segmentsWithout } from '../../../src/archive/gathered-filter.ts';
 import type { Segment } from '../../../src/archive/names.ts';
@@ -93,7 +93,7 @@ test('on a full disk, the file with a replaced segment is still removed', async 
   const { files, write, gather, tidy, columns } = await archiveOf(3);
   await gather();
   await write(1, 'erased');
-  vi.spyOn(files, 'write').mockRejectedValue(new ArchiveError('unavailable', 'the disk is full'));
+  vi.spyOn(files, 'write').mockRejectedValue(new FileError('unavailable', 'the disk is full'));
   await expect(tidy()).rejects.toThrow('the disk is full');
   expect(await columns()).toEqual([]);
 });

@@ -1,7 +1,7 @@
 // Holding and handing in, with files and a store in memory, and a clock that the test moves.
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../../src/files/errors.ts';
+import { FileError } from '../../../src/files/errors.ts';
 import type { FileStore } from '../../../src/files/file-store.ts';
 import { FolderStore } from '../../../src/files/folder-store.ts';
 import { ThreadShare } from '../../../src/files/thread-share.ts';
@@ -160,7 +160,7 @@ describe('holding', () => {
     [
       'rejects writes',
       (files) =>
-        (files.write = () => Promise.reject(new ArchiveError('unavailable', 'no', { cause: new Error('ENOSPC') }))),
+        (files.write = () => Promise.reject(new FileError('unavailable', 'no', { cause: new Error('ENOSPC') }))),
       /ENOSPC/,
     ],
   ])('nothing counts as held in a place that %s', async (_case, damage, problem) => {

@@ -1,7 +1,7 @@
 // When the connections of an instance may be used: only at a Redis that is not older than the archive.
 import { EventEmitter } from 'node:events';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../../../src/files/errors.ts';
+import { FileError } from '../../../../src/files/errors.ts';
 import { FileWriter } from '../../../../src/archive/file-writer.ts';
 import { type JournalPart, storeJournal } from '../../../../src/archive/journal-file.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
@@ -20,7 +20,7 @@ const EMPTY: Partition = {};
 const inRound = (round: number, archive = 'ours'): Partition => ({ archive, round, journaled: '5-0' });
 
 const FAULTS = {
-  fails: () => Promise.reject(new ArchiveError('unavailable', 'access denied')),
+  fails: () => Promise.reject(new FileError('unavailable', 'access denied')),
   hangs: () => new Promise<Buffer>(() => {}),
 };
 

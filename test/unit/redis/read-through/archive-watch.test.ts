@@ -1,6 +1,6 @@
 // Whether an instance tells the archiver that it can read the archive.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveError } from '../../../../src/files/errors.ts';
+import { FileError } from '../../../../src/files/errors.ts';
 import { writeLabel } from '../../../../src/archive/label.ts';
 import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
@@ -53,7 +53,7 @@ test('an instance with another archive warns, and says that it can read only onc
 
 test('an instance that cannot read the label does not say that it can read', async () => {
   const { files, meta, watch, setup } = await watchOf([inRound(9)]);
-  files.read = () => Promise.reject(new ArchiveError('unavailable', 'access denied'));
+  files.read = () => Promise.reject(new FileError('unavailable', 'access denied'));
   watch.run();
   await vi.advanceTimersByTimeAsync(1_000);
   expect([setup.problems, meta]).toEqual([

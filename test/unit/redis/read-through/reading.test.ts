@@ -1,7 +1,7 @@
 // Readers skip no item and show no erased or expired one, whatever happens to the log and the files while they read.
 import type { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
-import { ArchiveError } from '../../../../src/files/errors.ts';
+import { FileError } from '../../../../src/files/errors.ts';
 import { openSegment } from '../../../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../../../src/archive/file-writer.ts';
 import { compareIds, MAX_ID, msOf, NO_ID } from '../../../../src/items/log-id.ts';
@@ -93,7 +93,7 @@ async function partition() {
       return [all.length < Number(count) ? 1 : 0, ...all.slice(0, Number(count))];
     },
   } as unknown as Redis;
-  const observer = { archiveFailed: vi.fn<(error: ArchiveError) => void>() };
+  const observer = { archiveFailed: vi.fn<(error: FileError) => void>() };
   const shards = singleShard({ pages: redis } as Shard, KEYSPACE);
   const archive = new ArchivedItems(KEYSPACE, new SegmentCache(files), observer);
   const through = new ReadThrough(KEYSPACE, archive);
@@ -300,7 +300,7 @@ describe('a list of events', () => {
 
   test('asks an archive that is away only once, and names all that it lacks', async () => {
     const { files, scan } = await partition();
-    files.read = () => Promise.reject(new ArchiveError('unavailable', 'no response'));
+    files.read = () => Promise.reject(new FileError('unavailable', 'no response'));
     const { terms } = queryOf('4711', 'whole');
     expect(await scan(terms)).toMatchObject({ found: from(14, 9), unreadable: [[0, 8]] });
   });
@@ -309,7 +309,7 @@ describe('a list of events', () => {
     useFakeTime();
     const { files, scan } = await partition();
     const { terms } = queryOf('987654321', 'whole');
-    using _ = vi.spyOn(files, 'read').mockRejectedValueOnce(new ArchiveError('unavailable', 'no response'));
+    using _ = vi.spyOn(files, 'read').mockRejectedValueOnce(new FileError('unavailable', 'no response'));
     expect((await scan(terms)).found).toEqual(from(14, 9));
     vi.advanceTimersByTime(600_000);
     expect((await scan(terms)).found).toEqual([14, 13]);
