@@ -39,7 +39,7 @@ export function connectToRedis(
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
   return {
     async store() {
-      const { obstacles } = topology.setup;
+      const { obstacles } = topology.checks;
       if (obstacles?.length !== 0) throw new Error(obstacles?.[0]?.text ?? 'Redis has not responded yet');
       return openArchiverStore(topology, keyspace, observer, metaInArchive);
     },

@@ -196,7 +196,7 @@ export interface OpenStore {
   readonly tally: AnswerTally;
   /** The number of logs, which is that of positions in a cursor. Throws `ServiceFailure` until it is known. */
   partitions(): number;
-  readonly setup: {
+  readonly checks: {
     /** To log and show. Possibly temporary ones are included only if they last. */
     readonly problems: readonly StoreProblem[];
     /** Those that prevent readiness; null before the first check. */

@@ -31,7 +31,7 @@ type SaveObserver = {
 
 /** What the queue needs of the store. */
 export type QueueStore = Pick<OpenStore, 'saves' | 'claimKey' | 'tally'> & {
-  readonly setup: Pick<OpenStore['setup'], 'savesForbiddenBy'>;
+  readonly checks: Pick<OpenStore['checks'], 'savesForbiddenBy'>;
 };
 
 type SaveQueueDeps = {
@@ -124,7 +124,7 @@ export class SaveQueue {
   #refusal(): ServiceFailure | null {
     if (this.#closed) return new ServiceFailure('draining', 'this instance is shutting down');
     // Fail at once, because only an operator can solve these problems.
-    const { savesForbiddenBy } = this.#deps.store.setup;
+    const { savesForbiddenBy } = this.#deps.store.checks;
     return savesForbiddenBy && new ServiceFailure('store-unavailable', `nothing is saved: ${savesForbiddenBy.text}`);
   }
 

@@ -28,14 +28,17 @@ export type MetricLabels = CommonLabels & {
   /** Whether Redis is named by a URL, so that it has no keepers and no backups of ours. */
   readonly usesRedisUrl?: boolean;
   /** Current and possible problems of the Redis setup. */
-  readonly setup?: { readonly kinds: readonly string[]; readonly problems: () => readonly { readonly kind: string }[] };
+  readonly checks?: {
+    readonly kinds: readonly string[];
+    readonly problems: () => readonly { readonly kind: string }[];
+  };
 };
 
 export function createMetrics(labels: MetricLabels) {
   const common = createCommonMetrics(labels);
   const { set } = common;
   set.gauge('item_saves_pending', 'Saves without an outcome yet.', {}, (gauge) => gauge.set(labels.pendingSaves()));
-  const { kinds, problems } = labels.setup ?? { kinds: [], problems: () => [] };
+  const { kinds, problems } = labels.checks ?? { kinds: [], problems: () => [] };
   set.gauge(
     'setup_problems',
     'Problems of the Redis setup, by kind. The log says what to do.',

@@ -30,7 +30,7 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
     const obstacles = await store.obstaclesFor({ version, layout: settings.keyspace });
     return [...obstacles, ...(await heldWebhooksIn(config, store))];
   } catch (error) {
-    const causes = [(error as Error).message, ...store.setup.problems.map(({ text }) => text)];
+    const causes = [(error as Error).message, ...store.checks.problems.map(({ text }) => text)];
     return [`The data could not be checked: ${causes.join('; ')}`];
   } finally {
     await store.close(0);

@@ -38,7 +38,7 @@ import { LOCK_OUTCOMES } from '../redis/save/content-locks.ts';
 import { UNCONFIRMED_REASONS } from '../redis/connection/faults.ts';
 import type { StoreHooks } from '../redis/save/save-store.ts';
 import { CONNECTIONS, openStore, type StoreSettings } from '../redis/store.ts';
-import { SETUP_PROBLEMS } from '../redis/setup/setup-problem.ts';
+import { SETUP_PROBLEMS } from '../redis/checks/setup-problem.ts';
 import { EventFinder } from '../search/event-finder.ts';
 import { StatusAggregator } from '../status/aggregator.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
@@ -85,13 +85,13 @@ export async function start(
     buildInfo: { version, node: process.version },
     pendingSaves: () => queue.pending,
     usesRedisUrl: config.REDIS_URL !== undefined,
-    setup: { kinds: SETUP_PROBLEMS, problems: () => setupProblems() },
+    checks: { kinds: SETUP_PROBLEMS, problems: () => redisProblems() },
     shards: () => (config.REDIS_CLUSTER === undefined ? [] : store.reports.sets()),
   });
   const tracing = await openTracing(config, version, metrics, logger);
   undo.defer(() => tracing?.close(TRACING_GRACE_MS));
   const readiness = new Readiness(STORE_LOST_AFTER_MS);
-  const setupProblems = () => [...store.setup.problems, ...readiness.impairments];
+  const redisProblems = () => [...store.checks.problems, ...readiness.impairments];
   const sourceNames = (): string[] => [...sources.entries().values()].map(({ space, name }) => inSpace(space, name));
   const checkFiles = async (): Promise<string | null> => {
     const lost = await findLostFile(config, store, logger);
@@ -192,7 +192,7 @@ export async function start(
       findings: [
         ...(await fileProblems(metrics)),
         ...findingsOf('archive', store.archiveProblems()),
-        ...setupProblems().map(findingOfStore),
+        ...redisProblems().map(findingOfStore),
         ...findingsOf('holding', holding?.state().problems),
         ...findingsOf('setup', setup.problems()),
         ...(site?.problems() ?? []),

@@ -12,7 +12,7 @@ const INTERVAL_MS = 1_000;
  * why subscriptions do not work.
  */
 export function watchStore(
-  store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'setup'>,
+  store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'checks'>,
   readiness: Readiness,
   logger: Logger,
   onMismatch: (detail: string) => void,
@@ -46,7 +46,7 @@ export function watchStore(
   const polls: PollLoop = new PollLoop(async () => {
     const isReachable = await store.ping();
     readiness.storeResponded(isReachable);
-    const { obstacles, problems } = store.setup;
+    const { obstacles, problems } = store.checks;
     readiness.obstructedBy(obstacles ?? []);
     for (const { kind, effect, text } of problems) {
       if (!logged.has(text)) logger[effect === 'warns' ? 'warn' : 'error']({ kind }, text);

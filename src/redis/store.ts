@@ -37,7 +37,7 @@ import type { LockObserver } from './save/content-locks.ts';
 import { RedisItemErasure } from './save/item-erasure.ts';
 import { KeyClaims } from './save/key-claims.ts';
 import { RedisSaveStore, type StoreHooks } from './save/save-store.ts';
-import { subscriptionRightsProblem } from './setup/subscription-rights.ts';
+import { subscriptionRightsProblem } from './checks/subscription-rights.ts';
 import { openMasters, type TopologyObserver, type TopologySettings } from './topology/open-masters.ts';
 import { openMigration } from './topology/open-migration.ts';
 
@@ -94,12 +94,12 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const guard = settings.archive && new ArchiveGuard(keyspace, settings.archive, settings.isSiteActive);
   const open = kind === 'migrating' ? openMigration : openMasters;
   const topology = open({ ...settings, keyspace, guardShard: guard?.guardShard }, observers);
-  const { shards, setup } = topology;
+  const { shards, checks } = topology;
   const loss = shards.isCluster
     ? null
     : new DataLoss(keyspace, {
         noticed: (text) => observers.dataNoticed('error', text),
-        reported: (report) => setup.noteDataLoss(report),
+        reported: (report) => checks.noteDataLoss(report),
       });
   const data = new StoredData({
     loss,
@@ -127,7 +127,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       ? null
       : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error), trimmedKeys);
   return {
-    setup: archive.watch.addedTo(setup, guard),
+    checks: archive.watch.addedTo(checks, guard),
     saves: {
       shardOf: (identity) => saves.shardOf(identity),
       async commit(commands) {
@@ -180,20 +180,20 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       ),
     async checkDataVersion() {
       // A rejected write is no obstacle to the next one.
-      if (!setup.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
+      if (!checks.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
       if (keyspace.layout !== null)
         return (await changes.isDue(shards.all.map(({ commands }) => commands))) ? data.check() : null;
       try {
         const mismatch = await data.check();
         if (mismatch !== null) return mismatch;
-        setup.hasLayout(null);
+        checks.hasLayout(null);
         expiry?.run();
         evidence.run(expiry !== null);
         archive.watch.run();
         archive.health?.run();
         return null;
       } catch (error) {
-        setup.hasLayout(error as Error);
+        checks.hasLayout(error as Error);
         throw error;
       }
     },

@@ -51,7 +51,7 @@ test('from the moment that its keys are deleted, an instance neither saves nor c
     { value: [{ kind: 'unknown' }, { kind: 'unknown' }] },
   ]);
   await expect
-    .poll(() => store.setup.obstacles)
+    .poll(() => store.checks.obstacles)
     .toMatchObject([{ text: expect.stringContaining('has lost its data') }]);
   expect(await store.ping()).toBe(false);
   expect((await keysOf(keyspace)).filter((key) => /:(items|index|meta):/.test(key))).toEqual([]);
@@ -67,7 +67,7 @@ test('its archiver rebuilds Redis without a command, and the instance goes on an
   expect(await finalVerdicts(store, [webhook(0)])).toMatchObject([{ kind: 'duplicate' }]);
   expect(await listAll(writer)).toEqual(before);
   expect(await waitFor(() => writer.holding.owners(), { what: 'it did not go on' })).toContain(owner);
-  const problems = async () => (await store.checkDataVersion().catch(() => null)) ?? store.setup.problems;
+  const problems = async () => (await store.checkDataVersion().catch(() => null)) ?? store.checks.problems;
   await expect
     .poll(problems)
     .toContainEqual(expect.objectContaining({ kind: 'data_lost', text: expect.stringContaining('brought back') }));

@@ -201,7 +201,7 @@ test('nothing is trimmed until an instance has read the archive', async () => {
   await archiver.trimmer.relieve();
   expect(archiver.problems).toEqual([expect.stringContaining('no instance has read the archive')]);
   expect(await redis.hget(metaKey(store.keyspace, 0), 'version')).toBe('5');
-  await waitFor(async () => store.setup.problems.some(({ text }) => text.includes('ARCHIVE_URL is not set')), {
+  await waitFor(async () => store.checks.problems.some(({ text }) => text.includes('ARCHIVE_URL is not set')), {
     what: 'no warning',
   });
 });

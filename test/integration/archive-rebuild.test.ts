@@ -62,7 +62,7 @@ async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
   const store = openUncheckedStore({ ...DECIDES_AT_ONCE, keyspace: place.keyspace, archive: place.files });
   const isWaiting = async (): Promise<boolean> => {
     await expect(store.checkDataVersion()).rejects.toThrow(/LOADING|has obstacles|isn't writeable/);
-    return store.setup.obstacles?.some(({ text }) => text.includes(why)) === true;
+    return store.checks.obstacles?.some(({ text }) => text.includes(why)) === true;
   };
   await waitFor(isWaiting, { what: 'the instance did not wait' });
   expect(await store.saves.commit([webhook(999)])).toMatchObject([{ kind: 'unknown' }]);

@@ -1,8 +1,8 @@
 // The scripts that find out whether Redis would allow saves and subscriptions, without doing any.
 import { Redis } from 'ioredis';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { SUBSCRIPTION_COMMANDS, subscriptionRightsProblem } from '../../src/redis/setup/subscription-rights.ts';
-import { trySave } from '../../src/redis/setup/try-save.ts';
+import { SUBSCRIPTION_COMMANDS, subscriptionRightsProblem } from '../../src/redis/checks/subscription-rights.ts';
+import { trySave } from '../../src/redis/checks/try-save.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';
 import { onlyShard } from '../support/open-store.ts';

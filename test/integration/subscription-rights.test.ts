@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { SUBSCRIPTION_COMMANDS } from '../../src/redis/setup/subscription-rights.ts';
+import { SUBSCRIPTION_COMMANDS } from '../../src/redis/checks/subscription-rights.ts';
 import { sampleOf } from '../support/metrics-text.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';

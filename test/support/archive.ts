@@ -77,7 +77,7 @@ export async function openArchiver(
   atEnd(() => topology.close(1_000));
   const metaInArchive = async () => (await readNewestParts(files))[0]?.meta ?? {};
   const open = async () =>
-    topology.setup.obstacles?.length === 0 && (await openArchiverStore(topology, keyspace, quiet, metaInArchive));
+    topology.checks.obstacles?.length === 0 && (await openArchiverStore(topology, keyspace, quiet, metaInArchive));
   const store = await waitFor(open, { what: 'the archiver did not find the data' });
   const notices: string[] = [];
   const observer = {

@@ -118,7 +118,7 @@ const ROOMS = [
   ['masters'],
   ['confirm'],
   ['data'],
-  ['save', 'read', 'deliver', 'evidence', 'setup'],
+  ['save', 'read', 'deliver', 'evidence', 'checks'],
   ['read-through', 'holding', 'site', 'notices', 'definitions'],
   ['archiver-store'],
   ['topology'],

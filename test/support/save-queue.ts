@@ -20,7 +20,7 @@ type World = {
   random?: () => number;
   probe?: Probe;
   /** Replaces parts of the store, other than its saves. */
-  parts?: Partial<Pick<QueueStore, 'claimKey' | 'setup' | 'tally'>>;
+  parts?: Partial<Pick<QueueStore, 'claimKey' | 'checks' | 'tally'>>;
 };
 
 type RequestOptions = {
@@ -45,7 +45,7 @@ export function setUp(world: World = {}) {
         saves: store,
         tally: { add: (_key, answer) => counted[answer]++ },
         claimKey: null,
-        setup: { savesForbiddenBy: null },
+        checks: { savesForbiddenBy: null },
         ...parts,
       },
       clock,

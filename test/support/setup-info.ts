@@ -1,6 +1,6 @@
 // What tests of the setup check have in common.
 import type { NodeInfo } from '../../src/redis/connection/node-info.ts';
-import type { SetupProblem } from '../../src/redis/setup/setup-problem.ts';
+import type { SetupProblem } from '../../src/redis/checks/setup-problem.ts';
 
 const GOOD = {
   redis_mode: 'standalone',

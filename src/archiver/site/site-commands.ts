@@ -41,7 +41,7 @@ export async function runRecover(
   const connect: RecoverDeps['connect'] = async () => {
     const store = undo.adopt(openCommandStore({ ...storeSettings(config), archive: own }), (open) => open.close(250));
     await readLayout(store).catch((error: Error) => {
-      const causes = [error.message, ...store.setup.problems.map(({ text }) => text)];
+      const causes = [error.message, ...store.checks.problems.map(({ text }) => text)];
       throw new Error(`Redis cannot be used. Has the takeover ended? ${causes.join('; ')}`);
     });
     const queue = new SaveQueue(

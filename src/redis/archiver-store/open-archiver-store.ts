@@ -7,7 +7,7 @@ import { ArchiverStore } from './archiver-store.ts';
 
 type Masters = {
   readonly shards: Shards;
-  readonly setup: { hasLayout(failure: Error | null): void };
+  readonly checks: { hasLayout(failure: Error | null): void };
 };
 
 /**
@@ -15,7 +15,7 @@ type Masters = {
  * is for the instances. Throws the errors of ioredis, or why this version cannot use the data.
  */
 export async function openArchiverStore(
-  { shards, setup }: Masters,
+  { shards, checks }: Masters,
   keyspace: StoredKeyspace,
   observer: AckObserver,
   whenEmpty: () => Promise<Meta>,
@@ -25,6 +25,6 @@ export async function openArchiverStore(
   if (typeof layout === 'string') throw new Error(layout);
   if (layout === null) return null;
   keyspace.layout = layout;
-  setup.hasLayout(null);
+  checks.hasLayout(null);
   return new ArchiverStore(shards, observer);
 }

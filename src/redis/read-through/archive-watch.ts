@@ -7,7 +7,7 @@ import type { OpenStore, StoreProblem } from '../../items/ports.ts';
 import { PollLoop } from '../../poll-loop.ts';
 import { countsKey, metaKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import { MEMORY_CURE } from '../setup/node-problems.ts';
+import { MEMORY_CURE } from '../checks/node-problems.ts';
 import type { ArchiveGuard } from './archive-guard.ts';
 import type { ArchiveHealth } from './archive-health.ts';
 
@@ -39,7 +39,7 @@ export class ArchiveWatch {
   }
 
   /** The problems of a store with those of the archive. */
-  addedTo(setup: OpenStore['setup'], guard?: Pick<ArchiveGuard, 'problems'>): OpenStore['setup'] {
+  addedTo(checks: OpenStore['checks'], guard?: Pick<ArchiveGuard, 'problems'>): OpenStore['checks'] {
     const own = (): StoreProblem[] => [...(guard?.problems ?? []), ...(this.#problem === null ? [] : [this.#problem])];
     // While the archive does not work, more memory only delays the end.
     const withCure = (problem: StoreProblem): StoreProblem =>
@@ -51,13 +51,13 @@ export class ArchiveWatch {
         : problem;
     return {
       get problems() {
-        return [...setup.problems.map(withCure), ...own()];
+        return [...checks.problems.map(withCure), ...own()];
       },
       get obstacles() {
-        return setup.obstacles && [...setup.obstacles, ...own().filter(({ effect }) => effect !== 'warns')];
+        return checks.obstacles && [...checks.obstacles, ...own().filter(({ effect }) => effect !== 'warns')];
       },
       get savesForbiddenBy() {
-        return setup.savesForbiddenBy;
+        return checks.savesForbiddenBy;
       },
     };
   }

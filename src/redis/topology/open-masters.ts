@@ -19,7 +19,7 @@ import { watchMasters } from '../masters/master-watch.ts';
 import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
 import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
-import { SetupCheck } from '../setup/setup-check.ts';
+import { SetupCheck } from '../checks/setup-check.ts';
 
 /** The longest time that a healthy Redis needs for a command without WAIT. */
 const COMMAND_SILENCE_MS = 500;
@@ -47,7 +47,7 @@ export type TopologyObserver = ConnectionObserver & { masterChanged(master: stri
 /** The masters with all that watches them. */
 export type Topology = {
   readonly shards: Shards;
-  readonly setup: Pick<SetupCheck, 'obstacles' | 'problems' | 'savesForbiddenBy' | 'hasLayout' | 'noteDataLoss'>;
+  readonly checks: Pick<SetupCheck, 'obstacles' | 'problems' | 'savesForbiddenBy' | 'hasLayout' | 'noteDataLoss'>;
   readonly statusChannel: StatusChannel;
   /** The current state of each shard; none without Sentinels or a Redis Cluster. */
   setReports(): readonly SetReport[];
@@ -79,7 +79,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     const found = new Set(partitions.map((partition) => watch.shardOf(partition)));
     return watch.shards.filter((shard) => found.has(shard));
   };
-  const setup = new SetupCheck(
+  const checks = new SetupCheck(
     { ...settings, replicaGraceMs },
     {
       polls: () => (owners().length === 0 ? watch.shards : owners()).flatMap((shard) => shard.steadyPoll ?? []),
@@ -93,7 +93,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     if (known !== undefined) return known;
     const partitions = (): number[] =>
       allPartitions({ partitions: keyspace.possiblePartitions }).filter((one) => watch.shardOf(one) === shard);
-    const one = openShard(settings, shard, { setup, url, observer, guard: settings.guardShard?.(partitions) });
+    const one = openShard(settings, shard, { checks, url, observer, guard: settings.guardShard?.(partitions) });
     opened.set(shard, one);
     return one;
   }
@@ -116,7 +116,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     url?.connections.add(connectToListen(access)) ?? connectToListen(nodeIn(access, anyMaster));
   return {
     shards,
-    setup,
+    checks,
     statusChannel: openChannel(statusChannel(keyspace), openListener, shards),
     setReports: () =>
       owners()
@@ -125,7 +125,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     async close(graceMs) {
       watch.close();
       url?.close();
-      setup.close();
+      checks.close();
       await Promise.all([...opened.values()].map((shard) => shard.close(graceMs)));
     },
   };
@@ -154,7 +154,7 @@ export function ackRuleOf(
 }
 
 type ShardDeps = {
-  readonly setup: Pick<SetupCheck, 'allowsSaves' | 'noteRefusal'>;
+  readonly checks: Pick<SetupCheck, 'allowsSaves' | 'noteRefusal'>;
   readonly url: UrlWatch | null;
   readonly observer: ConnectionObserver;
   readonly guard: ShardGuard | undefined;
@@ -168,10 +168,10 @@ type OpenShard = Shard & {
 
 /** Opens our connections to a master. */
 function openShard(settings: TopologySettings, watched: WatchedShard, deps: ShardDeps): OpenShard {
-  const { setup, url, observer, guard } = deps;
+  const { checks, url, observer, guard } = deps;
   const { ackTimeoutMs, isOnDisk = false } = settings;
   const rule = ackRuleOf(settings, watched, url);
-  const ackRule: AckRule = (connection) => (setup.allowsSaves ? rule(connection) : 'setup');
+  const ackRule: AckRule = (connection) => (checks.allowsSaves ? rule(connection) : 'setup');
   const shard = watched.label;
   const connections: Redis[] = [];
   const open = (name: ConnectionName, silenceMs: number): Redis => {
@@ -186,7 +186,7 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
     url?.connections.add(connection);
     return connection;
   };
-  const confirming = { ackRule, shard, onRefusal: (error: Error) => setup.noteRefusal(error) };
+  const confirming = { ackRule, shard, onRefusal: (error: Error) => checks.noteRefusal(error) };
   // Separate connections, because commits and feeds wait for replicas and large pages take time.
   const waitMs = isOnDisk ? 2 * ackTimeoutMs : ackTimeoutMs;
   let deliveries: Redis | undefined;

@@ -63,20 +63,20 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   const used = (): readonly Topology[] => (!hasBegun() ? [set] : isComplete() ? [cluster] : both);
   return {
     shards,
-    setup: {
+    checks: {
       get problems() {
-        return both.flatMap(({ setup }) => setup.problems);
+        return both.flatMap(({ checks }) => checks.problems);
       },
       get obstacles() {
-        const found = used().map(({ setup }) => setup.obstacles);
+        const found = used().map(({ checks }) => checks.obstacles);
         return found.includes(null) ? null : found.flatMap((obstacles) => obstacles ?? []);
       },
       get savesForbiddenBy() {
-        return used().find(({ setup }) => setup.savesForbiddenBy !== null)?.setup.savesForbiddenBy ?? null;
+        return used().find(({ checks }) => checks.savesForbiddenBy !== null)?.checks.savesForbiddenBy ?? null;
       },
-      noteDataLoss: (report) => set.setup.noteDataLoss(report),
+      noteDataLoss: (report) => set.checks.noteDataLoss(report),
       hasLayout(error) {
-        for (const { setup } of both) setup.hasLayout(error);
+        for (const { checks } of both) checks.hasLayout(error);
       },
     },
     // Other instances may know only one of them.

@@ -30,11 +30,11 @@ beforeEach(() => {
   onTestFinished(() => void vi.restoreAllMocks());
 });
 
-/** Redis is not checked until `setup.obstacles` is set. */
+/** Redis is not checked until `checks.obstacles` is set. */
 async function mockRedis() {
-  const setup = { obstacles: null as { text: string }[] | null };
+  const checks = { obstacles: null as { text: string }[] | null };
   const closeRedis = vi.fn<() => Promise<void>>(async () => {});
-  const topology = { setup, close: closeRedis } as unknown as masters.Topology;
+  const topology = { checks, close: closeRedis } as unknown as masters.Topology;
   const files = new MemoryFiles();
   await writeLabel(files, 'ours');
   vi.spyOn(archiveFiles, 'openArchiveFiles').mockResolvedValue(files);
@@ -48,7 +48,7 @@ async function mockRedis() {
     openMigration: vi.spyOn(migrations, 'openMigration').mockReturnValue(topology),
     openArchiverStore: vi.spyOn(stores, 'openArchiverStore').mockResolvedValue(store),
   };
-  return { ...spies, files, store, journal, trim, setup, closeRedis };
+  return { ...spies, files, store, journal, trim, checks, closeRedis };
 }
 
 async function start(env: Env = {}, mocking = mockRedis()) {
@@ -72,7 +72,7 @@ async function start(env: Env = {}, mocking = mockRedis()) {
 
 async function working() {
   const archiver = await start();
-  archiver.setup.obstacles = [];
+  archiver.checks.obstacles = [];
   await pass(1_000);
   return archiver;
 }
@@ -103,9 +103,9 @@ test('it follows the items from a Sentinel set to a cluster', async () => {
 });
 
 test('it leaves an unchecked or unsafe Redis alone, and logs the reason once it lasts', async () => {
-  const { setup, openArchiverStore, lines, readiness } = await start();
+  const { checks, openArchiverStore, lines, readiness } = await start();
   await pass(1_000);
-  setup.obstacles = [{ text: 'Redis evicts keys' }];
+  checks.obstacles = [{ text: 'Redis evicts keys' }];
   await pass(8_000);
   expect([await readiness(), lines]).toEqual([expect.stringContaining('Redis evicts keys'), []]);
   await pass(5_000);
@@ -114,8 +114,8 @@ test('it leaves an unchecked or unsafe Redis alone, and logs the reason once it 
 });
 
 test('it waits for the first instance, and then begins its jobs once', async () => {
-  const { setup, store, openArchiverStore, journal, readiness } = await start();
-  setup.obstacles = [];
+  const { checks, store, openArchiverStore, journal, readiness } = await start();
+  checks.obstacles = [];
   openArchiverStore.mockResolvedValue(null);
   await pass(1_000);
   expect(await readiness()).toContain('"starting"');
@@ -125,9 +125,9 @@ test('it waits for the first instance, and then begins its jobs once', async () 
 });
 
 test('it is not ready before its first journal, whatever the other jobs do', async () => {
-  const { setup, journal, readiness } = await start();
+  const { checks, journal, readiness } = await start();
   journal.mockRejectedValue(new Error('no disk'));
-  setup.obstacles = [];
+  checks.obstacles = [];
   await pass(5_000);
   expect(await readiness()).toContain('"starting"');
 });
@@ -202,7 +202,7 @@ test('if its port is taken, it closes Redis and no longer waits for it', async (
   const mocking = mockRedis();
   await expect(start({ PORT: String(await listenOn(other)) }, mocking)).rejects.toThrow('EADDRINUSE');
   const mocks = await mocking;
-  mocks.setup.obstacles = [];
+  mocks.checks.obstacles = [];
   await pass(5_000);
   expect([mocks.closeRedis, mocks.openArchiverStore].map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
 });
@@ -221,8 +221,8 @@ test('at a shutdown, it is not ready, and keeps Redis open for its last journal 
 });
 
 test('no job begins if Redis responds only during the shutdown', async () => {
-  const { setup, store, openArchiverStore, trim, close } = await start();
-  setup.obstacles = [];
+  const { checks, store, openArchiverStore, trim, close } = await start();
+  checks.obstacles = [];
   openArchiverStore.mockImplementation(() => after(1_500, store));
   await pass(1_000);
   await Promise.all([close(), pass(5_000)]);

@@ -226,7 +226,7 @@ describe('a store', () => {
   test('with an unsafe setup gets neither keys nor items', async () => {
     const savesForbiddenBy = { kind: 'memory', effect: 'forbids', text: 'Redis may evict items' } as const;
     const claimKey = vi.fn<ClaimKey>(async () => true);
-    const { queue, request, store } = setUp({ parts: { claimKey, setup: { savesForbiddenBy } } });
+    const { queue, request, store } = setUp({ parts: { claimKey, checks: { savesForbiddenBy } } });
     const failure = { code: 'store-unavailable', message: 'nothing is saved: Redis may evict items' };
     await expect(saveIn(queue, request('a', { key: 'new' }))).rejects.toMatchObject(failure);
     await expect(saveIn(queue, request('a'))).rejects.toMatchObject(failure);

@@ -49,7 +49,7 @@ test('commits, confirmations and locks are measured in seconds', async () => {
 
 test('problems of the setup are counted by kind, until they are gone', async () => {
   let problems = [{ kind: 'eviction' }, { kind: 'eviction' }];
-  const { series } = recordedReporting({ setup: { kinds: ['eviction', 'version'], problems: () => problems } });
+  const { series } = recordedReporting({ checks: { kinds: ['eviction', 'version'], problems: () => problems } });
   expect(Object.values(await series('setup_problems'))).toEqual([2, 0]);
   problems = [{ kind: 'version' }];
   expect(Object.values(await series('setup_problems'))).toEqual([0, 1]);

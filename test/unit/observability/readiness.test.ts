@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { Readiness } from '../../../src/observability/readiness.ts';
 import { watchStore } from '../../../src/process/store-watch.ts';
-import { certain, type SetupProblem } from '../../../src/redis/setup/setup-problem.ts';
+import { certain, type SetupProblem } from '../../../src/redis/checks/setup-problem.ts';
 
 const TOLERANCE_MS = 15_000;
 
@@ -54,7 +54,7 @@ describe('the regular check of the store', () => {
     const fit: Store = {
       ping: async () => true,
       checkDataVersion: async () => null,
-      setup: { obstacles: [], problems: [], savesForbiddenBy: null },
+      checks: { obstacles: [], problems: [], savesForbiddenBy: null },
     };
     const readiness = new Readiness(TOLERANCE_MS, () => Date.now());
     const logger = createLogger('silent');
@@ -102,33 +102,33 @@ describe('the regular check of the store', () => {
   });
 
   test('does not make it ready before the setup is right, and logs the reason once', async () => {
-    const setup = { obstacles: null as SetupProblem[] | null, problems: [] as SetupProblem[], savesForbiddenBy: null };
+    const checks = { obstacles: null as SetupProblem[] | null, problems: [] as SetupProblem[], savesForbiddenBy: null };
     const checkDataVersion = async (): Promise<null> => {
-      if (setup.obstacles?.length !== 0) throw new Error('the setup has obstacles');
+      if (checks.obstacles?.length !== 0) throw new Error('the setup has obstacles');
       return null;
     };
-    const readiness = watch({ checkDataVersion, setup });
+    const readiness = watch({ checkDataVersion, checks });
     await vi.advanceTimersByTimeAsync(1_000);
     expect(readiness.report()).toMatchObject({ status: 'starting', reasons: [] });
-    setup.obstacles = [problem('prevents', 'names')];
-    setup.problems = [...setup.obstacles, problem('warns', 'keeper')];
+    checks.obstacles = [problem('prevents', 'names')];
+    checks.problems = [...checks.obstacles, problem('warns', 'keeper')];
     await vi.advanceTimersByTimeAsync(1_000);
     expect(readiness.report()).toMatchObject({ status: 'starting', reasons: ['names prevents'] });
     expect(logged).toEqual(['error: names prevents', 'warn: keeper warns']);
-    setup.obstacles = [];
+    checks.obstacles = [];
     await becomes(readiness, 'ready');
   });
 
   test('leaves it ready when no save is possible, but not when saves would be lost', async () => {
-    const setup = { obstacles: [] as SetupProblem[], problems: [], savesForbiddenBy: null };
-    const readiness = watch({ setup });
+    const checks = { obstacles: [] as SetupProblem[], problems: [], savesForbiddenBy: null };
+    const readiness = watch({ checks });
     await becomes(readiness, 'ready');
-    setup.obstacles = [problem('prevents')];
+    checks.obstacles = [problem('prevents')];
     await vi.advanceTimersByTimeAsync(2_000);
     expect(readiness.report().status).toBe('ready');
-    setup.obstacles = [problem('forbids')];
+    checks.obstacles = [problem('forbids')];
     await becomes(readiness, 'misconfigured');
-    setup.obstacles = [];
+    checks.obstacles = [];
     await becomes(readiness, 'ready');
   });
 
@@ -162,10 +162,10 @@ describe('the regular check of the store', () => {
   });
 
   test('logs a problem again if it comes back', async () => {
-    const setup = { obstacles: [], problems: [] as SetupProblem[], savesForbiddenBy: null };
-    watch({ setup });
+    const checks = { obstacles: [], problems: [] as SetupProblem[], savesForbiddenBy: null };
+    watch({ checks });
     for (const problems of [[problem('warns')], [], [problem('warns')]]) {
-      setup.problems = problems;
+      checks.problems = problems;
       await vi.advanceTimersByTimeAsync(2_000);
     }
     expect(logged).toEqual(Array(2).fill('warn: eviction warns'));

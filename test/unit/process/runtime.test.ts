@@ -46,7 +46,7 @@ function memoryStore() {
   return {
     redis,
     used,
-    setup: { obstacles: [], problems: [] as StoreProblem[], savesForbiddenBy: null },
+    checks: { obstacles: [], problems: [] as StoreProblem[], savesForbiddenBy: null },
     saves: new FakeStore({ redis, clock: systemClock, name: 'ours' }),
     items: new MemoryItems().store,
     claimKey: null,
@@ -299,7 +299,7 @@ test('no further port is opened unless it is set, and plain origins cause no war
 
 test('the metrics have the problems of the store, for the alerts', async () => {
   const { store, series } = await ready();
-  store.setup.problems.push({ kind: 'eviction', effect: 'warns', text: 'Redis evicts keys' });
+  store.checks.problems.push({ kind: 'eviction', effect: 'warns', text: 'Redis evicts keys' });
   expect(await series()).toMatchObject({ 'setup_problems{kind="eviction"}': 1 });
 });
 
@@ -331,7 +331,7 @@ test('the status has the saves, sources, subscriptions and problems of the insta
   const sources = { shop: { verify: { scheme: 'github', secretFile: fileWith({}) } }, chat: { verify: 'none' } };
   const SUBSCRIPTIONS_FILE = fileWith({ subscriptions: { billing: {} } });
   const { app, store, post } = await ready({ SOURCES_FILE: fileWith({ sources }), SUBSCRIPTIONS_FILE });
-  store.setup.problems.push({ kind: 'replicas', effect: 'warns', text: 'a replica is missing' });
+  store.checks.problems.push({ kind: 'replicas', effect: 'warns', text: 'a replica is missing' });
   for (const source of ['chat', ...Array<string>(5).fill('shop')]) await post(`/v1/sources/${source}`, { id: 1 });
   const { begun, release } = hold(store);
   const waiting = post('/v1/items', { content: 'waits' }).then(({ statusCode }) => statusCode);

@@ -31,7 +31,7 @@ type Given = Partial<StoreSettings> & { isCluster?: boolean; responding?: boolea
 
 /** `responding` says of each master whether it does. */
 function open({ isCluster = false, responding = [], ...settings }: Given = {}) {
-  const setup = { obstacles: [] as { kind: string }[] | null, hasLayout: vi.fn<(error: Error | null) => void>() };
+  const checks = { obstacles: [] as { kind: string }[] | null, hasLayout: vi.fn<(error: Error | null) => void>() };
   const close = vi.fn<() => Promise<void>>();
   const all = responding.map((does) => ({
     commands: { ping: () => (does ? Promise.resolve('PONG') : Promise.reject(new Error('Command timed out'))) },
@@ -39,7 +39,7 @@ function open({ isCluster = false, responding = [], ...settings }: Given = {}) {
   const check = vi.spyOn(StoredData.prototype, 'check');
   vi.spyOn(masters, 'openMasters').mockImplementation(({ keyspace }) => {
     check.mockImplementation(async () => ((keyspace.layout = LAYOUT), null));
-    return { shards: { keyspace, isCluster, all, shardOf }, setup, close } as never;
+    return { shards: { keyspace, isCluster, all, shardOf }, checks, close } as never;
   });
   const expire = vi.spyOn(ContentExpiry.prototype, 'expireSome').mockResolvedValue(false);
   const tidy = vi.spyOn(RedisNotes.prototype, 'tidy').mockResolvedValue();
@@ -56,7 +56,7 @@ function open({ isCluster = false, responding = [], ...settings }: Given = {}) {
     recordingObservers(seen),
   );
   onTestFinished(() => store.close(0));
-  return { store, setup, check, close, expire, tidy, seen };
+  return { store, checks, check, close, expire, tidy, seen };
 }
 
 describe('the data', () => {
@@ -64,27 +64,27 @@ describe('the data', () => {
     ['before the first check of the setup', null],
     ['while Redis evicts keys', [{ kind: 'write' }, { kind: 'eviction' }]],
   ])('is not touched %s', async (_name, obstacles) => {
-    const { store, setup, check } = open();
-    setup.obstacles = obstacles;
+    const { store, checks, check } = open();
+    checks.obstacles = obstacles;
     await expect(store.checkDataVersion()).rejects.toThrow('the setup has obstacles');
     expect(check).not.toHaveBeenCalled();
   });
 
   test('is tried again after a rejected write, which the setup reports until then', async () => {
-    const { store, setup, check } = open();
+    const { store, checks, check } = open();
     const full = new Error('OOM command not allowed');
     check.mockRejectedValueOnce(full);
     await expect(store.checkDataVersion()).rejects.toBe(full);
-    setup.obstacles = [{ kind: 'write' }];
+    checks.obstacles = [{ kind: 'write' }];
     expect(await store.checkDataVersion()).toBeNull();
-    expect(setup.hasLayout.mock.calls).toEqual([[full], [null]]);
+    expect(checks.hasLayout.mock.calls).toEqual([[full], [null]]);
   });
 
   test('of another version is neither saved to nor expired', async () => {
-    const { store, setup, check, expire } = open({ contentRetentionMs: 1_000 });
+    const { store, checks, check, expire } = open({ contentRetentionMs: 1_000 });
     check.mockResolvedValueOnce('the data has format 8');
     expect(await store.checkDataVersion()).toBe('the data has format 8');
-    expect([setup.hasLayout.mock.calls, expire.mock.calls]).toEqual([[], []]);
+    expect([checks.hasLayout.mock.calls, expire.mock.calls]).toEqual([[], []]);
   });
 
   test('is checked again and again', async () => {

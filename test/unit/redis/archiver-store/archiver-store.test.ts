@@ -69,7 +69,7 @@ function storeFor(inRedis: Record<string, string>, inArchive: Record<string, str
   const keyspace = new StoredKeyspace('');
   return {
     keyspace,
-    opened: openArchiverStore({ shards, setup: { hasLayout() {} } }, keyspace, QUIET, async () => inArchive),
+    opened: openArchiverStore({ shards, checks: { hasLayout() {} } }, keyspace, QUIET, async () => inArchive),
   };
 }
 

@@ -5,7 +5,7 @@ import { writeLabel } from '../../../../src/archive/label.ts';
 import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { MEMORY_CURE } from '../../../../src/redis/setup/node-problems.ts';
+import { MEMORY_CURE } from '../../../../src/redis/checks/node-problems.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { singleShard } from '../../../support/open-store.ts';
@@ -33,30 +33,30 @@ async function watchOf(partitions: Known[]) {
     commands,
     meta,
     watch,
-    setup: watch.addedTo({ problems: [], obstacles: [], savesForbiddenBy: null }),
+    checks: watch.addedTo({ problems: [], obstacles: [], savesForbiddenBy: null }),
   };
 }
 
 const inRound = (round: number, archive = 'ours'): Known => [archive, round];
 
 test('an instance with another archive warns, and says that it can read only once it has the right one', async () => {
-  const { files, meta, watch, setup } = await watchOf([inRound(9, 'theirs')]);
+  const { files, meta, watch, checks } = await watchOf([inRound(9, 'theirs')]);
   watch.run();
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(setup.problems).toMatchObject([{ effect: 'warns', text: expect.stringContaining('has another one') }]);
-  expect([setup.obstacles, meta]).toEqual([[], {}]);
+  expect(checks.problems).toMatchObject([{ effect: 'warns', text: expect.stringContaining('has another one') }]);
+  expect([checks.obstacles, meta]).toEqual([[], {}]);
   await writeLabel(files, 'theirs');
   await vi.advanceTimersByTimeAsync(5_000);
-  expect(setup.problems).toEqual([]);
+  expect(checks.problems).toEqual([]);
   expect(['theirs', 'ours'].map((archive) => isReadByInstances(meta, archive))).toEqual([true, false]);
 });
 
 test('an instance that cannot read the label does not say that it can read', async () => {
-  const { files, meta, watch, setup } = await watchOf([inRound(9)]);
+  const { files, meta, watch, checks } = await watchOf([inRound(9)]);
   files.read = () => Promise.reject(new FileError('unavailable', 'access denied'));
   watch.run();
   await vi.advanceTimersByTimeAsync(1_000);
-  expect([setup.problems, meta]).toEqual([
+  expect([checks.problems, meta]).toEqual([
     [expect.objectContaining({ text: expect.stringContaining('access denied') })],
     {},
   ]);
@@ -66,11 +66,11 @@ test.each<[string, Known]>([
   ['has not begun', [null, 0]],
   ['is in its first rounds', inRound(3)],
 ])('a missing label is no problem while the archiver %s', async (_, known) => {
-  const { files, meta, watch, setup } = await watchOf([known]);
+  const { files, meta, watch, checks } = await watchOf([known]);
   files.bytes.clear();
   watch.run();
   await vi.advanceTimersByTimeAsync(1_000);
-  expect([setup.problems, meta]).toEqual([[], {}]);
+  expect([checks.problems, meta]).toEqual([[], {}]);
 });
 
 test('an instance that begins while Redis is down says soon afterwards that it can read', async () => {
@@ -84,12 +84,12 @@ test('an instance that begins while Redis is down says soon afterwards that it c
 });
 
 test('an instance warns if its volume begins to hang', async () => {
-  const { files, watch, setup } = await watchOf([inRound(9)]);
+  const { files, watch, checks } = await watchOf([inRound(9)]);
   watch.run();
   await vi.advanceTimersByTimeAsync(1_000);
   files.read = () => new Promise(() => {});
   await vi.advanceTimersByTimeAsync(40_000);
-  expect(setup.problems).toMatchObject([{ text: expect.stringContaining('too slowly') }]);
+  expect(checks.problems).toMatchObject([{ text: expect.stringContaining('too slowly') }]);
 });
 
 test('an instance says that it can read from the first round on, and tries again soon if Redis rejects that', async () => {
@@ -114,8 +114,8 @@ test('while the archive does not work, the cure for a full Redis is the archive'
   const health = { problems: [] as string[] };
   const full = { kind: 'memory', effect: 'warns', text: `redis-1 is nearly full: ${MEMORY_CURE} (64 MiB)` } as const;
   const watch = new ArchiveWatch(singleShard({} as Shard, KEYSPACE), new MemoryFiles(), health);
-  const setup = watch.addedTo({ problems: [full], obstacles: [], savesForbiddenBy: null });
-  expect(setup.problems).toEqual([full]);
+  const checks = watch.addedTo({ problems: [full], obstacles: [], savesForbiddenBy: null });
+  expect(checks.problems).toEqual([full]);
   health.problems = ['No archiver is working.'];
-  expect(setup.problems).toMatchObject([{ text: expect.stringContaining('full: make the archive work again') }]);
+  expect(checks.problems).toMatchObject([{ text: expect.stringContaining('full: make the archive work again') }]);
 });

@@ -59,20 +59,20 @@ test('only masters with partitions are used, shown, and need replicas', async ()
   ]);
   expect([shards.isCluster, topology.setReports().map(({ master }) => master)]).toEqual([true, [A, B]]);
   await pass(30_000);
-  expect(topology.setup.problems).toEqual([]);
+  expect(topology.checks.problems).toEqual([]);
 });
 
 test('a partition without an owner is a problem of the setup, and its commands can be repeated', async () => {
   const { topology, shards } = await open(['b', null, 'b']);
   expect(() => shards.shardOf(1)).toThrow(/^CLUSTERDOWN /);
   await pass(12_000);
-  expect(topology.setup.problems.map(({ text }) => text)).toContainEqual(expect.stringContaining('1 partitions (1)'));
+  expect(topology.checks.problems.map(({ text }) => text)).toContainEqual(expect.stringContaining('1 partitions (1)'));
 });
 
 test('the setup names the missing slots also if no partition has an owner', async () => {
   const { topology } = await open([null, null, null]);
   await pass(12_000);
-  expect(topology.setup.problems.map(({ text }) => text)).toContainEqual(expect.stringContaining('3 partitions'));
+  expect(topology.checks.problems.map(({ text }) => text)).toContainEqual(expect.stringContaining('3 partitions'));
 });
 
 test('a failover is reported with its shard, and only the connections of that shard begin again', async () => {

@@ -22,7 +22,7 @@ function sideOf(name: string, mget?: () => Promise<Locks>) {
   const problem = { kind: name };
   return {
     shards: { all: [shard], shardOf: () => shard, partitionsOf: () => [0, 1] },
-    setup: {
+    checks: {
       problems: [problem],
       obstacles: [problem] as object[] | null,
       savesForbiddenBy: problem as object | null,
@@ -68,13 +68,13 @@ test.each<[Locks, string[], Record<string, number[]>]>([
   [[IN_CLUSTER, IN_CLUSTER], ['cluster', 'cluster'], { cluster: [0, 1] }],
 ])('with the locks %j, the partitions are in %j', async (locks, expected, partitions) => {
   const { topology, places } = await migrating(async () => locks);
-  const { shards, setup } = topology;
+  const { shards, checks } = topology;
   expect(places()).toEqual(expected);
   expect(Object.fromEntries(shards.all.map((shard) => [shard.name, shards.partitionsOf(shard)]))).toEqual(partitions);
   // The problems of a side without partitions are shown, and stop nothing.
-  expect(setup.problems.map(({ kind }) => kind)).toEqual(['set', 'cluster']);
-  expect(setup.obstacles?.map(({ kind }) => kind)).toEqual(Object.keys(partitions));
-  expect(setup.savesForbiddenBy?.kind).toBe(Object.keys(partitions)[0]);
+  expect(checks.problems.map(({ kind }) => kind)).toEqual(['set', 'cluster']);
+  expect(checks.obstacles?.map(({ kind }) => kind)).toEqual(Object.keys(partitions));
+  expect(checks.savesForbiddenBy?.kind).toBe(Object.keys(partitions)[0]);
 });
 
 test('a set that stops responding is used only while its locks can be trusted, and the cluster all the time', async () => {
@@ -99,18 +99,18 @@ test('the age of the locks counts from the question, because a partition can mov
 
 test('in the middle, the cluster alone can keep an instance from being ready and from saving', async () => {
   const { topology, set, cluster } = await migrating(async () => [IN_CLUSTER, null]);
-  Object.assign(set.setup, { obstacles: [], savesForbiddenBy: null });
-  cluster.setup.obstacles = null;
-  expect([topology.setup.obstacles, topology.setup.savesForbiddenBy]).toEqual([null, { kind: 'cluster' }]);
+  Object.assign(set.checks, { obstacles: [], savesForbiddenBy: null });
+  cluster.checks.obstacles = null;
+  expect([topology.checks.obstacles, topology.checks.savesForbiddenBy]).toEqual([null, { kind: 'cluster' }]);
 });
 
 test('both sides learn of the layout, get the figures of the status page, and are closed', async () => {
   const { topology, set, cluster } = await migrating(async () => [null, null]);
-  topology.setup.hasLayout(null);
+  topology.checks.hasLayout(null);
   topology.statusChannel.publish('figures');
   await topology.close(700);
-  for (const { setup, statusChannel, close } of [set, cluster]) {
-    expect([setup.hasLayout, statusChannel.publish, close].map(({ mock }) => mock.calls)).toEqual([
+  for (const { checks, statusChannel, close } of [set, cluster]) {
+    expect([checks.hasLayout, statusChannel.publish, close].map(({ mock }) => mock.calls)).toEqual([
       [[null]],
       [['figures']],
       [[700]],

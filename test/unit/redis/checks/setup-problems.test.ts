@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
 import type { SentinelReply } from '../../../../src/redis/masters/sentinel-roster.ts';
-import { type ClusterFacts, clusterProblems, setProblems } from '../../../../src/redis/setup/master-problems.ts';
+import { type ClusterFacts, clusterProblems, setProblems } from '../../../../src/redis/checks/master-problems.ts';
 import type { NodeInfo } from '../../../../src/redis/connection/node-info.ts';
 import { brief, info } from '../../../support/setup-info.ts';
 const [A, B, C] = ['10.0.0.1:6379', '10.0.0.2:6379', '10.0.0.3:6379'] as const;

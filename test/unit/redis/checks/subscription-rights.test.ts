@@ -1,7 +1,7 @@
 // The rights of subscriptions in a Redis Cluster, where each master has its own users.
 import { expect, test } from 'vitest';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
-import { subscriptionRightsProblem } from '../../../../src/redis/setup/subscription-rights.ts';
+import { subscriptionRightsProblem } from '../../../../src/redis/checks/subscription-rights.ts';
 
 test('each master is asked about a partition of its own, and each command that one denies is named once', async () => {
   const all = [['zadd'], ['zadd', 'xadd']].map((denied, partition) => ({

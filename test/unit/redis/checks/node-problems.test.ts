@@ -1,7 +1,7 @@
 // Problems in the setup of one node. Each message names the setting and the fix.
 import { describe, expect, test } from 'vitest';
-import { nodeProblems } from '../../../../src/redis/setup/node-problems.ts';
-import { queryProblem, rejectedWrite } from '../../../../src/redis/setup/setup-problem.ts';
+import { nodeProblems } from '../../../../src/redis/checks/node-problems.ts';
+import { queryProblem, rejectedWrite } from '../../../../src/redis/checks/setup-problem.ts';
 import { brief, info } from '../../../support/setup-info.ts';
 
 describe('a node', () => {

@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { StoreTarget } from '../../../../src/redis/connection/connection-options.ts';
 import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
 import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
-import { SetupCheck } from '../../../../src/redis/setup/setup-check.ts';
+import { SetupCheck } from '../../../../src/redis/checks/setup-check.ts';
 import { answerForRedis, infoText, replyError } from '../../../support/answering-redis.ts';
 import { atEnd } from '../../../support/ending.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

@@ -1,7 +1,7 @@
 // What the service says about the Redis behind REDIS_URL. The kind `durability` causes no alert.
 import { expect, test } from 'vitest';
 import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
-import { urlProblems } from '../../../../src/redis/setup/url-problems.ts';
+import { urlProblems } from '../../../../src/redis/checks/url-problems.ts';
 import { brief, info } from '../../../support/setup-info.ts';
 
 const TWO = { nodeId: 'a', replicationId: 'b', showsReplication: true, waitRefusal: null };
