@@ -131,11 +131,11 @@ export async function start(
   const senders = (): string[] => [ANONYMOUS, ...keys.clients(), ...sourceNames()];
   const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
   undo.defer(() => files?.close());
-  const { definitions, deliveries } = store;
+  const { storedSetup, deliveries } = store;
   const setup = await openSetup(
     config,
     {
-      store: definitions,
+      store: storedSetup,
       deliveries,
       sources,
       subscriptions,

@@ -21,7 +21,7 @@ import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
-import { RedisSetupStore } from './definitions/setup-store.ts';
+import { RedisSetupStore } from './stored-setup/setup-store.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
 import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
@@ -75,7 +75,7 @@ export type RedisStore = OpenStore & {
   readonly holding: HoldingStore;
   readonly site: SiteStore;
   /** The stored sources and subscriptions. */
-  readonly definitions: SetupStore;
+  readonly storedSetup: SetupStore;
   readonly notices: NoticeStore;
   readonly lastBackup: () => number;
   /** What keeps the archive from working, one sentence each. */
@@ -145,7 +145,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
     holding: new RedisHoldingStore(shards),
     site: siteStoreOf(shards, 'service'),
-    definitions: new RedisSetupStore(shards, observers),
+    storedSetup: new RedisSetupStore(shards, observers),
     notices: new RedisNoticeStore(shards),
     erasure: {
       async erase(position, ofSpace) {

@@ -1,4 +1,4 @@
-// The record of a stored source or subscription, and what the store must do with it. `src/redis/definitions` implements that.
+// The record of a stored source or subscription, and what the store must do with it. `src/redis/stored-setup` implements that.
 
 export const KINDS = ['sources', 'subscriptions'] as const;
 export type Kind = (typeof KINDS)[number];

@@ -27,7 +27,7 @@ async function withSource() {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
   const jobs = await openArchiver(place);
-  const change = (records: Record<string, string>) => storeRecords(store.definitions, records);
+  const change = (records: Record<string, string>) => storeRecords(store.storedSetup, records);
   await change(recordOf('stripe', 1));
   await jobs.journal();
   return { place, files: place.files, store, change, ...jobs };
@@ -36,7 +36,7 @@ async function withSource() {
 async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
   const { states, notices } = await openArchiver(place, { rebuilds: true, acceptsLoss });
   await states();
-  return { notices, setup: await (await openStoreAt(place)).definitions.read(null) };
+  return { notices, setup: await (await openStoreAt(place)).storedSetup.read(null) };
 }
 
 test('a set-up without any item is rebuilt as it was, also from a copy, and the key is named', async () => {
@@ -49,7 +49,7 @@ test('a set-up without any item is rebuilt as it was, also from a copy, and the 
   expect(await textOfFiles(copy)).toBe('');
 
   const { setup, notices } = await rebuilt(newArchivePlace(copy));
-  expect(setup).toEqual(await store.definitions.read(null));
+  expect(setup).toEqual(await store.storedSetup.read(null));
   expect(notices).toContainEqual(expect.stringMatching(/again: 2\. .*all secrets must be entered again/));
 });
 
@@ -85,7 +85,7 @@ test('a sweep deletes the files with replaced secrets, and writes a damaged one 
   ]);
   await sweep();
   expect(pathsIn(files, 'setup')).toHaveLength(1);
-  expect(await readSetup(files)).toEqual(await store.definitions.read(null));
+  expect(await readSetup(files)).toEqual(await store.storedSetup.read(null));
   expect((await verifyArchive(files, ignore)).problems).toEqual([]);
 });
 
@@ -107,10 +107,10 @@ test('without the newest file, a rebuild changes nothing until the loss is accep
 
 test('a Redis that release 0.4.0 has rebuilt without the set-up gets it, and no sweep deletes it', async () => {
   const { place, files, store } = await withSource();
-  const before = await store.definitions.read(null);
+  const before = await store.storedSetup.read(null);
   await redis.del(Object.values(setupKeys(place.keyspace)));
   await (await openArchiver(place)).sweep();
-  expect([await store.definitions.read(null), await readSetup(files)]).toEqual([before, before]);
+  expect([await store.storedSetup.read(null), await readSetup(files)]).toEqual([before, before]);
 });
 
 test('a standby has a change after its next pass', async () => {

@@ -13,7 +13,7 @@ import {
   recordKey,
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
-import { RedisSetupStore } from '../../src/redis/definitions/setup-store.ts';
+import { RedisSetupStore } from '../../src/redis/stored-setup/setup-store.ts';
 import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';

@@ -119,7 +119,7 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'checks'],
-  ['read-through', 'holding', 'site', 'notices', 'definitions'],
+  ['read-through', 'holding', 'site', 'notices', 'stored-setup'],
   ['archiver-store'],
   ['topology'],
 ];

@@ -53,7 +53,7 @@ function memoryStore() {
     tally: { add() {} },
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),
-    definitions: new MemorySetupStore(),
+    storedSetup: new MemorySetupStore(),
     evidence: { ...NO_EVIDENCE, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
     reports: aggregatorDeps('unused'),
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
