@@ -13,7 +13,7 @@ import { isRefusal, reasonOf } from '../connection/faults.ts';
 import { keptKeys, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import { Budget, type KeptRoom, keptRoomFor } from './budget.ts';
-import { EvidenceScript } from './script.ts';
+import { PartitionScript } from '../data/script.ts';
 
 const SOURCE = readFileSync(new URL('kept.lua', import.meta.url), 'utf8');
 
@@ -37,12 +37,12 @@ const positionIn = (digits: Buffer): number => Number(digits.toString());
 export class RedisKeptStore implements KeptStore {
   readonly #shards: Shards;
   readonly #budget: Budget;
-  readonly #script: EvidenceScript;
+  readonly #script: PartitionScript;
 
   constructor(shards: Shards) {
     this.#shards = shards;
     this.#budget = new Budget(shards);
-    this.#script = new EvidenceScript(shards, SOURCE);
+    this.#script = new PartitionScript(shards, SOURCE, 'evidence');
   }
 
   async add({ webhooks, notKept, sources: sharing }: KeptWrite): Promise<ReadonlyMap<string, number>> {

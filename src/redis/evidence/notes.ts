@@ -8,7 +8,7 @@ import { countsKey, evidenceKeyStart, itemsKey, partitionLockKey } from '../data
 import { allPartitions, type Shards } from '../data/shards.ts';
 import type { Budget } from './budget.ts';
 import { BEGINNING_OF_REPEATS, beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
-import { EvidenceScript } from './script.ts';
+import { PartitionScript } from '../data/script.ts';
 
 const SOURCE = withIds(readFileSync(new URL('notes.lua', import.meta.url), 'utf8'));
 
@@ -47,13 +47,13 @@ function poolOf(note: Note): Pool {
 
 export class RedisNotes {
   readonly #deps: Deps;
-  readonly #script: EvidenceScript;
+  readonly #script: PartitionScript;
   /** By partition: the newest item that lacks a note, until Redis knows it. */
   readonly #lostMs = new Map<number, number>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#script = new EvidenceScript(deps.shards, SOURCE);
+    this.#script = new PartitionScript(deps.shards, SOURCE, 'evidence');
   }
 
   /** Never rejects. */

@@ -12,7 +12,7 @@ import {
 } from '../../evidence/store.ts';
 import { evidenceKeyStart, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import { EvidenceScript } from './script.ts';
+import { PartitionScript } from '../data/script.ts';
 
 const SOURCE = readFileSync(new URL('tallies.lua', import.meta.url), 'utf8');
 /** The range whose hash has the time of the last event. */
@@ -43,14 +43,14 @@ type Calls = {
 
 export class RedisTallies {
   readonly #shards: Shards;
-  readonly #script: EvidenceScript;
+  readonly #script: PartitionScript;
   readonly #writerId = randomUUID();
   readonly #serials = new WeakMap<Tallies, number>();
   #lastSerial = 0;
 
   constructor(shards: Shards) {
     this.#shards = shards;
-    this.#script = new EvidenceScript(shards, SOURCE);
+    this.#script = new PartitionScript(shards, SOURCE, 'evidence');
   }
 
   /** Also while memory is short: their size is fixed, and a full Redis rejects webhooks. */

@@ -5,7 +5,7 @@ import { idOf, type ItemPosition } from '../../items/log-id.ts';
 import type { NoticeStore } from '../../notices/reporter.ts';
 import { countsKey, keysOfSubscription, ownItemsKey, partitionLockKey, subscriptionsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import { EvidenceScript } from '../evidence/script.ts';
+import { PartitionScript } from '../data/script.ts';
 import { ContentLocks } from '../save/content-locks.ts';
 
 const SOURCE = readFileSync(new URL('notices.lua', import.meta.url), 'utf8');
@@ -18,13 +18,13 @@ type Calls = {
 
 export class RedisNoticeStore implements NoticeStore {
   readonly #shards: Shards;
-  readonly #script: EvidenceScript;
+  readonly #script: PartitionScript;
   /** The metrics of locks are about those of contents. */
   readonly #locks = new ContentLocks({ lockAttempted: () => {} });
 
   constructor(shards: Shards) {
     this.#shards = shards;
-    this.#script = new EvidenceScript(shards, SOURCE);
+    this.#script = new PartitionScript(shards, SOURCE, 'the list of notices');
   }
 
   /** The lock is left to expire. */

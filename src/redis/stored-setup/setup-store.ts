@@ -6,7 +6,7 @@ import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.t
 import { reasonOf } from '../connection/faults.ts';
 import { partitionLockKey, setLockKey, setupKeys } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
-import { EvidenceScript } from '../evidence/script.ts';
+import { PartitionScript } from '../data/script.ts';
 
 const READ = readFileSync(new URL('read-setup.lua', import.meta.url), 'utf8');
 const CHANGE = readFileSync(new URL('change-setup.lua', import.meta.url), 'utf8');
@@ -17,12 +17,12 @@ const UNKNOWN = '?';
 
 export class RedisSetupStore implements SetupStore {
   readonly #shards: Shards;
-  readonly #read: EvidenceScript;
+  readonly #read: PartitionScript;
   readonly #change: ConfirmedScript;
 
   constructor(shards: Shards, observer: AckObserver) {
     this.#shards = shards;
-    this.#read = new EvidenceScript(shards, READ);
+    this.#read = new PartitionScript(shards, READ, 'the set-up');
     this.#change = new ConfirmedScript(CHANGE, observer);
   }
 

@@ -1,17 +1,20 @@
-// Runs a script of this folder at the master of a partition, without waiting for replicas.
+// Runs a script at the master of a partition, without waiting for replicas.
 import { hash } from 'node:crypto';
 import { ServiceFailure } from '../../items/errors.ts';
 import { reasonOf } from '../connection/faults.ts';
-import type { Shard, Shards } from '../data/shards.ts';
+import type { Shard, Shards } from './shards.ts';
 
 type Send = (shard: Shard) => Promise<unknown>;
 
-export class EvidenceScript {
+export class PartitionScript {
   readonly #shards: Shards;
   readonly #source: string;
   readonly #sha1: string;
+  readonly #subject: string;
 
-  constructor(shards: Shards, source: string) {
+  /** `subject` is what a failure calls not available. */
+  constructor(shards: Shards, source: string, subject: string) {
+    this.#subject = subject;
     this.#shards = shards;
     this.#source = source;
     this.#sha1 = hash('sha1', source);
@@ -44,7 +47,7 @@ export class EvidenceScript {
         return bySource(shard);
       });
     } catch (error) {
-      throw new ServiceFailure('store-unavailable', `evidence is not available: ${reasonOf(error as Error)}`);
+      throw new ServiceFailure('store-unavailable', `${this.#subject} is not available: ${reasonOf(error as Error)}`);
     }
     if (reply === null) throw new ServiceFailure('store-unavailable', 'the Redis user may not use the keys sub:*');
     return reply;
