@@ -14,7 +14,7 @@ import { documentRoutes } from './pages/document-routes.ts';
 import { problemPages } from './pages/problem-pages.ts';
 import { statusRoutes } from './pages/status-routes.ts';
 import { accessRoutes } from './evidence/access-routes.ts';
-import { noticeRoutes } from './evidence/notice-routes.ts';
+import { noticeRoutes } from './notices/notice-routes.ts';
 import { sourceRoutes } from './evidence/source-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
 import { feedRoute } from './routes/feed-route.ts';

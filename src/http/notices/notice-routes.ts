@@ -6,8 +6,8 @@ import { rejectOtherWebsites } from '../access/other-websites.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { lookAgain } from '../setup/look-again.ts';
-import { originOf, rejectUnlessOperator } from './access-routes.ts';
-import { sendFresh } from './responses.ts';
+import { originOf, rejectUnlessOperator } from '../evidence/access-routes.ts';
+import { sendFresh } from '../evidence/responses.ts';
 
 const NOBODY = 'no subscription would get it: add one with "space": "_service" and "sources": ["notices"]';
 
