@@ -5,7 +5,8 @@ import { FileError } from '../files/errors.ts';
 import { damaged } from './errors.ts';
 import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { type ItemKey, keysIn, type Line, splitLines } from './line.ts';
-import { hasChecksumOf, type Segment } from './names.ts';
+import type { Segment } from './names.ts';
+import { hasChecksumOf } from '../files/checked-name.ts';
 import { blocksWith, PAGE_BYTES } from './search-filter.ts';
 import {
   type AboutSegment,

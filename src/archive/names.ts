@@ -1,5 +1,5 @@
-// The names of files. Each contains a checksum and a random part, so no name is ever used for other bytes or by two writers.
-import { hash, randomBytes } from 'node:crypto';
+// The names of the archive's files.
+import { ENDING, endingFor } from '../files/checked-name.ts';
 import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { fromSortable, type IdRange, sortable } from '../items/log-id.ts';
 
@@ -8,8 +8,6 @@ export const JOURNAL = 'journal';
 export const ERASED = 'erased';
 export const segmentFolder = (partition: number): string => `items/${String(partition).padStart(3, '0')}`;
 
-const EXTENSION = '.ndjson.zst';
-const ENDING = /_([0-9a-f]{16})_[0-9a-f]{8}\.ndjson\.zst$/;
 const SEGMENT = /^items\/(\d{3})\/(\d{15}-\d{15})_(\d{15}-\d{15})_v(\d+)_(\d+)_/;
 
 /** The items of one partition in a range of ids. */
@@ -21,12 +19,6 @@ export type Segment = StoredFile &
     /** With those whose content has expired. */
     readonly items: number;
   };
-
-const checksumOf = (bytes: Buffer): string => hash('sha256', bytes).slice(0, 16);
-export const endingFor = (bytes: Buffer): string =>
-  `_${checksumOf(bytes)}_${randomBytes(4).toString('hex')}${EXTENSION}`;
-
-export const hasChecksumOf = (name: string, bytes: Buffer): boolean => ENDING.exec(name)?.[1] === checksumOf(bytes);
 
 export function newSegment(about: Omit<Segment, keyof StoredFile>, bytes: Buffer): Segment {
   const { partition, after, last, version, items } = about;

@@ -4,7 +4,8 @@ import { unlessLost } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { FileWriter } from './file-writer.ts';
-import { endingFor, listOurs } from './names.ts';
+import { listOurs } from './names.ts';
+import { endingFor } from '../files/checked-name.ts';
 
 export const SETUP = 'setup';
 export const LOST_SETUP = 'the newest stored sources and subscriptions';

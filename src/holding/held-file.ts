@@ -1,6 +1,6 @@
 // The files of held webhooks: one zstd frame, with a JSON line for each webhook. docs/holding.md describes them.
 import type { StoredFile } from '../files/file-store.ts';
-import { endingFor, hasChecksumOf } from '../archive/names.ts';
+import { endingFor, hasChecksumOf } from '../files/checked-name.ts';
 import { type Content, EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
 import { originalIn, originalText } from '../items/original.ts';

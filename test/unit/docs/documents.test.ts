@@ -104,7 +104,9 @@ test('the packages, the image, the Helm chart and the CHANGELOG have the same ve
 
 test('releases go by their numbers, and only the changelog names their commits', () => {
   const named = PAGES.flatMap((page) =>
-    (read(page).match(/(?<!released\/)(e2ab88c|09824f2|b8304e4|8e63e04|c40ee03)/g) ?? []).map((commit) => `${page}: ${commit}`),
+    (read(page).match(/(?<!released\/)(e2ab88c|09824f2|b8304e4|8e63e04|c40ee03)/g) ?? []).map(
+      (commit) => `${page}: ${commit}`,
+    ),
   );
   expect(named).toEqual(['c40ee03', '8e63e04', 'b8304e4', '09824f2', 'e2ab88c'].map((one) => `CHANGELOG.md: ${one}`));
 });
