@@ -6,7 +6,7 @@ import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import type { Context } from './context.ts';
+import { chunksOf, type Context } from './context.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { ItemSize } from './seal.ts';
 import { SetupFiles } from './stored-setup.ts';
@@ -23,8 +23,15 @@ export type Journaling = {
   readonly isComplete: boolean;
 };
 
-/** Without what changes even while the service is idle. */
-const textOf = (one: JournalPart | undefined): string => JSON.stringify({ ...one, round: 0, after: '' });
+/** Without what changes even while the service is idle. The push workers renew the field `receiver` every few seconds. */
+function textOf(part: JournalPart | undefined): string {
+  const subscriptions = Object.entries(part?.subscriptions ?? {}).map(([name, { state, ...others }]) => {
+    const fields = chunksOf(state?.values ?? [], 2).filter(([field]) => field !== 'receiver');
+    // Redis changes the order of the fields of a large hash while it moves them to a larger table.
+    return [name, fields.map(String).toSorted(), others];
+  });
+  return JSON.stringify({ ...part, round: 0, after: '', subscriptions });
+}
 
 /** Since when items were saved that are in no file, if the files end at these ids. */
 function lackOf(

@@ -48,6 +48,22 @@ test.each<[object, (partition: Partition) => Promise<unknown>]>([
   expect(await readNewestParts(partition.files)).toMatchObject([expected]);
 });
 
+test('the reports of push workers about a handler cause no file', async () => {
+  const { archiver, keyspace, save, contentsIn } = await numberedPartition(redis);
+  const { state } = keysOfSubscription(keyspace, 0, 'billing');
+  await redis.multi().sadd(subscriptionsKey(keyspace, 0), 'billing').hset(state, 'pos', NO_ID).exec();
+  await save(1);
+  await archiver.journal.write();
+  for (const report of ['1000 ', '2000 ', '3000 connection refused']) {
+    await redis.hset(state, 'receiver', report);
+    await archiver.journal.write();
+  }
+  expect(await contentsIn(JOURNAL)).toEqual([[1]]);
+  await redis.hset(state, 'pos', '1-0');
+  await archiver.journal.write();
+  expect(await contentsIn(JOURNAL)).toEqual([[1], []]);
+});
+
 test('items count as journaled only when their file is stored and Redis has confirmed it', async () => {
   const { archiver, files, state, save, failStep, reports } = await numberedPartition(redis);
   await save(1);
