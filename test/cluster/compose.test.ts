@@ -1,6 +1,6 @@
 // The compose file, started once for all read-only tests: service, monitoring and isolation.
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
 import { composeStack, type Container, type Inspected, valuesOf } from '../support/compose.ts';
@@ -16,6 +16,13 @@ beforeEach(async () => {
 
 test('an item is saved once', async () => {
   expect([await statusOfPost(stack.url, 'once'), await statusOfPost(stack.url, 'once')]).toEqual([201, 409]);
+});
+
+test('the status names the commit that the image was built from', async () => {
+  // The build of the image does not see the files of a linked worktree, which are elsewhere.
+  const isClone = statSync('.git', { throwIfNoEntry: false })?.isDirectory() === true;
+  const commit = isClone ? String(execFileSync('git', ['rev-parse', 'HEAD'])).slice(0, 7) : null;
+  expect(await (await fetch(`${stack.url}/v1/status`)).json()).toMatchObject({ commit });
 });
 
 test('the archiver writes items to its volume, which instances can only read', async () => {
@@ -118,6 +125,7 @@ test('the image runs as an ordinary user, with production dependencies only, on 
   expect(api).toBeDefined();
   expect(await stack.exec(api!, 'id', '-un')).toBe('node');
   expect((await stack.exec(api!, 'ls', '-A', '/app')).split('\n')).toEqual([
+    'COMMIT',
     // Of the client, only what the push workers use.
     'client',
     'console',

@@ -15,7 +15,7 @@ type Result = { readonly status: number; readonly item?: SavedItem };
 type Page = { readonly items: SavedItem[]; readonly nextCursor: string | null };
 
 test('there are releases', () => {
-  expect(RELEASES).toEqual(expect.arrayContaining(['09824f2', '8e63e04', 'b8304e4', 'e2ab88c']));
+  expect(RELEASES).toEqual(expect.arrayContaining(['09824f2', '8e63e04', 'b8304e4', 'c40ee03', 'e2ab88c']));
 });
 
 describe.each(RELEASES)('the data of %s', (release) => {

@@ -11,7 +11,7 @@ import { Caller } from './caller.ts';
 import { settingsFor } from './keys-folder.ts';
 import { type Configured, FILES, type Ledger } from './ledger.ts';
 
-const FOLDER = fileURLToPath(new URL('../../released/', import.meta.url));
+export const FOLDER = fileURLToPath(new URL('../../released/', import.meta.url));
 const DAY_MS = 86_400_000;
 
 export const RELEASES: readonly string[] = readdirSync(FOLDER).filter((name) =>
