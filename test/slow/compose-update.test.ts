@@ -1,82 +1,9 @@
-// docs/update.md word for word with real compose: update, go back and update again, under load and with a subscription.
-import { expect, test } from 'vitest';
-import { ItemsClient } from '../../client/index.ts';
-import { SOURCES } from '../../stack/events.ts';
-import { waitFor } from '../../stack/wait.ts';
+// The update from the last release, which the gate demands.
+import { test } from 'vitest';
 import { needDocker } from '../support/compose.ts';
-import { commandsOf, commitOf, operatorsClone } from '../support/operator.ts';
-import { postJson, steadyConsumer, steadySender } from '../support/steady-senders.ts';
+import { UPDATE_TIMEOUT_MS, updateFrom } from '../support/compose-update.ts';
+import { VERSIONS } from '../support/operator.ts';
 
 needDocker();
 
-const UPDATE = commandsOf('update.md', 'Update');
-const backTo = (version: string): string => commandsOf('update.md', 'Go back').replace(/[\d.]+$/m, version);
-const restartsIn = (output: string): number => output.match(/^restart-redis: restarting/gm)?.length ?? 0;
-
-/** 0.2.0 has no subscriptions and no MONITORING. */
-const RELEASES = [
-  { from: '0.4.0', settings: { MONITORING: '0' } },
-  { from: '0.3.0', settings: { MONITORING: '0' } },
-  { from: '0.2.0', settings: {} },
-];
-
-test.for(RELEASES)('from $from', { timeout: 3_600_000 }, async ({ from, settings }, { skip }) => {
-  const commit = commitOf(from) ?? skip(`the git history does not have ${from}`);
-  const { run, attempt, write, url } = await operatorsClone({ LOG_LEVEL: 'warn', ...settings }, commit);
-  write('keys/sources.json', { sources: SOURCES });
-  write('keys/subscriptions.json', { subscriptions: { all: { from: 'beginning' } } });
-  await run('docker compose up --wait');
-  const sender = steadySender(url);
-  const consumer = steadyConsumer(url, 'all');
-  const runningVersions = () => run('for id in $(docker compose ps -q api); do docker exec $id cat package.json; done');
-  const older = await runningVersions();
-
-  async function step(commands: string): Promise<string> {
-    const [startMs, saved, failed] = [performance.now(), sender.ids.length, sender.failures.length];
-    const output = await run(commands);
-    const seconds = Math.round((performance.now() - startMs) / 1_000);
-    const failures = sender.failures.slice(failed).join(' ') || 'none';
-    console.log(`${commands}${seconds} s, ${sender.ids.length - saved} events; failed requests: ${failures}`);
-    expect(sender.ids.length).toBeGreaterThan(saved);
-    return output;
-  }
-  async function expectDelivered(): Promise<void> {
-    const wanted = [...sender.ids];
-    await waitFor(() => new Set(consumer.ids).isSupersetOf(new Set(wanted)), { what: 'not all were delivered' });
-  }
-
-  expect(restartsIn(await step(UPDATE))).toBe(6);
-  await expectDelivered();
-  expect(await runningVersions()).not.toBe(older);
-
-  expect(restartsIn(await step(backTo(from)))).toBe(6);
-  expect(await runningVersions()).toBe(older);
-  if (from !== '0.2.0') await expectDelivered();
-
-  expect(restartsIn(await step(UPDATE))).toBe(6);
-  await sender.stop();
-  await expectDelivered();
-  await consumer.stop();
-  expect(restartsIn(await run('sh ops/compose/restart-redis.sh --changed'))).toBe(0);
-
-  // A busy machine can be too slow for the sender, which then repeats the event. Its last one may lack a response.
-  expect(sender.failures.filter((status) => ![0, 502, 503, 504].includes(status))).toEqual([]);
-  expect(sender.doubled).toEqual([]);
-  const stored: string[] = [];
-  for await (const { items } of new ItemsClient({ baseUrl: url }).list()) stored.push(...items.map(({ id }) => id));
-  expect(sender.ids.filter((id) => !stored.includes(id))).toEqual([]);
-  expect(stored.length).toBeLessThanOrEqual(sender.ids.length + 1);
-  console.log(`${stored.length} items, ${consumer.ids.length} deliveries`);
-
-  // The source is removed again, so only the data shows that there was a space.
-  write('keys/sources.json', { sources: { private: { verify: 'none', space: 'acme' } } });
-  await waitFor(async () => (await postJson(`${url}/v1/sources/private`, '{}')).status === 201, { what: 'no save' });
-  write('keys/sources.json', { sources: SOURCES });
-  const state = (): Promise<string> => run('git rev-parse HEAD; docker compose ps --quiet | sort; ls backups');
-  const before = await state();
-  expect(await attempt(backTo('0.2.0'))).toEqual({
-    isSuccess: false,
-    output: expect.stringMatching(/would show the items of the space "acme"[^]*nothing was changed/) as string,
-  });
-  expect(await state()).toBe(before);
-});
+test.for(VERSIONS.slice(0, 1))('from %s', { timeout: UPDATE_TIMEOUT_MS }, (from, { skip }) => updateFrom(from, skip));

@@ -17,6 +17,10 @@ const git = (cwd: string, ...args: string[]): string =>
     encoding: 'utf8',
   });
 
+/** The numbers of the releases, newest first. */
+export const VERSIONS: readonly string[] =
+  readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8').match(/(?<=^## )\d+\.\d+\.\d+$/gm) ?? [];
+
 /** The commit of a release, or null if this checkout has no history that far back. */
 export function commitOf(version: string): string | null {
   const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
