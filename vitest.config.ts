@@ -17,7 +17,7 @@ const ALONE = [
   'compose-runbook',
   'compose-second-set',
   'compose-shards',
-  'compose-update',
+  'compose-update*',
   'save-cost',
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
@@ -29,7 +29,11 @@ const SEED_PROPERTIES = 'test/support/seed-properties.ts';
 
 export default defineConfig({
   test: {
-    reporters: [...configDefaults.reporters, './test/support/skipped-reporter.ts'],
+    reporters: [
+      ...configDefaults.reporters,
+      './test/support/skipped-reporter.ts',
+      './test/support/results-reporter.ts',
+    ],
     // `npm run coverage`. It sees only what runs in the process of a test: not a service that a test starts, and no Lua.
     coverage: {
       include: ['src/**/*.ts', 'client/**/*.ts'],

@@ -1,5 +1,7 @@
 // npm run chaos: tests the whole system under load and faults, and checks that no item is lost or saved twice.
+import { describeResult, isFailure, type Result, Results, type Run } from '../release/results.ts';
 import { missingPrograms } from '../stack/local-launcher.ts';
+import { ROOT } from '../stack/root.ts';
 import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
 import type { Scenario } from './scenarios/scenario.ts';
@@ -16,12 +18,15 @@ import {
   renderTotals,
   tableRows,
 } from './suite/report.ts';
+import { nameOfRun } from './suite/run-name.ts';
 import { type NotRun, select } from './suite/selection.ts';
 import type { TrialResult } from './suite/trial.ts';
 import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
+let isInterrupted = false;
+const recorded = new Results(ROOT, process.env['REDIS_SERVER']);
 process.exitCode = await main();
 
 async function main(): Promise<number> {
@@ -50,6 +55,7 @@ async function main(): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       say(`${signal}: stopping`);
+      isInterrupted = true;
       stop.abort();
     });
   }
@@ -57,38 +63,71 @@ async function main(): Promise<number> {
 }
 
 async function runSuite(flags: ChaosFlags): Promise<number> {
-  const { scenarios, ofSites, controls, notRun, minutes } = select(flags);
-  const args = process.argv.slice(2);
-  say(`again: npm run chaos -- ${[...args, ...(args.includes('--seed') ? [] : ['--seed', flags.seed])].join(' ')}`);
+  const { scenarios, ofSites, controls, notRun, decided, minutes } = select(flags, recorded);
+  const args = process.argv.slice(2).filter((arg) => arg !== '--again');
+  say(
+    `again: npm run chaos -- ${[...args, ...(args.includes('--seed') ? [] : ['--seed', flags.seed]), '--again'].join(' ')}`,
+  );
   say(
     `${scenarios.length + ofSites.length} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`,
   );
+  if (decided.length > 0 && !flags.again) say(`${decided.length} more have a verdict for this commit, and do not run`);
   await using campaign = new Campaign({ ...flags, say, signal: stop.signal });
   const controlResults: ControlResult[] = [];
   const siteResults: SiteResult[] = [];
   try {
     await runRounds(campaign, scenarios, flags);
     await campaign.stop();
-    for (const scenario of ofSites) siteResults.push(...(await runOnSites(scenario, flags)));
-    for (const control of controls) controlResults.push(await runControl(flags, control));
+    for (const scenario of ofSites) {
+      await record(scenario.name, flags, async () => {
+        siteResults.push(...(await runOnSites(scenario, flags)));
+        const { verdict, summary } = siteResults.at(-1) as SiteResult;
+        return { verdict, detail: summary };
+      });
+    }
+    for (const control of controls) {
+      await record(control, flags, async () => {
+        const result = await runControl(flags, control);
+        controlResults.push(result);
+        return { verdict: result.seen === null ? 'red' : 'green', detail: renderControl(result) };
+      });
+    }
   } catch (error) {
     // Unexpected, so print the stack and cause, and then the results so far.
     if (!stop.signal.aborted) console.error(error);
     stop.abort();
   }
-  return summarize(campaign.results, siteResults, controlResults, notRun, flags);
+  return summarize(campaign.results, siteResults, controlResults, { notRun, decided }, flags);
 }
 
-async function runRounds(
-  campaign: Campaign,
-  scenarios: readonly Scenario[],
-  { seed, minutes }: ChaosFlags,
+/** Writes the verdict into the results file. A run that a person has stopped has none, and one that throws is dead. */
+async function record(
+  name: string,
+  flags: ChaosFlags,
+  run: () => Promise<Pick<Run, 'verdict' | 'detail'>>,
 ): Promise<void> {
-  for (const scenario of scenarios) await campaign.run(scenario);
-  const dice = new Dice(seed);
-  const hasTime = (): boolean => performance.now() < startedAtMs + (minutes ?? 0) * 60_000;
+  const startMs = performance.now();
+  const write = (outcome: Pick<Run, 'verdict' | 'detail'>): void => {
+    const seconds = (performance.now() - startMs) / 1_000;
+    if (!stop.signal.aborted) recorded.record({ name: nameOfRun(name, flags), seconds, ...outcome });
+  };
+  await run().then(write, (error: Error) => {
+    write({ verdict: 'dead', detail: error.message });
+    throw error;
+  });
+}
+
+async function runRounds(campaign: Campaign, scenarios: readonly Scenario[], flags: ChaosFlags): Promise<void> {
+  const run = (scenario: Scenario): Promise<void> =>
+    record(scenario.name, flags, async () => {
+      const { verdict, seed, why } = await campaign.run(scenario);
+      return { verdict, detail: [`seed ${seed}`, ...why].join('; ') };
+    });
+  for (const scenario of scenarios) await run(scenario);
+  const dice = new Dice(flags.seed);
+  const hasTime = (): boolean => performance.now() < startedAtMs + (flags.minutes ?? 0) * 60_000;
   while (scenarios.length > 0 && hasTime()) {
-    for (const scenario of dice.shuffle(scenarios)) if (hasTime()) await campaign.run(scenario);
+    for (const scenario of dice.shuffle(scenarios)) if (hasTime()) await run(scenario);
   }
 }
 
@@ -121,7 +160,7 @@ function summarize(
   results: readonly TrialResult[],
   ofSites: readonly SiteResult[],
   controls: readonly ControlResult[],
-  notRun: readonly NotRun[],
+  { notRun, decided }: { readonly notRun: readonly NotRun[]; readonly decided: readonly Result[] },
   { seed }: ChaosFlags,
 ): number {
   const rows = tableRows(results, notRun);
@@ -131,20 +170,22 @@ function summarize(
   if (results.length > 0) console.log(`${renderTotals(results)}\n`);
   for (const { name, verdict, summary } of ofSites) console.log(`${name}: ${verdict}; ${summary}`);
   for (const control of controls) console.log(renderControl(control));
+  for (const result of decided) console.log(`Earlier, ${describeResult(result)}`);
 
   const all = [...results.map(({ scenario: { name }, verdict }) => ({ name, verdict })), ...ofSites];
   const byScenario = [...Map.groupBy(all, ({ name }) => name)];
   const failed = [
     ...byScenario.filter(([, runs]) => !isGood(runs.map(({ verdict }) => verdict))).map(([name]) => name),
     ...controls.filter(({ seen }) => seen === null).map(({ control }) => control),
+    ...decided.filter(({ verdict }) => isFailure(verdict)).map(({ name }) => `earlier ${name}`),
   ];
   const minutes = ((performance.now() - startedAtMs) / 60_000).toFixed(1);
   const runs = `${all.length} runs of ${byScenario.length} scenarios and ${controls.length} controls in ${minutes} minutes`;
-  const good = all.length === 0 ? 'no control is blind' : 'nothing lost, nothing doubled';
+  const good = all.length === 0 && controls.length > 0 ? 'no control is blind' : 'nothing lost, nothing doubled';
   const verdict = failed.length === 0 ? good : `failed: ${failed.join(', ')}`;
   say(`${runs}, seed ${seed}${stop.signal.aborted ? ', stopped early; until then' : ''}: ${verdict}.`);
-  if (failed.length > 0 || stop.signal.aborted) return 1;
-  return all.length + controls.length === 0 ? 2 : 0;
+  if (failed.length > 0 || stop.signal.aborted) return isInterrupted ? 130 : 1;
+  return all.length + controls.length + decided.length === 0 ? 2 : 0;
 }
 
 /** A void run is acceptable if a later one had an effect. */

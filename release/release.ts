@@ -1,6 +1,9 @@
 // npm run release -- VERSION, or major, minor or patch: gives this commit a version, and makes what people install.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { GATE } from './gate-parts.ts';
+import { objectionsTo } from './parts.ts';
+import { Results } from './results.ts';
 
 const run = (program: string, ...args: string[]): Buffer | null =>
   execFileSync(program, args, { stdio: ['ignore', 'inherit', 'inherit'] });
@@ -9,6 +12,11 @@ const edit = (path: string, from: RegExp, to: string): void =>
 
 if (execFileSync('git', ['status', '--porcelain']).length > 0) {
   console.error('Commit your changes first.');
+  process.exit(2);
+}
+const objections = objectionsTo(GATE, new Results('.', process.env['REDIS_SERVER']));
+if (objections.length > 0) {
+  console.error(['This commit has not passed "npm run gate":', ...objections].join('\n- '));
   process.exit(2);
 }
 run('npm', 'version', ...process.argv.slice(2), '--no-git-tag-version', '--allow-same-version');

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Verdict } from '../../release/results.ts';
 import { waitFor } from '../../stack/wait.ts';
 import type { Scene, SiteScenario } from './site-scenarios.ts';
 import { type Entry, nameOf, type ShownItem, Traffic } from './traffic.ts';
@@ -28,7 +29,7 @@ export type Damage = Record<
 
 export type SiteResult = {
   readonly name: string;
-  readonly verdict: 'green' | 'red' | 'void' | 'dead';
+  readonly verdict: Verdict;
   readonly damage: Damage | null;
   /** The figures, and the reasons why it is not green. */
   readonly summary: string;

@@ -1,9 +1,11 @@
 // The command line of `npm run chaos`.
 import { parseArgs } from 'node:util';
+import { RESULTS_FILE } from '../../release/results.ts';
 import { wholeNumber } from '../../stack/up-flags.ts';
 import { CONTROLS, type Control } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import { NO_RECOVERY, SITE_SCENARIOS } from '../sites/site-scenarios.ts';
+import { DEFAULT_RATE } from './run-name.ts';
 
 /** That of two sites leaves out a command, and changes nothing in the service. */
 export type AnyControl = Control | typeof NO_RECOVERY.control;
@@ -11,17 +13,19 @@ export const ALL_CONTROLS: readonly AnyControl[] = [...CONTROLS, NO_RECOVERY.con
 
 export const CHAOS_HELP = `npm run chaos -- [options]
 
-Runs the whole system under load, causes faults, and compares the responses with the stored data.
+Runs the whole system under load, causes faults, and compares the responses with the stored data. What has a verdict
+for this commit in ${RESULTS_FILE} does not run again.
 
   --list           the scenarios
   --only A,B       these scenarios and no others
   --seed N         the seed of all random choices (by default random, and printed)
   --minutes M      repeat the scenarios for M minutes, 1 to 1440 (without it, each runs once)
   --shards N       Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
-  --rate R         requests per second, 10 to 5000 (250)
+  --rate R         requests per second, 10 to 5000 (${DEFAULT_RATE})
   --with-controls  after the scenarios, run the controls: each removes a protection, which the checker must notice
   --control A,B    only these controls: ${ALL_CONTROLS.join(', ')}
   --part K/N       only part K of N, such as 1/2, to run the parts side by side
+  --again          also run what has a verdict; a red or dead one still counts
   --help           this text`;
 
 export type ChaosFlags = {
@@ -35,6 +39,7 @@ export type ChaosFlags = {
   /** With these, no scenarios run. */
   readonly controls: readonly AnyControl[] | null;
   readonly withControls: boolean;
+  readonly again: boolean;
   /** Counted from 1. */
   readonly part: { readonly number: number; readonly of: number };
 };
@@ -50,9 +55,10 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
       seed: { type: 'string', default: `${Math.floor(Math.random() * 1_000_000)}` },
       minutes: { type: 'string' },
       shards: { type: 'string', default: '1' },
-      rate: { type: 'string', default: '250' },
+      rate: { type: 'string', default: `${DEFAULT_RATE}` },
       control: { type: 'string' },
       'with-controls': { type: 'boolean', default: false },
+      again: { type: 'boolean', default: false },
       part: { type: 'string', default: '1/1' },
       // Of earlier releases, which printed the table and also wrote it to a page.
       write: { type: 'boolean' },
@@ -72,6 +78,7 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
     rate: wholeNumber('--rate', values.rate, 10, 5000),
     controls: values.control?.split(',').map(controlNamed) ?? null,
     withControls: values['with-controls'],
+    again: values.again || values.minutes !== undefined,
     part: partIn(values.part),
   };
 }

@@ -1,4 +1,5 @@
 // Chooses the scenarios and controls of a command.
+import type { Result, Results } from '../../release/results.ts';
 import { IN_CLUSTER } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import type { Need, Scenario } from '../scenarios/scenario.ts';
@@ -7,6 +8,7 @@ import { HAS_GARAGE } from '../system/garage.ts';
 import { isInNamespace } from '../system/namespace.ts';
 import { planOf } from './control-plans.ts';
 import { ALL_CONTROLS, type AnyControl, type ChaosFlags } from './flags.ts';
+import { nameOfRun } from './run-name.ts';
 
 /** The average on two busy cores, with the check. */
 const SECONDS_PER_RUN = 45;
@@ -34,11 +36,13 @@ export type Selection = {
   readonly controls: readonly AnyControl[];
   /** Those that cannot run here, in whichever part. */
   readonly notRun: readonly NotRun[];
+  /** The verdicts of earlier calls. These do not run again, except with `--again`. */
+  readonly decided: readonly Result[];
   /** An estimate for one round. */
   readonly minutes: number;
 };
 
-export function select(flags: ChaosFlags): Selection {
+export function select(flags: ChaosFlags, results: Pick<Results, 'of'>): Selection {
   const { only, shards, part } = flags;
   const notRun: NotRun[] = [];
   const canRun = (name: string, scenario: Requirements): boolean => {
@@ -48,20 +52,30 @@ export function select(flags: ChaosFlags): Selection {
   };
   // In turn, so that each part gets some of every kind, and takes about as long.
   const isInPart = (_: unknown, i: number): boolean => i % part.of === part.number - 1;
+  // After the choice of the part, so that a verdict does not move the others into another part.
+  const decided: Result[] = [];
+  const isOpen = (name: string): boolean => {
+    const result = results.of(nameOfRun(name, flags));
+    if (result !== null) decided.push(result);
+    return result === null || flags.again;
+  };
 
   const wantedOf = <T extends { readonly name: string }>(all: readonly T[]): readonly T[] =>
     flags.controls === null ? (only?.flatMap((name) => all.filter((one) => one.name === name)) ?? all) : [];
   const scenarios = wantedOf(SCENARIOS)
     .filter((scenario) => canRun(scenario.name, scenario))
-    .filter(isInPart);
+    .filter(isInPart)
+    .filter(({ name }) => isOpen(name));
   const ofSites = wantedOf(SITE_SCENARIOS)
     .filter(({ name }) => canRun(name, OF_SITES))
-    .filter(isInPart);
+    .filter(isInPart)
+    .filter(({ name }) => isOpen(name));
   const controls = wantedControls(flags)
     .filter((control) => canRun(control, control === NO_RECOVERY.control ? OF_SITES : planOf(control).scenario))
-    .filter(isInPart);
+    .filter(isInPart)
+    .filter(isOpen);
   const minutes = Math.ceil(((scenarios.length + ofSites.length + controls.length) * SECONDS_PER_RUN) / 60);
-  return { scenarios, ofSites, controls, notRun, minutes };
+  return { scenarios, ofSites, controls, notRun, decided, minutes };
 }
 
 function wantedControls({ controls, withControls, shards }: ChaosFlags): readonly AnyControl[] {

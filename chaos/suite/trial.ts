@@ -1,5 +1,6 @@
 // Runs one scenario: load, fault, recovery and check.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Verdict, worseOf } from '../../release/results.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { forgetErased } from '../check/check-archive.ts';
 import { check, savedIds } from '../check/checker.ts';
@@ -34,9 +35,6 @@ const WARM_UP_SAVES = 100;
 const CLIENTS = 32;
 /** Real events are most of the bytes. Unless they leave Redis, more of them would not fit the small disks of the nodes. */
 const WEBHOOK_EVERY = { usual: 41, trimming: 2 };
-
-/** red: wrong data or responses; void: the fault had no effect; dead: no recovery. */
-export type Verdict = 'green' | 'red' | 'void' | 'dead';
 
 export type TrialResult = {
   readonly scenario: Scenario;
@@ -78,8 +76,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   let verdict: Verdict = 'green';
   const worse = (to: Verdict, reason: string): void => {
     why.push(reason);
-    // `red` outweighs all others.
-    if (verdict !== 'red') verdict = to;
+    verdict = worseOf(verdict, to);
   };
   const shards = shardsOf(stack.redis).length;
   await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });

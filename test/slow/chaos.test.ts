@@ -25,12 +25,10 @@ for (const [control, shards] of [
   ...IN_CLUSTER.map((one) => [one, 3] as const),
 ]) {
   const needsCuts = NEED_CUTS.includes(control);
-  // The default rate overloads two cores, and the archivers can then miss the short time before the failover.
-  const rate = control === 'archive-acks-0' && shards > 1 ? ['--rate', '50'] : [];
   test.skipIf(needsCuts && !canCutNetworks())(
     `with ${control} and ${shards} masters the suite fails, as it must`,
     async () => {
-      const { code, output } = await chaos('--control', control, '--shards', `${shards}`, '--seed', '1', ...rate);
+      const { code, output } = await chaos('--control', control, '--shards', `${shards}`, '--seed', '1');
       expect(output).toContain(`RED, as it must be: with ${control}`);
       expect(code, output).toBe(0);
     },

@@ -6,6 +6,7 @@ import { parseChaosFlags } from '../../../chaos/suite/flags.ts';
 import { renderTable, tableRows } from '../../../chaos/suite/report.ts';
 import { select } from '../../../chaos/suite/selection.ts';
 import { POINTS } from '../../../chaos/system/archiver/signals.ts';
+import type { Result } from '../../../release/results.ts';
 import { FAULT_POINTS } from '../../../src/archiver/context.ts';
 import { missingSigns } from '../../../chaos/scenarios/scenario.ts';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
@@ -48,7 +49,7 @@ test('the table shows skipped scenarios and the reason', () => {
 });
 
 function namesWith(...args: string[]): string[] {
-  const { scenarios, controls } = select(parseChaosFlags(['--with-controls', ...args]));
+  const { scenarios, controls } = select(parseChaosFlags(['--with-controls', ...args]), { of: () => null });
   return [...scenarios.map(({ name }) => name), ...controls];
 }
 
@@ -56,6 +57,19 @@ test.each(['1', '3'])('with %s masters, two halves have each scenario and contro
   const halves = ['1/2', '2/2'].map((part) => namesWith('--shards', shards, '--part', part));
   expect(halves.flat().toSorted()).toEqual(namesWith('--shards', shards).toSorted());
   for (const half of halves) expect(half.length).toBeGreaterThan(10);
+});
+
+test('what has a verdict runs only with --again, and stays in its part', () => {
+  const of = (name: string) =>
+    name === 'chaos master-kill --shards 1 --rate 50' ? ({ verdict: 'dead' } as Result) : null;
+  const chosen = (...args: string[]) => {
+    const { scenarios, decided } = select(parseChaosFlags(['--only', 'master-kill,instance-kill', ...args]), { of });
+    return [...scenarios.map(({ name }) => name), ...decided.map(({ verdict }) => verdict)];
+  };
+  expect(chosen()).toEqual(['instance-kill', 'dead']);
+  expect(chosen('--part', '1/2')).toEqual(['dead']);
+  expect(chosen('--again')).toEqual(['master-kill', 'instance-kill', 'dead']);
+  expect(chosen('--shards', '3')).toEqual(['master-kill', 'instance-kill']);
 });
 
 test('archivers are killed and frozen at each of their fault points', () => {

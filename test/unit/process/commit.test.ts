@@ -1,28 +1,12 @@
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readCommit } from '../../../src/process/commit.ts';
+import { gitRepository } from '../../support/git-repository.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
-function repository() {
-  const dir = temporaryFolder('commit');
-  const git = (...args: string[]): string =>
-    execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], {
-      cwd: dir,
-      encoding: 'utf8',
-      stdio: 'pipe',
-    });
-  const commit = (message: string): string => {
-    git('commit', '--allow-empty', '--message', message);
-    return git('rev-parse', 'HEAD').slice(0, 7);
-  };
-  git('init', '--initial-branch', 'main');
-  return { dir, git, commit };
-}
-
 test('it is that of the checkout, however git has stored it', () => {
-  const { dir, git, commit } = repository();
+  const { dir, git, commit } = gitRepository();
   expect(readCommit(dir)).toBeNull();
   const first = commit('first');
   expect(readCommit(dir)).toBe(first);
