@@ -9,10 +9,16 @@ set -eu
 cd "$(dirname "$0")/../.."
 : "${RENEWED_LINEAGE:?certbot-hook: RENEWED_LINEAGE is not set; certbot runs this script}"
 
-dir=$(docker compose config --environment | sed -n 's/^TLS_DIR=//p')
+fail() { printf 'certbot-hook: %s\n' "$*" >&2; exit 1; }
+environment=$(docker compose config --environment) ||
+  fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
+dir=$(printf '%s\n' "$environment" | sed -n 's/^TLS_DIR=//p')
 dir=${dir:-tls}
+# A new file, because a copy onto the former key would keep its mode.
+rm -f "$dir/nginx.key.new"
+(umask 077 && cat "$RENEWED_LINEAGE/privkey.pem" >"$dir/nginx.key.new")
 cp "$RENEWED_LINEAGE/fullchain.pem" "$dir/nginx.crt"
-cp "$RENEWED_LINEAGE/privkey.pem" "$dir/nginx.key"
+mv -f "$dir/nginx.key.new" "$dir/nginx.key"
 sh ops/tls/make-certificates.sh --renew "$dir"
 # Before the first start, there is nothing to reload.
 [ -n "$(docker compose ps --quiet api)" ] || exit 0

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates missing certificates for development, and turns TLS on for the next "docker compose up --wait". Signs them with an
-# authority of its own (ca.crt), and never changes your files. When it runs again, it renews its own certificates that end
-# within a month.
+# authority of its own (ca.crt), and never replaces your files. When it runs again, it renews its own certificates that end
+# within a month. Private keys that all users can read are restricted to their owner.
 #
 #   sh make-certificates.sh [--renew] DIR [NAME|IP…]      further names or addresses of nginx or the nodes
 #
@@ -33,6 +33,10 @@ fi
 
 umask 077
 mkdir -p "$dir"
+# Releases up to 0.5.0 left them readable. The service "secrets" can read any file, and passes them on to the containers.
+for key in "$dir/ca.key" "$dir/nginx.key" "$dir/redis.key" "$dir/password-seed"; do
+  [ ! -e "$key" ] || [ -z "$(find -L "$key" -perm -004)" ] || { chmod go-rwx "$key"; say "only its owner can now read $key"; }
+done
 config=$dir/request.cnf
 trap 'rm -f "$config" "$dir"/*.csr "$dir"/*.new' EXIT
 
@@ -110,5 +114,5 @@ REDIS_EXPORTER_TLS_CA_CERT_FILE=/run/secrets/ca.crt
 NGINX_URL=https://127.0.0.1:8443
 END
 
-# Readable, because the local stack runs Redis in containers as another user. The directory keeps other users out.
-chmod 644 "$dir"/*.crt "$dir/nginx.key" "$dir/redis.key"
+# Certificates are public, and clients need ca.crt.
+chmod 644 "$dir"/*.crt
