@@ -24,11 +24,13 @@ state() {
     "$1" 2>/dev/null || echo stopped
 }
 
+environment=$(docker compose config --environment) ||
+  fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
 old=$(running)
 [ -n "$old" ] || fail 'no instance runs here; "docker compose up --wait" starts them'
 count=$(printf '%s\n' "$old" | grep -c .)
 wanted=$count
-if docker compose config --environment | grep -q '^INSTANCES=.'; then
+if printf '%s\n' "$environment" | grep -q '^INSTANCES=.'; then
   wanted=$(docker compose config | sed -n '/^  api:$/,/^  [^ ]/s/^ *replicas: //p')
   [ "${wanted:-0}" -gt 0 ] || fail 'INSTANCES in .env is 0: "docker compose up --wait" stops them all'
 fi

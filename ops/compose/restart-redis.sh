@@ -72,7 +72,9 @@ is_out() { ask "$1:6379" info replication | grep -qx 'master_link_status:down'; 
 
 only=${1:-}
 case $only in '' | --changed) ;; *) fail "unknown argument $only" ;; esac
-is_small=$(docker compose config --environment | sed -n 's/^SMALL=//p')
+environment=$(docker compose config --environment) ||
+  fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
+is_small=$(printf '%s\n' "$environment" | sed -n 's/^SMALL=//p')
 # Empty in the first releases, whose servers are always restarted.
 version=
 if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi

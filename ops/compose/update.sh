@@ -33,7 +33,7 @@ quietly() {
 free() { awk 'NR == 2 { print $4 }'; }
 version_in() { sed -n 's/^  "version": "\(.*\)",$/\1/p'; }
 # setting NAME: its value in .env or in the shell.
-setting() { docker compose config --environment | sed -n "s/^$1=//p"; }
+setting() { printf '%s\n' "$environment" | sed -n "s/^$1=//p"; }
 # shard_of NODE: the master that it belongs to. With three masters on three machines, each machine has one node of each.
 shard_of() {
   case $1 in
@@ -158,6 +158,8 @@ case $#:${1:-} in
   1:--back) fail 'name the version to return to; CHANGELOG.md lists them' ;;
   *) fail "unknown arguments: $*" ;;
 esac
+environment=$(docker compose config --environment) ||
+  fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
 service_names | grep -qx api || fail 'no instance runs here; "docker compose up --wait" starts the version of this directory'
 is_managed=$(setting REDIS_URL)
 is_small=$(setting SMALL)

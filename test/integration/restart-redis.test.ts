@@ -12,7 +12,7 @@ const DOCKER = `
 for service; do :; done
 case "$*" in
   *' config --services') cat services ;;
-  *' config --environment') cat environment ;;
+  *' config --environment') ! grep -x 'unknown flag' environment >&2 && cat environment ;;
   *' sh /ops/redis/settled.sh')
     echo settled >>calls
     [ "$(grep -c settled calls)" -ne "$(cat not-whole-at)" ] || { echo 'settled: not yet: something'; exit 1; } ;;
@@ -80,6 +80,7 @@ function restart(set: Set = {}) {
   const { args = [], otherSettings = [], otherFiles = [], version = '17' } = set;
   const dir = temporaryFolder('restart-redis');
   const files = {
+    calls: '',
     master,
     version,
     environment: set.environment ?? '',
@@ -100,7 +101,7 @@ function restart(set: Set = {}) {
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(dir, name), `${text}\n`);
   const { status, stdout, stderr } = runWith({ docker: DOCKER }, dir, ['sh', SCRIPT, ...args]);
-  const calls = readFileSync(join(dir, 'calls'), 'utf8').trimEnd().split('\n');
+  const calls = readFileSync(join(dir, 'calls'), 'utf8').trim().split('\n');
   return { status, output: stdout + stderr, calls, renewed: calls.filter((call) => call.includes(' while ')) };
 }
 
@@ -129,6 +130,12 @@ test('of the small set-up, restarts the one node, and waits for no set', () => {
   const { status, calls } = restart({ environment: 'SMALL=1', numbers: [1], sentinels: false });
   expect(calls).toEqual(of('redis-1', 'redis-1'));
   expect(status).toBe(0);
+});
+
+test('restarts nothing if Compose is too old to print the settings', () => {
+  const { status, output, calls } = restart({ environment: 'unknown flag' });
+  expect([status, calls]).toEqual([1, ['']]);
+  expect(output).toContain('Compose 2.27.2 or later');
 });
 
 test('--changed restarts everything for a release without version.sh', () => {

@@ -14,7 +14,7 @@ const DOCKER = `
 case "$*" in
   'compose ps --services --status running') cat "$DIR/services"; exit ;;
   'compose config --services') cat "$DIR/services"; exit ;;
-  'compose config --environment') env; exit ;;
+  'compose config --environment') [ -z "$IS_OLD_COMPOSE" ] && env; exit ;;
   'compose --profile * config --services') cat "$DIR/older-services"; exit ;;
   'compose config') grep -qx 0.1.0 version || echo '  API_KEYS_FILE: /keys/api-keys.json'; exit ;;
   'compose ps --all --format '*) sed 's/.*/& id-&/' "$DIR/services"; exit ;;
@@ -135,6 +135,12 @@ test.each([...CHECKS, 'Redis', 'instances'])('stops if "%s" fails, and replaces 
   expect(steps.at(-1)?.replace(/ (--changed)?$/, '')).toBe(failsAt);
   expect(output).toMatch(/nothing was changed|were not changed|the old version continues/);
   expect(status).toBe(1);
+});
+
+test('changes nothing if Compose is too old to print the settings', () => {
+  const { status, output, steps } = update({ env: { IS_OLD_COMPOSE: '1' } });
+  expect([status, steps]).toEqual([1, ['']]);
+  expect(output).toContain('Compose 2.27.2 or later');
 });
 
 test('pulls IMAGE instead of building one', () => {
