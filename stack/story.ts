@@ -76,7 +76,7 @@ export function whatIsNew(url: string, keys: Keys | null, files: UpFiles): strin
 }
 
 /** The addresses of your own sources and subscriptions, or how to get some. */
-function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string): string {
+function ownEntries({ sources, subscriptions, notWritten, hasKeys }: UpFiles, url: string): string {
   const width = Math.max(...[...sources, ...subscriptions].map(({ name }) => name.length));
   const list = (title: string, rows: readonly (readonly [name: string, text: string])[]): string =>
     rows.every(([name]) => isExample({ name }))
@@ -87,10 +87,11 @@ function ownEntries({ sources, subscriptions, notWritten }: UpFiles, url: string
     ({ name, push }) =>
       [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its receiver'] as const,
   );
+  const inFiles = hasKeys ? 'With API keys, there is no example "demo". To use files' : 'To replace "demo"';
   const more =
     notWritten.length === 0
       ? ''
-      : `\n\nConnect your own senders in the console. To replace "demo", create ${notWritten.join(' and ')}.`;
+      : `\n\nConnect your own senders in the console. ${inFiles}, create ${notWritten.join(' and ')}.`;
   return `${list('Your sources take webhooks at:', webhooks)}${list('Your subscriptions:', pulls)}${more}`;
 }
 

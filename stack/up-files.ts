@@ -1,6 +1,7 @@
 // The files of sources and subscriptions that `npm run up` uses: your own, or examples. Also its holding place.
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { FileError, readTextFile } from '../src/access/json-file.ts';
 import { readKeyFile } from '../src/access/key-file.ts';
 import { linesOf } from '../src/check/check-command.ts';
@@ -37,8 +38,31 @@ export const settingsFor = ({ paths, holdUrl, hasKeys }: UpFiles): Record<string
 export const ownSettingsFor = (files: UpFiles): Record<string, string> =>
   Object.fromEntries(Object.entries(settingsFor(files)).filter(([, path]) => !files.examples.includes(path)));
 
-/** This source needs no signature, because only this machine can reach it. */
+/** This source needs no signature, because without API keys only this machine may reach it. */
 export const EXAMPLES = { sources: { verify: 'none' }, subscriptions: { from: 'beginning' } };
+
+/** With API keys the service may be public, so the file has no example. Entries that somebody has added or changed stay. */
+function writeExample(path: string, name: keyof typeof EXAMPLES, hasKeys: boolean): void {
+  const write = (entries: object): void => {
+    writeFileSync(`${path}.new`, `${JSON.stringify({ [name]: entries }, null, 2)}\n`);
+    renameSync(`${path}.new`, path);
+  };
+  if (!existsSync(path)) return write(hasKeys ? {} : { demo: EXAMPLES[name] });
+  const entries = entriesIn(path, name);
+  if (entries === undefined) return;
+  const { demo, ...others } = entries;
+  if (hasKeys && isDeepStrictEqual(demo, EXAMPLES[name])) write(others);
+  if (!hasKeys && Object.keys(entries).length === 0) write({ demo: EXAMPLES[name] });
+}
+
+/** Undefined for a file with comments or errors, which somebody has made their own. */
+function entriesIn(path: string, name: string): Record<string, unknown> | undefined {
+  try {
+    return (JSON.parse(readFileSync(path, 'utf8')) as Record<string, Record<string, unknown> | null>)[name] ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 /**
  * Finds the files as Docker Compose does, in `folder`, and writes examples for missing ones into `dir`. Throws an error with all
@@ -53,6 +77,7 @@ export function upFiles(
   const ownPath = (name: keyof typeof EXAMPLES): string =>
     resolve(settings[`${name.toUpperCase()}_FILE`] ?? join(folder, `${name}.json`));
   const own = { keys, sources: ownPath('sources'), subscriptions: ownPath('subscriptions') };
+  const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keys);
   const notWritten: string[] = [];
   const examples: string[] = [];
   const pathOf = (name: keyof typeof EXAMPLES): string => {
@@ -61,11 +86,10 @@ export function upFiles(
     const path = join(dir, `${name}.json`);
     examples.push(path);
     mkdirSync(dir, { recursive: true });
-    if (!existsSync(path)) writeFileSync(path, `${JSON.stringify({ [name]: { demo: EXAMPLES[name] } }, null, 2)}\n`);
+    writeExample(path, name, hasKeys);
     return path;
   };
   const paths = { keys, sources: pathOf('sources'), subscriptions: pathOf('subscriptions') };
-  const hasKeys = settings['API_KEYS_FILE'] !== undefined || existsSync(keys);
   const checked = checkFiles(paths, Date.now());
   // Only the folder of your own files can have one with a wrong name.
   const findings = linesOf({ ...checked, warnings: [...checked.warnings, ...notWritten.flatMap(misnamedFiles)] });

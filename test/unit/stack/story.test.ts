@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { whatToTry } from '../../../stack/story.ts';
-import { upFiles } from '../../../stack/up-files.ts';
+import { EXAMPLES, upFiles } from '../../../stack/up-files.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const URL = 'http://127.0.0.1:8080';
@@ -40,4 +40,23 @@ test('with your own, it has their addresses and no example', () => {
 test('the mistakes of all files stop the start together', () => {
   const own = { 'sources.json': '{"source":{}}', 'subscriptions.json': '{\n\n"subscriptions":{"a":1}}' };
   expect(() => start(own)).toThrow(/sources\.json:1: [^]*subscriptions\.json:3: .*\nNothing was started/);
+});
+
+test('with API keys there are no examples, also in kept data, and other entries there stay', () => {
+  const folder = temporaryFolder('up');
+  const keys = join(folder, 'api-keys.json');
+  const filesIn = (dir: string, settings = {}) => upFiles(join(folder, dir), folder, keys, settings);
+  const namesIn = (dir: string, settings = {}): string[] => {
+    const { sources, subscriptions } = filesIn(dir, settings);
+    return [...sources, ...subscriptions].map(({ name }) => name);
+  };
+  const withKeys = { API_KEYS_FILE: keys };
+  expect(namesIn('new', withKeys)).toEqual([]);
+  expect(filesIn('new', withKeys)).toMatchObject({ mistaken: [] });
+  expect(whatToTry(URL, null, filesIn('new', withKeys))).not.toContain('/demo');
+  expect(namesIn('new')).toEqual(['demo', 'demo']);
+
+  const sources = { demo: EXAMPLES.sources, shop: { verify: 'none' } };
+  writeFileSync(filesIn('kept').paths.sources, JSON.stringify({ sources }));
+  expect(namesIn('kept', withKeys)).toEqual(['shop']);
 });
