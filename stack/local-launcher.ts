@@ -15,11 +15,11 @@ export class LocalLauncher implements Launcher {
   readonly #pids = new Set<number>();
   readonly #watchdog = new Watchdog();
 
-  /** Creates `logDir` if it is missing. */
+  /** Creates `logDir` if it is missing. Only this user can open it and its new parents, which also get the data. */
   constructor(logDir: string) {
     this.#logDir = logDir;
     try {
-      mkdirSync(logDir, { recursive: true });
+      mkdirSync(logDir, { recursive: true, mode: 0o700 });
     } catch (error) {
       throw new Error(`${logDir} cannot be made: ${(error as Error).message}.`, { cause: error });
     }

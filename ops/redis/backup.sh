@@ -2,7 +2,8 @@
 # Writes a backup of this Redis node to standard output, as a tar file, while the node continues to work. It contains
 # every item that was acknowledged before the backup began. Run it on the host of the node, preferably of a replica:
 #
-#   docker compose exec -T redis-2 sh /ops/redis/backup.sh >items.new && mv items.new items.tar
+#   (umask 077 && docker compose exec -T redis-2 sh /ops/redis/backup.sh >items.new) && mv items.new items.tar
+#   sh backup.sh FILE      writes FILE instead, for its owner only, and replaces it only with a complete backup
 #
 # Refuses, and writes nothing, unless the node is the current master or a replica in sync with it. In a Redis Cluster,
 # back up each shard.
@@ -11,7 +12,7 @@
 # so the beginning of it is always consistent.
 #
 # ANNOUNCE, SENTINELS, REDIS_PORT, REDIS_DIR, REDIS_MASTER_NAME, SECRETS, TLS: as for start-redis.sh; ANNOUNCE_PORT: as for
-# start-cluster-node.sh. Without ANNOUNCE, the address that the node started with.
+# start-cluster-node.sh. Without ANNOUNCE, SENTINELS or a port, those that the node started with.
 set -eu
 
 MANIFEST=appendonly.aof.manifest
@@ -19,7 +20,10 @@ MANIFEST=appendonly.aof.manifest
 TRIES=20
 
 refuse() { printf 'backup: refused: %s\n' "$*" >&2; exit 1; }
-[ ! -t 1 ] || refuse 'the output is a tar file: redirect it to a file'
+target=${1:-}
+[ -n "$target" ] || [ ! -t 1 ] || refuse 'the output is a tar file: name a file, or redirect it to one'
+[ ! -d "$target" ] || refuse "$target is a folder: name a file"
+umask 077
 : "${ANNOUNCE:=$(sed -n 's/^replica-announce-ip "*\([^"]*\)"*$/\1/p' "${REDIS_DIR:-/data}/node.conf" 2>/dev/null)}"
 : "${ANNOUNCE:?backup: ANNOUNCE is not set}"
 # shellcheck disable=SC2034 # read by ask.sh
@@ -32,7 +36,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 
 dir=${REDIS_DIR:-/data}
 is_small() { grep -qsx small "$dir/start-as-master"; }
-if is_small; then : "${REDIS_PORT:=$(sed -n 's/^replica-announce-port //p' "$dir/node.conf")}"; fi
+started_with() { sed -n "s/^$1 //p" "$dir/node.conf" 2>/dev/null || true; }
+: "${REDIS_PORT:=$(started_with replica-announce-port)}" "${SENTINELS:=$(started_with '# Sentinels:')}"
 me=$ANNOUNCE:${ANNOUNCE_PORT:-${REDIS_PORT:-6379}}
 files=$dir/appendonlydir
 copy=$dir/backup.$$
@@ -80,7 +85,7 @@ link_all() {
   while read -r file; do ln "$files/$file" "$copy/appendonlydir/$file" || return 1; done <"$copy/names"
   ! is_stale
 }
-trap 'rm -rf "$copy"' EXIT
+trap 'rm -rf "$copy"; [ -z "$target" ] || rm -f "$target.$$.new"' EXIT
 trap 'exit 1' INT TERM HUP
 tries=$TRIES
 while is_stale || ! link_all 2>/dev/null; do
@@ -90,7 +95,16 @@ while is_stale || ! link_all 2>/dev/null; do
 done
 
 # tar ends with 1 if a file grew. That is fine.
-tar -C "$copy" -cf - appendonlydir 2>/dev/null || [ $? -eq 1 ] || { echo 'backup: tar failed' >&2; exit 1; }
+pack() { tar -C "$copy" -cf - appendonlydir 2>/dev/null || [ $? -eq 1 ] || { echo 'backup: tar failed' >&2; exit 1; }; }
+if [ -z "$target" ]; then
+  pack
+else
+  pack >"$target.$$.new"
+  # The tar of macOS also exits with code 1 on a full disk.
+  tar -tf "$target.$$.new" >/dev/null || refuse "$target could not be written completely"
+  sync "$target.$$.new" 2>/dev/null || sync
+  mv -f "$target.$$.new" "$target"
+fi
 # The instances read this time for the alert BackupOld. Another master can have the key in a Redis Cluster.
 note() { ask "$1" hset "${REDIS_KEY_PREFIX:-}meta:{0}" backup "$(date +%s)"; }
 noted=$(note "$master")

@@ -119,7 +119,9 @@ say "$me starts as $starts_as"
 rm -f "$dir/start-as-master"
 remember_sentinels "$dir/sentinels"
 
-lines="replica-priority ${REPLICA_PRIORITY:-0}"
+# backup.sh reads the comment.
+lines="# Sentinels: $SENTINELS
+replica-priority ${REPLICA_PRIORITY:-0}"
 case $starts_as in replica*) lines="$lines
 replicaof ${master%:*} ${master##*:}" ;; esac
 run_node "$lines" "$@"

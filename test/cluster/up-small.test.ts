@@ -1,6 +1,6 @@
 // `npm run up -- --small` is killed under load, and then grows by the steps of docs/small.md.
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOURCES } from '../../stack/events.ts';
@@ -50,18 +50,24 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   await savedMore(sender);
   await sender.stop();
   const env = { ...process.env, REDIS_DIR: 'data/redis/redis-1', SECRETS: 'data/redis/secrets/replication' };
-  const backup = execFileSync('sh', [join(OPS, 'backup.sh')], { cwd, env, stdio: 'pipe', maxBuffer: Infinity });
+  const backUp = () => spawnSync('sh', [join(OPS, 'backup.sh'), 'items.tar'], { cwd, env, encoding: 'utf8' });
+  expect(backUp()).toMatchObject({ status: 0 });
+  const backup = readFileSync(join(cwd, 'items.tar'));
   expect(backup.includes('appendonly.aof.manifest')).toBe(true);
+  expect(['items.tar', 'data'].map((path) => statSync(join(cwd, path)).mode & 0o077)).toEqual([0, 0]);
 
   // The stop finds a webhook that is still held.
   process.kill(redis, 'SIGSTOP');
   expect((await postJson(`${url}/v1/sources/once`, '"held"')).body).toEqual({ isHeld: true });
   await small.stop();
   expect(readdirSync(join(cwd, 'data/holding/held'))).not.toEqual([]);
+  expect(backUp()).toMatchObject({ status: 1 });
+  expect(readFileSync(join(cwd, 'items.tar')).equals(backup)).toBe(true);
 
   await expectRefusal(cwd, KEEP, 'has the data of the small set-up');
   const grown = await startUp(cwd, [...KEEP, '--grow']);
   const parts = await grown.said('Ctrl-C');
+  await expect.poll(backUp).toMatchObject({ status: 0 });
   // What follows comes from a copy.
   process.kill(pidIn(parts, 'redis-1'), 'SIGSTOP');
   await grown.said('is a master now');

@@ -63,6 +63,7 @@ spec:
                 - -ec
                 - |
                   cd /backups
+                  umask 077
                   file=items-$(date -u +%Y%m%dT%H%M%SZ).tar
                   sh /ops/redis/backup.sh >new
                   mv new "$file"
