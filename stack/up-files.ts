@@ -58,7 +58,9 @@ function writeExample(path: string, name: keyof typeof EXAMPLES, hasKeys: boolea
 /** Undefined for a file with comments or errors, which somebody has made their own. */
 function entriesIn(path: string, name: string): Record<string, unknown> | undefined {
   try {
-    return (JSON.parse(readFileSync(path, 'utf8')) as Record<string, Record<string, unknown> | null>)[name] ?? undefined;
+    return (
+      (JSON.parse(readFileSync(path, 'utf8')) as Record<string, Record<string, unknown> | null>)[name] ?? undefined
+    );
   } catch {
     return undefined;
   }

@@ -15,7 +15,10 @@ function withCertbot(docker: string) {
   cpSync(join(ROOT, 'ops/tls'), join(dir, 'ops/tls'), { recursive: true });
   mkdirSync(join(dir, 'tls'));
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own';
-  execFileSync('openssl', `${request} -keyout privkey.pem -out fullchain.pem`.split(' '), { cwd: dir, stdio: 'ignore' });
+  execFileSync('openssl', `${request} -keyout privkey.pem -out fullchain.pem`.split(' '), {
+    cwd: dir,
+    stdio: 'ignore',
+  });
   const hook = () => runWith({ docker }, dir, ['sh', 'ops/tls/certbot-hook.sh'], { RENEWED_LINEAGE: dir });
   return { dir, hook };
 }
@@ -60,5 +63,7 @@ test.each(backupCommands)('%s writes a private file that git ignores, and keeps 
   cpSync(join(ROOT, '.gitignore'), join(dir, '.gitignore'));
   execFileSync('git', ['init', '--quiet'], { cwd: dir });
   const files = globSync('*.{tar,new}', { cwd: dir });
-  expect(spawnSync('git', ['check-ignore', ...files], { cwd: dir, encoding: 'utf8' }).stdout).toBe(`${files.join('\n')}\n`);
+  expect(spawnSync('git', ['check-ignore', ...files], { cwd: dir, encoding: 'utf8' }).stdout).toBe(
+    `${files.join('\n')}\n`,
+  );
 });
