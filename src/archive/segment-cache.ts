@@ -63,7 +63,8 @@ export class SegmentCache {
 
   #cached<T extends object>(cache: LRUCache<string, T, Load<T>>, key: string, load: Load<T>): Promise<T> {
     return cache.forceFetch(key, {
-      context: () => inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(tooLate()) : load()))),
+      context: () =>
+        inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(tooLate(this.#files.noun)) : load()))),
     });
   }
 }

@@ -13,6 +13,7 @@ export async function requireLabel(files: FileStore): Promise<void> {
 export function besideLabel(files: FileStore): FileStore {
   return {
     place: files.place,
+    noun: files.noun,
     async write(name, bytes) {
       await files.write(name, bytes);
       if (name === LABEL) return;

@@ -34,14 +34,16 @@ type Version = {
 
 export class BucketStore implements FileStore {
   readonly place: string;
+  readonly noun: string;
   readonly #bucket: Bucket;
   readonly #client: S3Client;
   readonly #uploads: S3Client;
   /** Whether a response has shown that the bucket has versions. Others need no rights for them. */
   #hasVersions = false;
 
-  constructor(bucket: Bucket, { region, credentials }: BucketAccess) {
+  constructor(bucket: Bucket, { region, credentials }: BucketAccess, noun: string) {
     this.place = bucket.url;
+    this.noun = noun;
     this.#bucket = bucket;
     const config: S3ClientConfig = {
       region,
@@ -64,7 +66,7 @@ export class BucketStore implements FileStore {
   async write(name: string, bytes: Buffer): Promise<void> {
     const put = new PutObjectCommand({ ...this.#at(name), Body: bytes, ContentMD5: hash('md5', bytes, 'base64') });
     await this.#uploads.send(put, inTime()).catch((error: unknown) => {
-      throw unavailable(`write ${name}`, error);
+      throw this.#unavailable(`write ${name}`, error);
     });
   }
 
@@ -78,14 +80,14 @@ export class BucketStore implements FileStore {
       const code = (error as Error).name;
       // The file ends before the range begins.
       if (code === 'InvalidRange') return Buffer.alloc(0);
-      if (code === 'InvalidObjectState') throw new ColdFile(name, error);
-      throw code === 'NoSuchKey' ? missing(name) : unavailable(`read ${name}`, error);
+      if (code === 'InvalidObjectState') throw new ColdFile(name, this.noun, error);
+      throw code === 'NoSuchKey' ? missing(name, this.noun) : this.#unavailable(`read ${name}`, error);
     }
   }
 
   async *list(folder: string, after = ''): AsyncGenerator<StoredFile> {
     const found = await this.#listAll(folder, after).catch((error: unknown) => {
-      throw unavailable(`list ${folder}`, error);
+      throw this.#unavailable(`list ${folder}`, error);
     });
     // Not every server keeps the order.
     yield* found.filter(({ name }) => name > after).toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -101,7 +103,7 @@ export class BucketStore implements FileStore {
       this.#hasVersions = true;
       await this.#removeVersions(name);
     } catch (error) {
-      if ((error as Error).name !== 'NoSuchKey') throw unavailable(`remove ${name}`, error);
+      if ((error as Error).name !== 'NoSuchKey') throw this.#unavailable(`remove ${name}`, error);
     }
   }
 
@@ -119,7 +121,7 @@ export class BucketStore implements FileStore {
       return { text: `${text}: ${SEE_MANUAL}`, isCertain: true };
     } catch (error) {
       if (statusOf(error) === NOT_IMPLEMENTED) return null;
-      if (!isRefusal(error)) throw unavailable('list versions', error);
+      if (!isRefusal(error)) throw this.#unavailable('list versions', error);
       const text = 'the bucket has versions, and this key may not list or delete them, so old ones keep erased items';
       return { text: `${text}: ${SEE_MANUAL}`, isCertain: true };
     }
@@ -201,6 +203,11 @@ export class BucketStore implements FileStore {
     return null;
   }
 
+  #unavailable(action: string, cause: unknown): FileError {
+    const code = cause instanceof S3ServiceException ? ` (${cause.$metadata.httpStatusCode} ${cause.name})` : '';
+    return new FileError('unavailable', `${this.noun} cannot ${action}${code}`, { cause });
+  }
+
   #at(name: string) {
     return { Bucket: this.#bucket.name, Key: this.#bucket.prefix + name };
   }
@@ -213,11 +220,6 @@ const statusOf = (error: unknown): number =>
 const NOT_IMPLEMENTED = 501;
 /** Missing rights, an object lock, or a server that does not know the request. Asking again does not help. */
 const isRefusal = (error: unknown): boolean => [400, 403, 405, NOT_IMPLEMENTED].includes(statusOf(error));
-
-function unavailable(action: string, cause: unknown): FileError {
-  const code = cause instanceof S3ServiceException ? ` (${cause.$metadata.httpStatusCode} ${cause.name})` : '';
-  return new FileError('unavailable', `the archive cannot ${action}${code}`, { cause });
-}
 
 async function readAtMost(body: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];

@@ -18,17 +18,15 @@ export class FileError extends Error {
 
 /** One file cannot be read until somebody restores it from a cold storage class. The others can. */
 export class ColdFile extends FileError {
-  constructor(name: string, cause: unknown) {
-    super(
-      'unavailable',
-      `${name} in the archive is in a storage class that cannot be read at once (InvalidObjectState)`,
-      { cause },
-    );
+  constructor(name: string, noun: string, cause: unknown) {
+    super('unavailable', `${name} in ${noun} is in a storage class that cannot be read at once (InvalidObjectState)`, {
+      cause,
+    });
   }
 }
 
-export const missing = (name: string): FileError =>
-  new FileError('missing', `${name} is missing in the archive`, { file: name });
+export const missing = (name: string, noun: string): FileError =>
+  new FileError('missing', `${name} is missing in ${noun}`, { file: name });
 
 export const isMissing = (error: unknown): boolean => error instanceof FileError && error.code === 'missing';
 

@@ -2,6 +2,9 @@
 // so there are no locks or conditional writes.
 import { FileError, unlessLost } from './errors.ts';
 
+/** The noun of a store unless another is given. */
+export const THE_ARCHIVE = 'the archive';
+
 export type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
 
 /** `name` is a path from the top of the place. */
@@ -13,6 +16,8 @@ export type FormerCopies = { readonly text: string; readonly isCertain: boolean 
 export interface FileStore {
   /** The folder or URL, for messages. */
   readonly place: string;
+  /** What messages call it, such as "the archive". */
+  readonly noun: string;
   /** Resolves when the file would survive a power cut. Readers see all of it or nothing. */
   write(name: string, bytes: Buffer): Promise<void>;
   /** Returns fewer bytes if the file ends earlier. */
@@ -36,5 +41,5 @@ export async function writeVerified(files: FileStore, name: string, bytes: Buffe
   const stored = await unlessLost(files.read(name, 0, bytes.length + 1));
   if (stored?.equals(bytes) === true) return;
   await files.remove(name);
-  throw new FileError('unavailable', `${name} was written to the archive, and came back changed`);
+  throw new FileError('unavailable', `${name} was written to ${files.noun}, and came back changed`);
 }

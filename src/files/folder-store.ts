@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { FileError, missing } from './errors.ts';
-import type { FileStore, StoredFile } from './file-store.ts';
+import { type FileStore, type StoredFile, THE_ARCHIVE } from './file-store.ts';
 import { ThreadShare } from './thread-share.ts';
 
 /** Files that a folder store is writing. */
@@ -13,10 +13,12 @@ const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).c
 
 export class FolderStore implements FileStore {
   readonly place: string;
+  readonly noun: string;
   readonly #share = new ThreadShare();
 
-  constructor(path: string) {
+  constructor(path: string, noun = THE_ARCHIVE) {
     this.place = resolve(path);
+    this.noun = noun;
   }
 
   async write(name: string, bytes: Buffer): Promise<void> {
@@ -25,7 +27,7 @@ export class FolderStore implements FileStore {
     await this.#share
       .run(() => writeThrough(unfinished, path, bytes))
       .catch((error: unknown) => {
-        throw unavailable(`write ${name}`, error);
+        throw this.#unavailable(`write ${name}`, error);
       });
   }
 
@@ -33,7 +35,7 @@ export class FolderStore implements FileStore {
     try {
       return await this.#share.run(() => readPart(join(this.place, name), at, length));
     } catch (error) {
-      throw isAbsent(error) ? missing(name) : unavailable(`read ${name}`, error);
+      throw isAbsent(error) ? missing(name, this.noun) : this.#unavailable(`read ${name}`, error);
     }
   }
 
@@ -48,7 +50,7 @@ export class FolderStore implements FileStore {
   async *#list(folder: string, choose: (sorted: string[]) => string[]): AsyncGenerator<StoredFile> {
     const unlessAbsent = (error: unknown): null => {
       if (isAbsent(error)) return null;
-      throw unavailable(`list ${folder}`, error);
+      throw this.#unavailable(`list ${folder}`, error);
     };
     const entries = (await this.#share.run(() => readdir(join(this.place, folder))).catch(unlessAbsent)) ?? [];
     for (const name of choose(entries.map((entry) => `${folder}/${entry}`).toSorted())) {
@@ -61,7 +63,7 @@ export class FolderStore implements FileStore {
     await this.#share
       .run(() => rm(join(this.place, name), { force: true }))
       .catch((error: unknown) => {
-        throw unavailable(`remove ${name}`, error);
+        throw this.#unavailable(`remove ${name}`, error);
       });
   }
 
@@ -69,16 +71,17 @@ export class FolderStore implements FileStore {
     const { bavail, blocks, bsize } = await this.#share
       .run(() => statfs(this.place))
       .catch((error: unknown) => {
-        throw unavailable('measure the disk', error);
+        throw this.#unavailable('measure the disk', error);
       });
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
   close(): void {}
-}
 
-const unavailable = (action: string, cause: unknown): FileError =>
-  new FileError('unavailable', `the archive cannot ${action}`, { cause });
+  #unavailable(action: string, cause: unknown): FileError {
+    return new FileError('unavailable', `${this.noun} cannot ${action}`, { cause });
+  }
+}
 
 async function readPart(path: string, at: number, length: number): Promise<Buffer> {
   const file = await open(path);

@@ -14,8 +14,7 @@ const MIN_FREE_SHARE = 0.1;
 
 const NO_LABEL = `it has no ${LABEL}. Mount its volume. If the place is new or lost for good, create an empty file with this name there`;
 
-/** The stores of files speak of the archive. */
-export const reasonOf = (error: unknown): string => explain(error as Error).replaceAll('the archive', 'the place');
+export const reasonOf = (error: unknown): string => explain(error as Error);
 
 export class HoldingPlace {
   readonly #store: FileStore;

@@ -7,7 +7,7 @@ import type { RedisStore } from '../redis/store.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
 import { openCommandStore, readLayout } from './open-command-store.ts';
-import { openHoldingFiles } from './open-holding.ts';
+import { openFiles } from './open-archive-files.ts';
 import { storeSettings } from './runtime.ts';
 
 const [version = ''] = process.argv.slice(2);
@@ -40,7 +40,7 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
 /** Releases up to 0.4.0 would never save them. */
 async function heldWebhooksIn(config: Config, { holding }: RedisStore): Promise<string[]> {
   if (config.HOLD_URL === undefined || isBefore('0.4.0', version)) return [];
-  const files = await openHoldingFiles(config.HOLD_URL, config);
+  const files = await openFiles('HOLD', config.HOLD_URL, config);
   try {
     // A volume that is not mounted looks like one without files.
     if ((await readLabel(files)) === null && (await holding.wasUsed(files.place)))

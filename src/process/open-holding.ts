@@ -1,7 +1,5 @@
 // Opens the holding place, and reports it in the metrics and the log.
 import type { FileStore } from '../files/file-store.ts';
-import type { FileLocation } from '../files/place.ts';
-import { openFileStore } from '../archive/place.ts';
 import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
@@ -9,12 +7,13 @@ import type { AppDeps } from '../http/app-deps.ts';
 import { saveLater } from '../http/webhooks/late-save.ts';
 import type { MetricSet } from '../observability/metric-set.ts';
 import { waitAtMost } from '../timeout.ts';
-import type { Config } from './config.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 
 type Needs = Pick<AppDeps, 'readiness' | 'admission' | 'metrics' | 'logger'> & {
+  /** The holding place. */
+  readonly files: FileStore | undefined;
   readonly store: HoldingStore;
   readonly onHandedIn?: (webhooks: number, sinceMs: number) => void;
 };
@@ -27,23 +26,14 @@ export type OpenHolding = {
   close(): void;
 };
 
-export function openHoldingFiles(place: FileLocation, config: Config): Promise<FileStore> {
-  const accessKeyId = config.HOLD_ACCESS_KEY_ID ?? config.ARCHIVE_ACCESS_KEY_ID;
-  const secretAccessKey = config.HOLD_SECRET_ACCESS_KEY ?? config.ARCHIVE_SECRET_ACCESS_KEY;
-  const hasKey = accessKeyId !== undefined && secretAccessKey !== undefined;
-  const region = config.HOLD_REGION ?? config.ARCHIVE_REGION;
-  return openFileStore(place, { region, credentials: hasKey ? { accessKeyId, secretAccessKey } : undefined });
-}
-
 /** Null without HOLD_URL. `appDeps` is first called once the instance is ready. */
-export async function openHolding(config: Config, needs: Needs, appDeps: () => AppDeps): Promise<OpenHolding | null> {
-  const { store, readiness, admission, metrics, logger } = needs;
+export function openHolding(needs: Needs, appDeps: () => AppDeps): OpenHolding | null {
+  const { files, store, readiness, admission, metrics, logger } = needs;
   const outcomes = metrics.set.counter(
     'webhook_holds_total',
     'Webhooks that Redis did not confirm in time: held on disk, or failed because that was impossible, too.',
     { outcome: ['held', 'failed'] },
   );
-  const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
   addHoldingGauges(metrics.set, () => (files === undefined ? null : holding.state));
   if (files === undefined) return null;
   const holding = new Holding({
@@ -70,10 +60,7 @@ export async function openHolding(config: Config, needs: Needs, appDeps: () => A
     },
     state: () => holding.state,
     prepare: async () => void (await waitAtMost(holding.pair(), PREPARE_MS)),
-    close() {
-      holding.stop();
-      files.close();
-    },
+    close: () => holding.stop(),
   };
 }
 

@@ -1,4 +1,5 @@
 // Runs an instance as part of a site: it uses Redis only while that site is active. See docs/second-site.md.
+import type { FileStore } from '../files/file-store.ts';
 import { inTime } from '../files/in-time.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { AppDeps } from '../http/app-deps.ts';
@@ -12,7 +13,6 @@ import { type Cut, readCuts, readReport, type SiteReport } from '../site/site-fi
 import { type Role, ROLES, type SiteStore, SiteWatch } from '../site/site-watch.ts';
 import { lagSecondsIn, type SiteProblem, siteProblemsIn, type SiteView } from '../site/standby-lag.ts';
 import { type Config, siteOf } from './config.ts';
-import { openHoldingFiles } from './open-holding.ts';
 
 const REPORTS_MS = 10_000;
 const RETRY_MS = 1_000;
@@ -38,13 +38,17 @@ export type OpenSite = {
   close(): void;
 };
 
-type Needs = Pick<AppDeps, 'readiness' | 'metrics' | 'logger'> & { readonly store: SiteStore };
+type Needs = Pick<AppDeps, 'readiness' | 'metrics' | 'logger'> & {
+  readonly store: SiteStore;
+  /** The holding place. */
+  readonly files: FileStore | undefined;
+};
 
 /** Null without SITE. */
-export async function openSite(config: Config, { store, readiness, metrics, logger }: Needs): Promise<OpenSite | null> {
+export function openSite(config: Config, { store, files, readiness, metrics, logger }: Needs): OpenSite | null {
   const site = siteOf(config);
-  if (site === null || config.HOLD_URL === undefined) return null;
-  const place = await openHoldingFiles(config.HOLD_URL, config);
+  if (site === null || files === undefined) return null;
+  const place = files;
   const startedAtMs = Date.now();
   let reports: readonly SiteReport[] | null = null;
   let cuts: readonly Cut[] = [];
@@ -122,7 +126,6 @@ export async function openSite(config: Config, { store, readiness, metrics, logg
     close() {
       reading.close();
       watch.close();
-      place.close();
     },
   };
 }

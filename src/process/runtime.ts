@@ -23,9 +23,9 @@ import { createMetrics, type Metrics, observeSaves, observeStore } from '../obse
 import { Readiness } from '../observability/readiness.ts';
 import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
-import { openArchiveFiles } from './open-archive-files.ts';
+import { openArchiveFiles, openFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
-import { openHolding, openHoldingFiles } from './open-holding.ts';
+import { openHolding } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
 import { openKeys } from './open-keys.ts';
 import { openNotices } from './open-notices.ts';
@@ -118,19 +118,19 @@ export async function start(
   undo.defer(async () => auditLog?.close());
   const archive = config.ARCHIVE_URL && (await openArchiveFiles(config.ARCHIVE_URL, config));
   undo.defer(() => archive?.close());
+  const files = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
+  undo.defer(() => files?.close());
   let site: OpenSite | null = null;
   const isSiteActive = config.SITE === undefined ? undefined : () => site?.isActive() === true;
   const store = openStore({ ...storeSettings(config), archive, isSiteActive }, observeStore(metrics, logger), hooks);
   undo.defer(() => store.close(REDIS_GRACE_MS));
-  site = await openSite(config, { store: store.site, readiness, metrics, logger });
+  site = openSite(config, { store: store.site, files, readiness, metrics, logger });
   undo.defer(() => site?.close());
   const isPassive = (): boolean => readiness.passiveBecause !== null;
   addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);
   undo.defer(subscriptions.stop);
   const senders = (): string[] => [ANONYMOUS, ...keys.clients(), ...sourceNames()];
-  const files = config.HOLD_URL && (await openHoldingFiles(config.HOLD_URL, config));
-  undo.defer(() => files?.close());
   const { storedSetup, deliveries } = store;
   const setup = await openSetup(
     config,
@@ -159,9 +159,9 @@ export async function start(
     { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
   );
   const admission = new BatchAdmission(config.MAX_PENDING_SAVES);
-  const holding = await openHolding(
-    config,
+  const holding = openHolding(
     {
+      files,
       store: site?.holdingIn(store.holding) ?? store.holding,
       readiness,
       admission,

@@ -106,10 +106,10 @@ export class SiteWatch {
 
   async #listNow(): Promise<void> {
     try {
-      this.listing = await inTime(() => listSites(this.#place));
+      this.listing = await inTime(() => listSites(this.#place), this.#place.noun);
       this.failure = null;
     } catch (error) {
-      this.failure = explain(error as Error).replaceAll('the archive', 'the place');
+      this.failure = explain(error as Error);
     }
     this.#learn(this.listing?.claims ?? []);
   }

@@ -213,7 +213,7 @@ test('a cold segment is a problem until it is back, and delays only its own eras
   const [cold] = await seal(2, 2);
   const read = files.read.bind(files);
   files.read = (name, ...part) =>
-    name === cold?.name ? Promise.reject(new ColdFile(name, null)) : read(name, ...part);
+    name === cold?.name ? Promise.reject(new ColdFile(name, 'the archive', null)) : read(name, ...part);
   await erase(1, 3);
   await archiver.sweeper.sweep();
   expect(rewrites(reports)).toEqual([expect.stringMatching(/^warn: .* storage class/), 'erasure 2-4 v1']);

@@ -4,6 +4,7 @@ import type { FileStore, StoredFile } from '../../src/files/file-store.ts';
 
 export class MemoryFiles implements FileStore {
   readonly place = 'memory';
+  readonly noun = 'the archive';
   readonly bytes = new Map<string, Buffer>();
   /** The most bytes that one read has asked for. */
   longestRead = 0;
@@ -13,7 +14,7 @@ export class MemoryFiles implements FileStore {
   async read(name: string, at: number, length: number): Promise<Buffer> {
     this.longestRead = Math.max(this.longestRead, length);
     const bytes = this.bytes.get(name);
-    if (bytes === undefined) throw missing(name);
+    if (bytes === undefined) throw missing(name, this.noun);
     return bytes.subarray(at, at + length);
   }
 

@@ -2,7 +2,7 @@
 import type { FileStore } from '../../files/file-store.ts';
 import type { FileLocation } from '../../files/place.ts';
 import { type Config, siteOf } from '../../process/config.ts';
-import { openArchiveFiles } from '../../process/open-archive-files.ts';
+import { openFiles } from '../../process/open-archive-files.ts';
 import type { Site } from '../../site/site-watch.ts';
 
 export type SitePlaces = {
@@ -24,11 +24,7 @@ export async function openSitePlaces(
   const site = siteOf(config);
   if (site === null || config.HOLD_URL === undefined) return null;
   const open = async (place: FileLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
-    const files = await openArchiveFiles(place, {
-      ARCHIVE_REGION: config[`${kind}_REGION`] ?? config.ARCHIVE_REGION,
-      ARCHIVE_ACCESS_KEY_ID: config[`${kind}_ACCESS_KEY_ID`] ?? config.ARCHIVE_ACCESS_KEY_ID,
-      ARCHIVE_SECRET_ACCESS_KEY: config[`${kind}_SECRET_ACCESS_KEY`] ?? config.ARCHIVE_SECRET_ACCESS_KEY,
-    });
+    const files = await openFiles(kind, place, config);
     return undo.adopt(files, () => files.close());
   };
   const other = otherPlace === undefined ? null : await open(otherPlace, 'STANDBY');

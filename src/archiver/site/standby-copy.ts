@@ -13,6 +13,7 @@ const WHOLE_PASS_MS = 300_000;
 export function onlyWhile(files: FileStore, check: () => Promise<void>): FileStore {
   return {
     place: files.place,
+    noun: files.noun,
     write: (name, bytes) => check().then(() => files.write(name, bytes)),
     remove: (name) => check().then(() => files.remove(name)),
     read: (name, at, length) => files.read(name, at, length),
