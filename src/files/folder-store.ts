@@ -14,11 +14,12 @@ const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).c
 export class FolderStore implements FileStore {
   readonly place: string;
   readonly noun: string;
-  readonly #share = new ThreadShare();
+  readonly #share: ThreadShare;
 
   constructor(path: string, noun = THE_ARCHIVE) {
     this.place = resolve(path);
     this.noun = noun;
+    this.#share = ThreadShare.of(this.place);
   }
 
   async write(name: string, bytes: Buffer): Promise<void> {

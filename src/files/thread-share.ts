@@ -10,7 +10,17 @@ type Waiting = { readonly resolve: () => void; readonly reject: (error: Error) =
 
 const hung = (): Error => new Error(`its volume has not responded for ${HUNG_AFTER_MS / 1_000} s`);
 
+/** The pool belongs to the process, and so do the shares: the small deployment opens a folder in two of its roles. */
+const SHARES = new Map<string, ThreadShare>();
+
 export class ThreadShare {
+  /** The one share of a folder, by its absolute path. */
+  static of(path: string): ThreadShare {
+    const share = SHARES.get(path) ?? new ThreadShare();
+    SHARES.set(path, share);
+    return share;
+  }
+
   readonly #waiting: Waiting[] = [];
   #state: 'idle' | 'busy' | 'hung' = 'idle';
 

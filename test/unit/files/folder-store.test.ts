@@ -116,6 +116,21 @@ test('two folders that hang leave threads for zlib and for another folder, and g
   expect(await first.files.read('later', 0, 9)).toEqual(BYTES);
 });
 
+test('a folder that hangs takes one thread, however often it was opened', async () => {
+  const { files, resume } = hungFolder(1);
+  const again = ['', '/', '/.', '//'].map((ending) => new FolderStore(files.place + ending).read('pipe', 0, 1));
+  const ended = Promise.allSettled(again);
+  await expect(promisify(gzip)(BYTES)).resolves.toBeInstanceOf(Buffer);
+  await Promise.all([resume(), ended]);
+});
+
+test('errors call a folder by its noun', async () => {
+  const files = new FolderStore(temporaryFolder('holding'), 'the holding place');
+  await expect(files.read('one', 0, 1)).rejects.toThrow('one is missing in the holding place');
+  await files.write('one', BYTES);
+  await expect(files.write('one/two', BYTES)).rejects.toThrow('the holding place cannot write one/two');
+});
+
 test('when a folder has hung for long, all that waits or comes fails with the reason, and never runs', async () => {
   useFakeTime();
   const { files, resume } = hungFolder(1);
