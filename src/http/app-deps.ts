@@ -6,7 +6,7 @@ import type { KeptStore } from '../evidence/kept-store.ts';
 import type { Recorder } from '../evidence/recorder.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { Hold } from '../holding/ports.ts';
-import type { SaveRequest, Waiter } from '../items/save.ts';
+import type { Submit } from '../items/save.ts';
 import type { ItemErasure, ItemFeed, ItemStore } from '../items/ports.ts';
 import type { Reporter } from '../notices/reporter.ts';
 import type { AuditLog } from '../observability/audit-log.ts';
@@ -73,8 +73,7 @@ export type SetupDeps = Pick<Surroundings, 'known' | 'inFile'> & {
 export type AppDeps = OpsDeps &
   StatusDeps & {
     readonly metrics: Metrics;
-    /** See `SaveQueue`. */
-    readonly submit: (request: SaveRequest, waiter: Waiter) => void;
+    readonly submit: Submit;
     /** Null without a holding place. */
     readonly hold: Hold | null;
     readonly store: ItemStore;

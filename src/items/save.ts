@@ -1,5 +1,6 @@
 // What a request asks of the save queue, and what it gets.
 import type { Identity, NewItem } from './content.ts';
+import { ServiceFailure } from './errors.ts';
 import type { ExpiredItem, Item } from './item.ts';
 import type { TokenKind } from './request-token.ts';
 
@@ -42,3 +43,17 @@ export type SaveOutcome =
 
 /** Called once with the result of a request. Must not throw. Not a promise, because those took a fifth of the CPU of a stream. */
 export type Waiter = (result: SaveOutcome | Error) => void;
+
+/** See `SaveQueue`. */
+export type Submit = (request: SaveRequest, waiter: Waiter) => void;
+
+/** What became of an item that is stored now. */
+export type StoredOutcome = Extract<SaveOutcome, { item: unknown }>;
+
+/** Saves an item for which no client waits. Throws unless it is confirmed; calling it again with the same token is safe. */
+export async function saveConfirmed(submit: Submit, request: SaveRequest): Promise<StoredOutcome> {
+  const outcome = await new Promise<SaveOutcome | Error>((resolve) => submit(request, resolve));
+  if (outcome instanceof Error) throw outcome;
+  if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this item');
+  return outcome;
+}

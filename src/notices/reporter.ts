@@ -4,7 +4,7 @@ import { identityOf, type NewItem } from '../items/content.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import { type ItemPosition, parseItemId } from '../items/log-id.ts';
 import { requestToken } from '../items/request-token.ts';
-import type { SaveOutcome, SaveRequest } from '../items/save.ts';
+import type { SaveRequest, StoredOutcome } from '../items/save.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { redisAway } from '../status/problems.ts';
 import type { Problem } from '../status/report.ts';
@@ -46,7 +46,7 @@ export type ReporterDeps = {
   readonly canSave: () => boolean;
   /** Whether another site is the active one. That it saves nothing is then no outage. */
   readonly isPassive?: () => boolean;
-  readonly save: (request: Omit<SaveRequest, 'deadlineMs'>) => Promise<SaveOutcome>;
+  readonly save: (request: Omit<SaveRequest, 'deadlineMs'>) => Promise<StoredOutcome>;
   /** From the settings. */
   readonly consoleOrigin: string | null;
   readonly onFailure: (error: Error) => void;
@@ -183,7 +183,6 @@ export class Reporter {
   async #save(item: NewItem, source: string): Promise<string> {
     const identity = identityOf(item, source);
     const outcome = await this.#deps.save({ identity, item, source, ...requestToken({ source }) });
-    if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this notice');
     const position = parseItemId(outcome.item.id);
     if (position !== null) await this.#deps.store.exclude(position);
     return outcome.item.id;

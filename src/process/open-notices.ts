@@ -1,6 +1,6 @@
 // Starts the reporter of notices.
 import type { AppDeps } from '../http/app-deps.ts';
-import type { SaveOutcome } from '../items/save.ts';
+import { saveConfirmed } from '../items/save.ts';
 import { originAt } from '../notices/console-origin.ts';
 import { Reporter, type ReporterDeps, ROUND_MS } from '../notices/reporter.ts';
 import { problemsOfSubscription, webhooksHeld } from '../status/problems.ts';
@@ -24,12 +24,7 @@ export function openNotices({ ALLOWED_HOSTS: hosts = [], SAVE_DEADLINE_MS }: Con
     ...needs,
     canSave: () => readiness.canServe && !readiness.isStoreSilentFor(SILENT_STORE_MS),
     isPassive: () => readiness.passiveBecause !== null,
-    async save(request) {
-      const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
-      const result = await new Promise<SaveOutcome | Error>((resolve) => submit({ ...request, deadlineMs }, resolve));
-      if (result instanceof Error) throw result;
-      return result;
-    },
+    save: (request) => saveConfirmed(submit, { ...request, deadlineMs: performance.now() + SAVE_DEADLINE_MS }),
     ownProblems: (sinceMs) => [
       ...(heldWebhooks() > 0 ? [webhooksHeld(heldWebhooks())] : []),
       ...sourceWatch.withWrongSignature(sinceMs).map((name) => sourceRejected(name, 'signature-wrong')),

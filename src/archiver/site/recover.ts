@@ -6,10 +6,9 @@ import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import { ERASED, listOurs } from '../../archive/names.ts';
 import { identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
-import { ServiceFailure } from '../../items/errors.ts';
 import { msOf, parseItemId } from '../../items/log-id.ts';
 import type { ItemErasure } from '../../items/ports.ts';
-import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
+import { saveConfirmed, type StoredOutcome, type Submit } from '../../items/save.ts';
 import { savedItem } from '../../redis/data/stream-entry.ts';
 import { entryOf } from '../../redis/read-through/archived-entry.ts';
 import { isShared, sharedUpTo } from '../../site/history.ts';
@@ -31,8 +30,7 @@ export type RecoverDeps = SitePlaces & {
   readonly handOverMs: number;
 };
 
-type Store = { readonly submit: (request: SaveRequest, waiter: Waiter) => void; readonly erasure: ItemErasure };
-type Stored = Extract<SaveOutcome, { item: unknown }>;
+type Store = { readonly submit: Submit; readonly erasure: ItemErasure };
 
 const refusal = (text: string): FileError => new FileError('refused', text);
 const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition}`;
@@ -141,7 +139,7 @@ async function* batchesOf(
 }
 
 /** A second commit can put an item behind later ones of its batch. `repeated`: the items that were erased here only because the old site had erased them, before it saved this one. */
-async function saveAgain(store: Store, archived: ArchivedItem, repeated: ReadonlySet<string>): Promise<Stored> {
+async function saveAgain(store: Store, archived: ArchivedItem, repeated: ReadonlySet<string>): Promise<StoredOutcome> {
   const item = savedItem(entryOf(archived)[1]);
   if (item.original === undefined) return save(store, archived, item);
   // With its time of arrival, a webhook does not return if somebody has erased it here since.
@@ -151,15 +149,13 @@ async function saveAgain(store: Store, archived: ArchivedItem, repeated: Readonl
   return isErased && repeated.has(outcome.item.id) ? save(store, archived, { ...item, original }) : outcome;
 }
 
-async function save({ submit }: Store, { source, token, digest }: ArchivedItem, item: NewItem): Promise<Stored> {
+async function save({ submit }: Store, { source, token, digest }: ArchivedItem, item: NewItem): Promise<StoredOutcome> {
   const asEvent = identityOfEvent(item, source);
   const identity = item.original !== undefined || asEvent.hex === digest ? asEvent : identityOf(item, source);
   const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
-  const outcome = await new Promise<SaveOutcome | Error>((resolve) =>
-    submit({ identity, item, source, token, tokenKind: 'attempt', deadlineMs }, resolve),
+  return saveConfirmed(submit, { identity, item, source, token, tokenKind: 'attempt', deadlineMs }).catch(
+    (cause: unknown) => {
+      throw new Error('An item was not saved. Run this again', { cause });
+    },
   );
-  if (outcome instanceof Error) throw new Error('An item was not saved. Run this again', { cause: outcome });
-  if (!('item' in outcome))
-    throw new ServiceFailure('not-replicated', 'An instance is saving an item. Run this again.');
-  return outcome;
 }

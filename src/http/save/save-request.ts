@@ -92,7 +92,11 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
   });
 }
 
-export function noteDifferences(result: SaveOutcome | Error, sent: ItemToSave['item'], { evidence }: AppDeps): void {
+export function noteDifferences(
+  result: SaveOutcome | Error,
+  sent: ItemToSave['item'],
+  { evidence }: Pick<AppDeps, 'evidence'>,
+): void {
   if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
     evidence.recorder.repeated(result.item, sent);
 }

@@ -1,20 +1,24 @@
 // Saves a webhook without its request: one that was held, or that was rejected and is valid now.
 import { identityOfEvent, type NewItem } from '../../items/content.ts';
-import { ServiceFailure } from '../../items/errors.ts';
 import type { LateItem, LateWebhook } from '../../items/late-webhook.ts';
-import type { SaveOutcome } from '../../items/save.ts';
+import { saveConfirmed, type StoredOutcome } from '../../items/save.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../save/save-request.ts';
 import { formToSave } from './legacy-items.ts';
 import { saveEach } from './save-each.ts';
-import { countStored, type StoredOutcome } from './webhook-records.ts';
+import { countStored } from './webhook-records.ts';
+
+export type LateSaveDeps = Pick<
+  AppDeps,
+  'admission' | 'auditLog' | 'evidence' | 'metrics' | 'nowMs' | 'saveDeadlineMs' | 'sources' | 'store' | 'submit'
+>;
 
 /**
  * Returns the outcomes in the order of the items, and counts the webhook for its source. An item that was erased since the
  * webhook arrived is a duplicate with `isErased`. Throws if one is not confirmed; calling it again is safe.
  */
-export async function saveLater(webhook: LateWebhook, deps: AppDeps): Promise<readonly StoredOutcome[]> {
+export async function saveLater(webhook: LateWebhook, deps: LateSaveDeps): Promise<readonly StoredOutcome[]> {
   const stored = await saveEach(webhook.items, deps.admission.batchWindow, (item) => saveOne(item, webhook, deps));
   const source = deps.sources.get(nameIn(webhook.source));
   // A source that was removed has no metrics.
@@ -22,16 +26,19 @@ export async function saveLater(webhook: LateWebhook, deps: AppDeps): Promise<re
   return stored;
 }
 
-async function saveOne(late: LateItem, webhook: LateWebhook, deps: AppDeps): Promise<StoredOutcome> {
+async function saveOne(late: LateItem, webhook: LateWebhook, deps: LateSaveDeps): Promise<StoredOutcome> {
   const { source, receivedMs, request } = webhook;
   const item = withArrival(await formToSave(late, source, deps), receivedMs);
   const identity = identityOfEvent(item, source);
   const deadlineMs = deps.nowMs() + deps.saveDeadlineMs;
-  const outcome = await new Promise<SaveOutcome | Error>((resolve) =>
-    deps.submit({ identity, item, source, token: late.token, tokenKind: 'attempt', deadlineMs }, resolve),
-  );
-  if (outcome instanceof Error) throw outcome;
-  if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this item');
+  const outcome = await saveConfirmed(deps.submit, {
+    identity,
+    item,
+    source,
+    token: late.token,
+    tokenKind: 'attempt',
+    deadlineMs,
+  });
   // To its sender, a webhook that finds its own first save was saved once.
   const kind = outcome.kind === 'duplicate' ? 'duplicate' : 'saved';
   deps.metrics.itemSaves.inc({ outcome: kind, mode: 'source' });

@@ -13,7 +13,7 @@ import type { AppDeps } from '../app-deps.ts';
 export async function formToSave(
   { item, earlier }: Pick<WebhookItem, 'item' | 'earlier'>,
   source: string,
-  deps: AppDeps,
+  deps: Pick<AppDeps, 'saveDeadlineMs' | 'store'>,
 ): Promise<NewItem> {
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const form of earlier) {

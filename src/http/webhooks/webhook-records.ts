@@ -1,14 +1,11 @@
 // Records what became of a webhook in the metrics, the watch of its source and the log line.
 import type { FastifyRequest } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
-import type { SaveOutcome } from '../../items/save.ts';
+import type { StoredOutcome } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { wasPassedOn } from './passed-on.ts';
-
-/** What became of an item that is stored now. */
-export type StoredOutcome = Extract<SaveOutcome, { item: unknown }>;
 
 export function recordStored(
   stored: readonly StoredOutcome[],
@@ -28,7 +25,11 @@ export function recordStored(
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
 
-export function countStored(stored: readonly StoredOutcome[], { name }: Source, { metrics }: AppDeps): void {
+export function countStored(
+  stored: readonly StoredOutcome[],
+  { name }: Source,
+  { metrics }: Pick<AppDeps, 'metrics'>,
+): void {
   const isDuplicate = stored.every(({ kind }) => kind === 'duplicate');
   metrics.sourceWebhooks.inc({ source: name, outcome: isDuplicate ? 'duplicate' : 'saved' });
 }

@@ -3,7 +3,7 @@ import type { FastifyReply } from 'fastify';
 import type { Answer } from '../../sources/response-template.ts';
 import type { Source } from '../../sources/source.ts';
 import { pathOf } from '../response/responses.ts';
-import type { StoredOutcome } from './webhook-records.ts';
+import type { StoredOutcome } from '../../items/save.ts';
 import { isAlwaysNew } from './webhook-save.ts';
 
 export const NO_EVENT: Answer = { headers: {}, body: 'This address receives events. This request has none.\n' };

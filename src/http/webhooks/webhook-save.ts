@@ -13,14 +13,8 @@ import { proxyAttemptOf, saveItem } from '../save/save-request.ts';
 import { formToSave } from './legacy-items.ts';
 import { wasPassedOn } from './passed-on.ts';
 import { saveEach } from './save-each.ts';
-import {
-  countStored,
-  recordFailed,
-  recordHeld,
-  recordSavedLate,
-  recordStored,
-  type StoredOutcome,
-} from './webhook-records.ts';
+import { countStored, recordFailed, recordHeld, recordSavedLate, recordStored } from './webhook-records.ts';
+import type { StoredOutcome } from '../../items/save.ts';
 
 /** Leaves another second for the write, so that no sender waits more than two. */
 const HOLD_AFTER_MS = 1_000;
