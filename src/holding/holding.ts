@@ -33,7 +33,7 @@ export type HoldingDeps = {
   readonly save: (webhook: LateWebhook) => Promise<unknown>;
   /** The most items that the save queue can spare. */
   readonly maxItems: number;
-  readonly observer: { handedIn(webhooks: number, sinceMs: number): void; problem(text: string): void };
+  readonly observer: { handedIn(webhooks: number, sinceMs: number): void };
   readonly limits: PlaceLimits;
 };
 
@@ -50,7 +50,6 @@ export class Holding {
   #isHandingIn = false;
   #couldSave = false;
   #listFailure: string | null = null;
-  #reported: readonly string[] = [];
   /** On the monotonic clock. */
   #checkBeganMs: number | null = null;
   #listedMs = -Infinity;
@@ -134,7 +133,6 @@ export class Holding {
     this.#checkBeganMs = nowMs;
     const isPaired = await this.#check(nowMs, canSave);
     this.#checkBeganMs = null;
-    this.#report();
     if (isPaired && !this.#isHandingIn) void this.#handInAll();
   }
 
@@ -183,12 +181,6 @@ export class Holding {
       if (webhooks > 0) observer.handedIn(webhooks, sinceMs);
     }
     this.#isHandingIn = false;
-  }
-
-  #report(): void {
-    const { problems } = this.state;
-    for (const text of problems) if (!this.#reported.includes(text)) this.#deps.observer.problem(text);
-    this.#reported = problems;
   }
 }
 

@@ -49,7 +49,6 @@ export function openHolding(needs: Needs, appDeps: () => AppDeps): OpenHolding |
         logger.info({ webhooks }, 'held webhooks were saved');
         needs.onHandedIn?.(webhooks, sinceMs);
       },
-      problem: (text) => logger.error(text),
     },
   });
   return {

@@ -75,16 +75,12 @@ export async function openSetup(
       return undefined;
     }, 5 * INTERVAL_MS);
 
-  let logged: readonly string[] = [];
   const polls = new PollLoop(async () => {
     const before = known.snapshot;
     await known.refresh().catch((error: unknown) => {
       if (!(error instanceof ServiceFailure)) throw error;
     });
     if (known.snapshot !== before) void copying?.now();
-    const texts = problems();
-    for (const text of texts) if (!logged.includes(text)) reporting.logger.error(text);
-    logged = texts;
     // Without a key, it is only to notice that another instance has one.
     return isOn() ? INTERVAL_MS : 5 * INTERVAL_MS;
   }, INTERVAL_MS);

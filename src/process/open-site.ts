@@ -54,7 +54,6 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
   let cuts: readonly Cut[] = [];
   /** The newest claim that had ended its takeover when the cuts were read. A cut can change until then. */
   let cutsAreFor: string | null = null;
-  let logged: readonly string[] = [];
   const passive = Promise.withResolvers<void>();
 
   const watch = new SiteWatch(site, place, store, (role) => {
@@ -67,7 +66,6 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     const { role, newest, failure } = watch;
     return { site, role, newest, failure, reports, startedAtMs };
   };
-  const problems = (): SiteProblem[] => siteProblemsIn(view(), Date.now());
   const lagSeconds = (): number | null => lagSecondsIn(view(), Date.now());
 
   async function read(): Promise<void> {
@@ -85,9 +83,6 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
       () => true,
       () => false,
     );
-    const texts = problems().map(({ text }) => text);
-    for (const text of texts) if (!logged.includes(text)) logger.error(text);
-    logged = texts;
     return isRead || watch.failure !== null ? REPORTS_MS : RETRY_MS;
   }, REPORTS_MS);
 
@@ -96,7 +91,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
   return {
     isActive: () => watch.role === 'active',
     passive: passive.promise,
-    problems,
+    problems: () => siteProblemsIn(view(), Date.now()),
     holdingIn: (inner) => ({
       takeOver: (owners) => inner.takeOver(owners),
       wasUsed: (name) => inner.wasUsed(name),

@@ -23,6 +23,7 @@ import { createMetrics, type Metrics, observeSaves, observeStore } from '../obse
 import { Readiness } from '../observability/readiness.ts';
 import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
 import type { OpenTracing } from '../observability/tracing-export.ts';
+import { Findings, findingsOf } from './findings.ts';
 import { openArchiveFiles, openFiles } from './open-archive-files.ts';
 import { findLostFile } from './open-file.ts';
 import { openHolding } from './open-holding.ts';
@@ -43,8 +44,8 @@ import { EventFinder } from '../search/event-finder.ts';
 import { StatusAggregator } from '../status/aggregator.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
-import { fileProblems, findingOfStore, findingsOf, saveTotals, sourceTotals } from './status-totals.ts';
-import { watchStore } from './store-watch.ts';
+import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
+import { addStoreFindings, watchStore } from './store-watch.ts';
 
 /**
  * How many connections can wait while an instance is busy. It equals nginx's limit of requests from one address. With
@@ -181,6 +182,14 @@ export async function start(
   };
   const evidence = { recorder, store: store.evidence };
   const sourceHealth = new SourceHealth({ evidence, kept, metrics, maxContentBytes: config.MAX_CONTENT_BYTES });
+  const findings = new Findings(logger);
+  findings.addUnlogged(() => fileProblems(metrics));
+  findings.addUnlogged(() => findingsOf('archive', store.archiveProblems()));
+  addStoreFindings(findings, store, readiness);
+  findings.add(() => findingsOf('holding', holding?.state().problems));
+  findings.add(() => findingsOf('setup', setup.problems()));
+  findings.add(() => site?.problems() ?? []);
+  findings.addUnlogged(() => sourceWatch.problems);
   const status = new StatusAggregator({
     ...store.reports,
     measure: async () => ({
@@ -189,15 +198,7 @@ export async function start(
       totals: await saveTotals(metrics),
       waiting: queue.pending,
       sources: await sourceTotals(metrics),
-      findings: [
-        ...(await fileProblems(metrics)),
-        ...findingsOf('archive', store.archiveProblems()),
-        ...redisProblems().map(findingOfStore),
-        ...findingsOf('holding', holding?.state().problems),
-        ...findingsOf('setup', setup.problems()),
-        ...(site?.problems() ?? []),
-        ...sourceWatch.problems,
-      ],
+      findings: await findings.all(),
     }),
     problemsOfSources: () => sourceHealth.problemsOf(sources.entries().values()),
     subscriptions: subscriptions.counts,
@@ -289,7 +290,7 @@ export async function start(
   };
   const refuse = (reason: string): void => onFatal(new ConfigError(reason));
   const impairment = async () => (subscriptions.entries().size === 0 ? null : store.subscriptionProblem());
-  undo.defer(watchStore(store, readiness, logger, refuse, beforeReady, impairment));
+  undo.defer(watchStore(store, readiness, { logger, findings }, refuse, beforeReady, impairment));
   const rest = undo.move();
   return {
     url: urlOf(app),

@@ -52,9 +52,3 @@ export async function fileProblems({ fileInvalid }: Metrics): Promise<Finding[]>
     text: `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the mistake.`,
   }));
 }
-
-export const findingOfStore = ({ kind, text }: { readonly kind: string; readonly text: string }): Finding =>
-  kind === 'memory' || kind === 'archive' ? { kind, name: null, text } : { kind: 'setup', name: kind, text };
-
-export const findingsOf = (kind: Finding['kind'], texts: readonly string[] = []): Finding[] =>
-  texts.map((text) => ({ kind, name: null, text }));

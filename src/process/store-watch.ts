@@ -3,24 +3,23 @@ import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { Logger } from '../observability/logger.ts';
 import type { Readiness } from '../observability/readiness.ts';
 import { PollLoop } from '../poll-loop.ts';
+import type { Findings } from './findings.ts';
 
 const INTERVAL_MS = 1_000;
 
 /**
- * Updates `readiness` until the returned function is called, and logs each setup problem once. The process becomes ready when
+ * Updates `readiness` until the returned function is called, and has `findings` log what is new. The process becomes ready when
  * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason. `impairment` returns
  * why subscriptions do not work.
  */
 export function watchStore(
   store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'checks'>,
   readiness: Readiness,
-  logger: Logger,
+  { logger, findings }: { readonly logger: Logger; readonly findings: Pick<Findings, 'logNew'> },
   onMismatch: (detail: string) => void,
   beforeReady: () => Promise<string | null> = async () => null,
   impairment: () => Promise<StoreProblem | null> = async () => null,
 ): () => void {
-  let logged: ReadonlySet<string> = new Set();
-
   async function checkData(): Promise<void> {
     const mismatch = (await store.checkDataVersion()) ?? (readiness.hasStarted ? null : await beforeReady());
     if (mismatch !== null) {
@@ -38,23 +37,24 @@ export function watchStore(
 
   async function checkImpairment(): Promise<void> {
     const problem = await impairment();
-    if (problem !== null && problem.text !== readiness.impairments[0]?.text)
-      logger.error({ kind: problem.kind }, problem.text);
     readiness.impairments = problem === null ? [] : [problem];
+    if (problem !== null) findings.logNew();
   }
 
   const polls: PollLoop = new PollLoop(async () => {
     const isReachable = await store.ping();
     readiness.storeResponded(isReachable);
-    const { obstacles, problems } = store.checks;
-    readiness.obstructedBy(obstacles ?? []);
-    for (const { kind, effect, text } of problems) {
-      if (!logged.has(text)) logger[effect === 'warns' ? 'warn' : 'error']({ kind }, text);
-    }
-    logged = new Set(problems.map(({ text }) => text));
+    readiness.obstructedBy(store.checks.obstacles ?? []);
+    findings.logNew();
     if (isReachable) await checkData().catch(() => {});
     // Check more often during the start.
     return readiness.hasStarted || readiness.passiveBecause !== null ? INTERVAL_MS : INTERVAL_MS / 10;
   }, INTERVAL_MS);
   return () => polls.close();
+}
+
+/** The problems of Redis. One that stops subscriptions is an error, although saves go on. */
+export function addStoreFindings(findings: Findings, store: Pick<OpenStore, 'checks'>, readiness: Readiness): void {
+  findings.addOfStore(() => store.checks.problems);
+  findings.addOfStore(() => readiness.impairments.map((problem) => ({ ...problem, effect: 'prevents' })));
 }

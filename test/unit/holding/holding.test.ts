@@ -53,7 +53,7 @@ function world() {
       },
       maxItems: 4,
       limits: { ...LIMITS, ...limits },
-      observer: { handedIn() {}, problem() {} },
+      observer: { handedIn() {} },
     });
     onTestFinished(() => holding.stop());
     return holding;

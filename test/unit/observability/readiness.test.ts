@@ -2,7 +2,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { Readiness } from '../../../src/observability/readiness.ts';
-import { watchStore } from '../../../src/process/store-watch.ts';
+import { Findings } from '../../../src/process/findings.ts';
+import { addStoreFindings, watchStore } from '../../../src/process/store-watch.ts';
 import { certain, type SetupProblem } from '../../../src/redis/checks/setup-problem.ts';
 
 const TOLERANCE_MS = 15_000;
@@ -61,7 +62,9 @@ describe('the regular check of the store', () => {
     for (const level of ['warn', 'error'] as const) {
       vi.spyOn(logger, level).mockImplementation((_, text) => void logged.push(`${level}: ${text}`));
     }
-    stop = watchStore({ ...fit, ...store }, readiness, logger, (detail) => mismatches.push(detail), ...checks);
+    const [watched, findings] = [{ ...fit, ...store }, new Findings(logger)];
+    addStoreFindings(findings, watched, readiness);
+    stop = watchStore(watched, readiness, { logger, findings }, (detail) => mismatches.push(detail), ...checks);
     return readiness;
   };
 
