@@ -8,7 +8,7 @@ import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
 import { openCommandStore, readLayout } from './open-command-store.ts';
 import { openFiles } from './open-archive-files.ts';
-import { storeSettings } from './runtime.ts';
+import { storeSettings } from './store-settings.ts';
 
 const [version = ''] = process.argv.slice(2);
 if (/^\d+\.\d+\.\d+$/.test(version)) {

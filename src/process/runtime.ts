@@ -7,7 +7,7 @@ import { ANONYMOUS } from '../access/key-file.ts';
 import { pushMarkOf } from '../access/keyring.ts';
 import type { AppDeps } from '../http/app-deps.ts';
 import { withCommit } from './commit.ts';
-import { accessOf, type Config, ConfigError } from './config.ts';
+import { type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { BatchAdmission } from '../http/save/batch-admission.ts';
 import { SourceHealth } from '../http/evidence/source-health.ts';
@@ -38,13 +38,14 @@ import { openSubscriptions } from './open-subscriptions.ts';
 import { LOCK_OUTCOMES } from '../redis/save/content-locks.ts';
 import { UNCONFIRMED_REASONS } from '../redis/connection/faults.ts';
 import type { StoreHooks } from '../redis/save/save-store.ts';
-import { CONNECTIONS, openStore, type StoreSettings } from '../redis/store.ts';
+import { CONNECTIONS, openStore } from '../redis/store.ts';
 import { SETUP_PROBLEMS } from '../redis/checks/setup-problem.ts';
 import { EventFinder } from '../search/event-finder.ts';
 import { StatusAggregator } from '../status/aggregator.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { shutDown } from './shutdown.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
+import { storeSettings } from './store-settings.ts';
 import { addStoreFindings, watchStore } from './store-watch.ts';
 
 /**
@@ -347,17 +348,4 @@ function openRateLimit(config: Config): RateLimit | null {
   const { RATE_LIMIT_PER_SECOND: perSecond = null, MAX_REQUESTS_PER_CLIENT: maxConcurrent = null } = config;
   if (perSecond === null && maxConcurrent === null) return null;
   return new RateLimit({ perSecond, burst: config.RATE_LIMIT_BURST ?? 2 * (perSecond ?? 1), maxConcurrent, nowMs });
-}
-
-export function storeSettings(config: Config): StoreSettings {
-  return {
-    access: accessOf(config),
-    keyspace: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },
-    acks: config.ACKS,
-    ackTimeoutMs: config.ACK_TIMEOUT_MS,
-    replicaGraceMs: config.REPLICA_GRACE_MS,
-    isOnDisk: config.DURABILITY === 'disk',
-    deadlineMs: config.SAVE_DEADLINE_MS,
-    contentRetentionMs: config.CONTENT_RETENTION,
-  };
 }

@@ -5,7 +5,7 @@ import { systemClock } from '../../items/ports.ts';
 import { SaveQueue } from '../../items/save-queue.ts';
 import { type Config, ConfigError } from '../../process/config.ts';
 import { openCommandStore, readLayout } from '../../process/open-command-store.ts';
-import { storeSettings } from '../../process/runtime.ts';
+import { storeSettings } from '../../process/store-settings.ts';
 import { recover, type RecoverDeps } from './recover.ts';
 import { openSitePlaces, type SitePlaces } from './site-places.ts';
 import { takeOver, type TakeOverDeps } from './take-over.ts';

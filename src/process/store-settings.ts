@@ -1,0 +1,16 @@
+// The settings of Redis, for an instance and for the commands that save like one.
+import type { StoreSettings } from '../redis/store.ts';
+import { accessOf, type Config } from './config.ts';
+
+export function storeSettings(config: Config): StoreSettings {
+  return {
+    access: accessOf(config),
+    keyspace: { prefix: config.REDIS_KEY_PREFIX, partitions: config.PARTITIONS, buckets: config.INDEX_BUCKETS },
+    acks: config.ACKS,
+    ackTimeoutMs: config.ACK_TIMEOUT_MS,
+    replicaGraceMs: config.REPLICA_GRACE_MS,
+    isOnDisk: config.DURABILITY === 'disk',
+    deadlineMs: config.SAVE_DEADLINE_MS,
+    contentRetentionMs: config.CONTENT_RETENTION,
+  };
+}
