@@ -4,31 +4,34 @@ import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
 import type { AppDeps } from '../http/app-deps.ts';
-import { saveLater } from '../http/webhooks/late-save.ts';
+import { type LateSaveDeps, saveLater } from '../http/webhooks/late-save.ts';
 import type { MetricSet } from '../observability/metric-set.ts';
 import { waitAtMost } from '../timeout.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 
-type Needs = Pick<AppDeps, 'readiness' | 'admission' | 'metrics' | 'logger'> & {
-  /** The holding place. */
-  readonly files: FileStore | undefined;
-  readonly store: HoldingStore;
-  readonly onHandedIn?: (webhooks: number, sinceMs: number) => void;
-};
+type Needs = Pick<AppDeps, 'readiness' | 'logger'> &
+  LateSaveDeps & {
+    /** The holding place. */
+    readonly files: FileStore | undefined;
+    readonly holdingStore: HoldingStore;
+  };
+
+type HandedIn = (webhooks: number, sinceMs: number) => void;
 
 export type OpenHolding = {
   readonly hold: Hold;
   state(): HoldingState;
+  onHandedIn(listener: HandedIn): void;
   /** Labels a new place before the instance is ready, so that it can hold from its first webhook on. */
   prepare(): Promise<void>;
   close(): void;
 };
 
-/** Null without HOLD_URL. `appDeps` is first called once the instance is ready. */
-export function openHolding(needs: Needs, appDeps: () => AppDeps): OpenHolding | null {
-  const { files, store, readiness, admission, metrics, logger } = needs;
+/** Null without HOLD_URL. */
+export function openHolding(needs: Needs): OpenHolding | null {
+  const { files, holdingStore: store, readiness, admission, metrics, logger } = needs;
   const outcomes = metrics.set.counter(
     'webhook_holds_total',
     'Webhooks that Redis did not confirm in time: held on disk, or failed because that was impossible, too.',
@@ -36,18 +39,19 @@ export function openHolding(needs: Needs, appDeps: () => AppDeps): OpenHolding |
   );
   addHoldingGauges(metrics.set, () => (files === undefined ? null : holding.state));
   if (files === undefined) return null;
+  const listeners: HandedIn[] = [];
   const holding = new Holding({
     files,
     store,
     canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
     isPassive: () => readiness.passiveBecause !== null,
-    save: (webhook) => saveLater(webhook, appDeps()),
+    save: (webhook) => saveLater(webhook, needs),
     maxItems: admission.batchWindow,
     limits: LIMITS,
     observer: {
       handedIn(webhooks, sinceMs) {
         logger.info({ webhooks }, 'held webhooks were saved');
-        needs.onHandedIn?.(webhooks, sinceMs);
+        for (const listener of listeners) listener(webhooks, sinceMs);
       },
     },
   });
@@ -58,6 +62,7 @@ export function openHolding(needs: Needs, appDeps: () => AppDeps): OpenHolding |
       return isHeld;
     },
     state: () => holding.state,
+    onHandedIn: (listener) => void listeners.push(listener),
     prepare: async () => void (await waitAtMost(holding.pair(), PREPARE_MS)),
     close: () => holding.stop(),
   };

@@ -1,0 +1,174 @@
+// The second part of an instance's start: Redis, and everything that works on it without a request.
+import { randomUUID } from 'node:crypto';
+import { EventEmitter } from 'node:events';
+import { hostname } from 'node:os';
+import { ANONYMOUS } from '../access/key-file.ts';
+import { SourceHealth } from '../http/evidence/source-health.ts';
+import { BatchAdmission } from '../http/save/batch-admission.ts';
+import type { LateSaveDeps } from '../http/webhooks/late-save.ts';
+import { systemClock } from '../items/ports.ts';
+import { SaveQueue } from '../items/save-queue.ts';
+import { observeSaves, observeStore } from '../observability/metrics.ts';
+import { addUpkeepMetrics } from '../observability/upkeep-metrics.ts';
+import type { StoreHooks } from '../redis/save/save-store.ts';
+import { openStore } from '../redis/store.ts';
+import { StatusAggregator } from '../status/aggregator.ts';
+import { withCommit } from './commit.ts';
+import { Findings, findingsOf } from './findings.ts';
+import { findLostFile } from './open-file.ts';
+import { openHolding } from './open-holding.ts';
+import { openKept } from './open-kept.ts';
+import { openNotices } from './open-notices.ts';
+import { openRecorder } from './open-recorder.ts';
+import { openSetup } from './open-setup.ts';
+import { type OpenSite, openSite } from './open-site.ts';
+import { openSubscriptions } from './open-subscriptions.ts';
+import type { Start, StartedFiles } from './start-files.ts';
+import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
+import { storeSettings } from './store-settings.ts';
+import { addStoreFindings } from './store-watch.ts';
+
+const SHARED_NAME =
+  'an API client has the name of a webhook source: what one of them saves can keep an event of the other from its consumers';
+
+const STATUS_INTERVAL_MS = 1_000;
+/** To send the last replies during a shutdown. */
+const REDIS_GRACE_MS = 250;
+
+export type StartedStore = Awaited<ReturnType<typeof startStore>>;
+
+export async function startStore(start: Start, files: StartedFiles, version: string, hooks: StoreHooks) {
+  const { config, logger, metrics, readiness, undo } = start;
+  const { reporting, keys, sources, sourceNames, sourceWatch, archive, holdingPlace } = files;
+
+  // The store serves only while its site is active, and the site learns of a takeover also through the store.
+  let site: OpenSite | null = null;
+  const isSiteActive = config.SITE === undefined ? undefined : () => site?.isActive() === true;
+  const store = openStore({ ...storeSettings(config), archive, isSiteActive }, observeStore(metrics, logger), hooks);
+  undo.defer(() => store.close(REDIS_GRACE_MS));
+  site = openSite(config, { store: store.site, files: holdingPlace, readiness, metrics, logger });
+  undo.defer(() => site?.close());
+  addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
+
+  const changes = new EventEmitter();
+  const checkFiles = async (): Promise<string | null> => {
+    const lost = await findLostFile(config, store, logger);
+    const shared = sourceNames().filter((name) => keys.clients().has(name));
+    if (shared.length > 0) logger.error({ names: shared.join(', ') }, SHARED_NAME);
+    return lost;
+  };
+  files.fileChanges.on('change', () => {
+    changes.emit('change');
+    checkFiles().catch(() => {});
+  });
+  const subscriptions = openSubscriptions(config, store.deliveries, reporting);
+  undo.defer(subscriptions.stop);
+  const senders = (): string[] => [ANONYMOUS, ...keys.clients(), ...sourceNames()];
+  const setup = await openSetup(
+    config,
+    {
+      store: store.storedSetup,
+      deliveries: store.deliveries,
+      sources,
+      subscriptions,
+      files: holdingPlace,
+      changes,
+      senders,
+      clients: keys.clients,
+      isPassive: () => readiness.passiveBecause !== null,
+    },
+    reporting,
+  );
+  undo.defer(setup.stop);
+
+  const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries, (name) =>
+    sourceWatch.acceptedMs(name),
+  );
+  undo.defer(closeRecorder);
+  const evidence = { recorder, store: store.evidence };
+  const kept = openKept(store.kept, sources.entries);
+  undo.defer(kept.close);
+
+  const queue = new SaveQueue(
+    { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
+    { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
+  );
+  const saving: LateSaveDeps = {
+    submit: (request, waiter) => queue.submit(request, waiter),
+    admission: new BatchAdmission(config.MAX_PENDING_SAVES),
+    saveDeadlineMs: config.SAVE_DEADLINE_MS,
+    nowMs: () => performance.now(),
+    store: store.items,
+    sources: { get: (name) => sources.entries().get(name) },
+    auditLog: files.auditLog,
+    evidence,
+    metrics,
+  };
+  const holdingStore = site?.holdingIn(store.holding) ?? store.holding;
+  const holding = openHolding({ ...saving, files: holdingPlace, holdingStore, readiness, logger });
+  undo.defer(() => holding?.close());
+
+  const findings = new Findings(logger);
+  findings.addUnlogged(() => fileProblems(metrics));
+  findings.addUnlogged(() => findingsOf('archive', store.archiveProblems()));
+  addStoreFindings(findings, store, readiness);
+  findings.add(() => findingsOf('holding', holding?.state().problems));
+  findings.add(() => findingsOf('setup', setup.problems()));
+  findings.add(() => site?.problems() ?? []);
+  findings.addUnlogged(() => sourceWatch.problems);
+
+  // The host name identifies containers, the port identifies processes on one machine.
+  const self = {
+    id: randomUUID(),
+    name: `${hostname()}:${config.PORT}`,
+    version: withCommit(version),
+    startedAt: Date.now(),
+  };
+  const sourceHealth = new SourceHealth({ evidence, kept, metrics, maxContentBytes: config.MAX_CONTENT_BYTES });
+  const status = new StatusAggregator({
+    ...store.reports,
+    measure: async () => ({
+      ...self,
+      state: readiness.report().status,
+      totals: await saveTotals(metrics),
+      waiting: queue.pending,
+      sources: await sourceTotals(metrics),
+      findings: await findings.all(),
+    }),
+    problemsOfSources: () => sourceHealth.problemsOf(sources.entries().values()),
+    subscriptions: subscriptions.counts,
+    holding: () => holding?.state() ?? null,
+    intervalMs: STATUS_INTERVAL_MS,
+  });
+  undo.defer(() => status.stop());
+
+  const notices = openNotices(config, {
+    store: store.notices,
+    consumers: subscriptions.entries,
+    counts: subscriptions.counts,
+    problems: () => status.problems(),
+    heldWebhooks: () => holding?.state().webhooks ?? 0,
+    readiness,
+    logger,
+    submit: saving.submit,
+    sourceWatch,
+  });
+  undo.defer(() => notices.stop());
+  holding?.onHandedIn((...held) => notices.handedIn(...held));
+
+  return {
+    store,
+    site,
+    checkFiles,
+    subscriptions,
+    senders,
+    setup,
+    kept,
+    queue,
+    saving,
+    holding,
+    findings,
+    status,
+    notices,
+  };
+}
