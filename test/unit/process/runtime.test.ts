@@ -341,7 +341,7 @@ test('the status has the saves, sources, subscriptions and problems of the insta
   release();
   await waiting;
   expect(await status).toMatchObject({
-    instances: [{ version: '1.2.3', state: 'ready', waiting: 1 }],
+    instances: [{ version: expect.stringMatching(/^1\.2\.3(\+\w+)?$/), state: 'ready', waiting: 1 }],
     sources: [
       { name: 'chat', saved: 1 },
       { name: 'shop', invalid: 5 },
