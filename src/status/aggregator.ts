@@ -202,7 +202,7 @@ export class StatusAggregator {
     );
   }
 
-  #snapshot(own: InstanceReport): Snapshot {
+  #snapshot(reporter: InstanceReport): Snapshot {
     const nowMs = performance.now();
     for (const [id, { atMs }] of this.#received) if (nowMs - atMs > PAST_SECONDS * 1_000) this.#received.delete(id);
     for (const id of this.#findings.keys()) if (!this.#received.has(id)) this.#findings.delete(id);
@@ -233,10 +233,10 @@ export class StatusAggregator {
       storage: this.#storage,
     };
     const findings = instances.flatMap((instance) => this.#findingsOf(instance));
-    const [version = '', commit = null] = own.version.split('+');
+    const [version = '', commit = null] = reporter.version.split('+');
     return {
       ...figures,
-      reporterId: own.id,
+      reporterId: reporter.id,
       version,
       commit,
       ...problemsIn({ ...figures, findings, ofSources: this.#ofSources }),

@@ -13,7 +13,7 @@ const restartsIn = (output: string): number => output.match(/^restart-redis: res
 /** Each release takes a quarter of an hour or more. */
 export const UPDATE_TIMEOUT_MS = 3_600_000;
 
-export async function updateFrom(from: string, skip: (note: string) => never): Promise<void> {
+export async function expectUpdateFrom(from: string, skip: (note: string) => never): Promise<void> {
   // 0.2.0 has no subscriptions and no MONITORING.
   const settings = from === '0.2.0' ? {} : { MONITORING: '0' };
   const commit = commitOf(from) ?? skip(`the git history does not have ${from}`);

@@ -59,9 +59,10 @@ test.each(['1', '3'])('with %s masters, two halves have each scenario and contro
   for (const half of halves) expect(half.length).toBeGreaterThan(10);
 });
 
+const of = (name: string) =>
+  name === 'chaos master-kill --shards 1 --rate 50' ? ({ verdict: 'dead' } as Result) : null;
+
 test('what has a verdict runs only with --again, and stays in its part', () => {
-  const of = (name: string) =>
-    name === 'chaos master-kill --shards 1 --rate 50' ? ({ verdict: 'dead' } as Result) : null;
   const chosen = (...args: string[]) => {
     const { scenarios, decided } = select(parseChaosFlags(['--only', 'master-kill,instance-kill', ...args]), { of });
     return [...scenarios.map(({ name }) => name), ...decided.map(({ verdict }) => verdict)];
