@@ -1,4 +1,4 @@
-// Projects follow the folders of test/; CONTRIBUTING.md says which test belongs where. `npm test` runs all but the slow ones.
+// Projects follow the folders of test/; CONTRIBUTING.md says which test belongs where, and which command runs it.
 import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
 
@@ -22,10 +22,18 @@ const ALONE = [
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
 
-/** Chromium aborts its requests when the network of the machine changes, as it does whenever Docker starts a container. */
-const IN_BROWSER = ['test/integration/{console,console-kept,console-keys,console-setup}.test.ts'];
+const CONSOLE_PATH = 'test/browser/path.test.ts';
+const BUILD_CONSOLE = 'test/support/build-console.ts';
 
-const SEED_PROPERTIES = 'test/support/seed-properties.ts';
+/** The files of a worker share its process, so that modules are loaded once and not once for each file. */
+const SHARED_PROCESS = {
+  isolate: false,
+  unstubEnvs: true,
+  setupFiles: ['test/support/seed-properties.ts', 'test/support/require-real-timers.ts'],
+};
+
+/** These wait more than they compute, so there are more of them at once than cores. */
+const SIDE_BY_SIDE = { ...WAITS, maxWorkers: 4, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {
@@ -43,29 +51,15 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      // Without isolation the modules are loaded once and not once a file: 4 s of CPU instead of 10. Vitest would leave one
-      // core unused.
-      {
-        test: {
-          name: 'unit',
-          include: ['test/unit/**/*.test.ts'],
-          setupFiles: [SEED_PROPERTIES, 'test/support/require-real-timers.ts'],
-          isolate: false,
-          maxWorkers: '100%',
-          ...WAITS,
-        },
-      },
-      // These wait more than they compute, so there are more of them at once than cores.
+      // Vitest would leave one core unused.
+      { test: { name: 'unit', include: ['test/unit/**/*.test.ts'], ...SHARED_PROCESS, ...WAITS, maxWorkers: '100%' } },
       {
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
-          exclude: IN_BROWSER,
-          setupFiles: [SEED_PROPERTIES],
           globalSetup: ['test/support/shared-redis.ts'],
-          ...WAITS,
-          maxWorkers: 4,
-          sequence: { groupOrder: 1 },
+          ...SHARED_PROCESS,
+          ...SIDE_BY_SIDE,
         },
       },
       {
@@ -73,15 +67,26 @@ export default defineConfig({
           name: 'cluster',
           include: ['test/cluster/**/*.test.ts'],
           globalSetup: ['test/support/shared-stack.ts'],
-          ...WAITS,
-          maxWorkers: 4,
-          sequence: { groupOrder: 1 },
+          ...SIDE_BY_SIDE,
         },
       },
+      { test: { name: 'browser-path', include: [CONSOLE_PATH], globalSetup: [BUILD_CONSOLE], ...SIDE_BY_SIDE } },
+      {
+        test: {
+          name: 'system',
+          include: ['test/system/**/*.test.ts'],
+          setupFiles: ['test/support/seed-properties.ts'],
+          globalSetup: ['test/support/shared-redis.ts'],
+          ...SIDE_BY_SIDE,
+        },
+      },
+      // After those, because Chromium aborts its requests when the network changes, as it does when Docker starts a container.
       {
         test: {
           name: 'browser',
-          include: IN_BROWSER,
+          include: ['test/browser/**/*.test.ts'],
+          exclude: [CONSOLE_PATH],
+          globalSetup: [BUILD_CONSOLE],
           ...WAITS,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
@@ -92,7 +97,7 @@ export default defineConfig({
           name: 'slow',
           include: ['test/slow/**/*.test.ts'],
           exclude: ALONE,
-          globalSetup: ['test/support/shared-redis.ts'],
+          globalSetup: [BUILD_CONSOLE, 'test/support/shared-redis.ts'],
           ...WAITS,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },

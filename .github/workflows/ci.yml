@@ -19,7 +19,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     env:
       # The registry is reachable here, so a missing response is a failure.
       REQUIRE_AUDIT: '1'

@@ -14,7 +14,7 @@ permissions:
 jobs:
   test-all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     env:
       REQUIRE_DOCKER: '1'
       REQUIRE_BROWSER: '1'
@@ -22,6 +22,8 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          # For the updates from earlier releases.
+          fetch-depth: 0
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24.21.0
@@ -54,7 +56,7 @@ jobs:
         with:
           node-version: 24.21.0
       - run: sh stack/bootstrap.sh --cuts --archive
-      - run: npx vitest run --project integration
+      - run: npx vitest run --project integration --project system
       - run: npm run chaos
       - run: npm run chaos -- --shards 3
 

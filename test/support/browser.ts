@@ -1,16 +1,13 @@
-// Pages in a real browser. Import it before you start the service, because it builds the console.
-import { execFileSync } from 'node:child_process';
+// Pages in a real browser.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { afterAll, expect } from 'vitest';
 import { hasChromium, startChromium } from '../../stack/chromium.ts';
-import { ROOT } from '../../stack/root.ts';
 import { atEnd } from './ending.ts';
 
 if (!hasChromium && process.env['REQUIRE_BROWSER'] === '1')
   throw new Error('REQUIRE_BROWSER=1, and no Chromium is here');
-execFileSync(process.execPath, ['console/build.mjs'], { cwd: ROOT });
 
 /** Tests of pages are skipped without a Chromium. */
 export const hasBrowser = hasChromium;

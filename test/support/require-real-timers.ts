@@ -1,4 +1,4 @@
-// Runs before each file of unit tests. They share a process, so fake timers that one leaves would make later ones hang.
+// Runs before each file that shares its process. Fake timers that one leaves would make later ones hang.
 import timers from 'node:timers';
 
 if (globalThis.setTimeout !== timers.setTimeout || globalThis.setInterval !== timers.setInterval) {
