@@ -22,6 +22,8 @@ export type Candidate = {
   readonly work?: Work;
   /** Whether it has done what requests have left for later, if they ended so long ago. Quiet processes do not show that. */
   readonly hasCaughtUp?: (sinceMs: number) => Promise<boolean>;
+  /** Does now what it would do much later, and returns the CPU seconds of that by role. */
+  readonly doLateWork?: () => Promise<Readonly<Record<string, number>>>;
 };
 
 /** A rewrite of the append-only file takes seconds, and would run during the turns of other candidates. */

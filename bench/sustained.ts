@@ -24,8 +24,14 @@ export async function compareSustained(
     for (const { candidate, samples } of round % 2 === 0 ? rows : rows.toReversed()) {
       const before = cpuOf(candidate.pids);
       const result = await load.run({ ...shape, url: candidate.url, durationMs, seed: newSeed() });
-      const seconds = result.seconds + (await cpuSecondsUntilDone(candidate)) / availableParallelism();
-      const sample = sampleOf({ ...result, seconds }, before, cpuOf(candidate.pids));
+      let laterSeconds = await cpuSecondsUntilDone(candidate);
+      const after = { ...cpuOf(candidate.pids) };
+      for (const [role, lateSeconds] of Object.entries((await candidate.doLateWork?.()) ?? {})) {
+        after[role] = (after[role] ?? 0) + lateSeconds;
+        laterSeconds += lateSeconds;
+      }
+      const seconds = result.seconds + laterSeconds / availableParallelism();
+      const sample = sampleOf({ ...result, seconds }, before, after);
       if (round > 0) samples.push({ ...sample, perSecondOfTurn: result.requests / result.seconds });
     }
   }

@@ -1,5 +1,10 @@
 // What a user gets: webhooks through nginx with every process running, compared with stores that also keep three copies.
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { listSegments } from '../../src/archive/names.ts';
+import { Gatherer } from '../../src/archiver/gatherer.ts';
+import { FolderStore } from '../../src/files/folder-store.ts';
+import { NO_ID } from '../../src/items/log-id.ts';
 import { startSmallStack } from '../../stack/small-stack.ts';
 import type { Stack } from '../../stack/stack.ts';
 import { type Candidate, instanceOf, settingsForEvents, startCandidates, startOurs } from '../candidate.ts';
@@ -21,7 +26,7 @@ export const whole: Scenario = {
   async run({ workshop, times, say }) {
     const peers = await startCandidates(workshop, PEERS, say);
     const stack = await startOurs(workshop, { archivers: 1, env: settingsForEvents(workshop, 'whole') }, 'whole');
-    const candidates = [wholeOf(stack), await startSmall(workshop), ...peers];
+    const candidates = [wholeOf(stack, workshop), await startSmall(workshop), ...peers];
     say('webhooks, with everything running');
     const turns = { rounds: Math.min(times.rounds, MAX_ROUNDS), durationMs: TURN_MS };
     const shape = { connections: 32, work: { kind: 'webhook' } } as const;
@@ -43,7 +48,7 @@ export const whole: Scenario = {
   },
 };
 
-function wholeOf(stack: Stack): Candidate {
+function wholeOf(stack: Stack, workshop: Workshop): Candidate {
   const { url, archivers, redis, nginx } = stack;
   const api = instanceOf(stack).pids['api'] ?? [];
   return {
@@ -51,6 +56,7 @@ function wholeOf(stack: Stack): Candidate {
     url,
     pids: { api, archiver: pidsOf(archivers), redis: pidsOf(redis.parts), nginx: pidsOf([nginx]) },
     hasCaughtUp: (sinceMs) => hasArchived(archivers[0]?.url ?? '', sinceMs),
+    doLateWork: gathering(join(workshop.dir, 'whole/archive'), 'archiver'),
   };
 }
 
@@ -61,7 +67,32 @@ async function startSmall(workshop: Workshop): Promise<Candidate> {
     await startSmallStack({ ...options, onArchivers: ([archiver]) => (archiverUrl = archiver?.url ?? '') }),
   );
   const pids = { all: pidsOf(stack.parts) };
-  return { name: 'small', url: stack.url, pids, hasCaughtUp: (sinceMs) => hasArchived(archiverUrl, sinceMs) };
+  return {
+    name: 'small',
+    url: stack.url,
+    pids,
+    hasCaughtUp: (sinceMs) => hasArchived(archiverUrl, sinceMs),
+    doLateWork: gathering(join(options.dir, 'archive'), 'all'),
+  };
+}
+
+/** The archiver gathers search filters once an hour. So its code runs here after each turn, for the segments of that turn. */
+function gathering(folder: string, role: string): () => Promise<Record<string, number>> {
+  const files = new FolderStore(folder);
+  const gatherer = new Gatherer(files);
+  return async () => {
+    if (!existsSync(join(folder, 'archive.json'))) throw new Error(`${folder} has no archive`);
+    const names = existsSync(join(folder, 'items')) ? readdirSync(join(folder, 'items')) : [];
+    const partitions = names.map(Number).map((partition) => ({
+      partition,
+      expired: NO_ID,
+      catalog: { allAfter: (id: string) => listSegments(files, partition, id) },
+    }));
+    const before = process.cpuUsage();
+    await gatherer.gather(partitions, () => true);
+    const { user, system } = process.cpuUsage(before);
+    return { [role]: (user + system) / 1e6 };
+  };
 }
 
 async function hasArchived(url: string, sinceMs: number): Promise<boolean> {
