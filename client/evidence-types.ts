@@ -250,5 +250,5 @@ export type Rejection = {
   readonly headerNames: readonly string[];
 };
 
-/** A request that got a success and was no event. Its `reason` is `challenge`, `no-event`, `query-ignored` or `options`. */
+/** A request that was no event. Its `reason` is `challenge`, `signature-test`, `no-event`, `query-ignored` or `options`. */
 export type AddressCheck = Rejection;

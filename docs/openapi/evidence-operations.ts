@@ -187,7 +187,10 @@ const REJECTION = {
 };
 
 const check = z
-  .strictObject({ ...rejection.shape, reason: text('`challenge`, `no-event`, `query-ignored` or `options`.') })
+  .strictObject({
+    ...rejection.shape,
+    reason: text('`challenge`, `signature-test`, `no-event`, `query-ignored` or `options`.'),
+  })
   .meta({ id: 'AddressCheck' });
 const CHECK = {
   ...REJECTION,

@@ -10,7 +10,7 @@ export type SourceTotal = {
   readonly saved: number;
   readonly duplicate: number;
   readonly rejected: number;
-  /** When the last one was accepted, in ms since 1970. It decides whether a rejection came after it. */
+  /** When the last one of the sender was accepted, in ms since 1970. It decides whether a rejection came after it. */
   readonly acceptedMs?: number;
 };
 
@@ -25,17 +25,12 @@ export function countSourceTraffic(
       const since = (what: 'saved' | 'duplicate' | 'rejected'): number =>
         Math.max(0, total[what] - (before.get(total.name)?.[what] ?? 0));
       const [saved, duplicate, rejected] = [since('saved'), since('duplicate'), since('rejected')];
-      // A webhook that is saved late has no such time.
-      const eventMs =
-        total.acceptedMs === before.get(total.name)?.acceptedMs ? undefined : total.acceptedMs || undefined;
+      // Test events and webhooks that are saved late are in the counts, but do not show that the sender gets through now.
+      const eventMs = total.acceptedMs === before.get(total.name)?.acceptedMs ? 0 : (total.acceptedMs ?? 0);
       before.set(total.name, total);
-      if (saved + duplicate + rejected > 0)
-        recorder.count(
-          { kind: 'source', name: total.name },
-          [saved, duplicate, rejected],
-          saved + duplicate > 0,
-          eventMs,
-        );
+      const series = { kind: 'source', name: total.name } as const;
+      if (eventMs > 0) recorder.count(series, [saved, duplicate, rejected], true, eventMs);
+      else if (saved + duplicate + rejected > 0) recorder.count(series, [saved, duplicate, rejected]);
     }
   };
   const polls = new PollLoop(count, INTERVAL_MS);

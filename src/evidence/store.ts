@@ -70,6 +70,8 @@ export type Rejection = {
   readonly contentType: string | null;
   readonly bodyBytes: number | null;
   readonly headerNames: readonly string[];
+  /** When the same instance had last accepted a webhook of this source. No route shows it. */
+  readonly acceptedBeforeMs?: number;
 };
 
 export const RANGES = {
@@ -105,9 +107,11 @@ export type Tally = {
   readonly eventMs?: number | undefined;
 };
 
-/** `later` was counted after `earlier`. */
+const eventMsOf = ({ isEvent, eventMs = Infinity }: Tally): number => (isEvent ? eventMs : -Infinity);
+
+/** `later` was counted after `earlier`, but can be of a webhook that arrived before. */
 export const sumOfTallies = (earlier: Tally, later: Tally): Tally => ({
-  ...(later.isEvent ? later : earlier),
+  ...(eventMsOf(later) >= eventMsOf(earlier) ? later : earlier),
   counts: sumOf(earlier.counts, later.counts),
 });
 

@@ -11,6 +11,7 @@ const DAY_MS = 86_400_000;
 const TOLD_AFTER_MS: Partial<Record<ProblemKind, number>> = {
   'items-parked': 25_000,
   'source-rejected': 25_000,
+  'source-partly-rejected': 25_000,
   'source-quiet': 25_000,
   'source-loses-events': 25_000,
   'webhooks-held': 25_000,
@@ -134,7 +135,7 @@ const isDue = (entry: Entry, round: Round): boolean =>
 /** One fault is worth one notice. */
 function isConsequence({ kind, name }: Entry, { problems, listeners }: Round): boolean {
   const has = (cause: ProblemKind): boolean => problems.some((one) => one.kind === cause && one.name === name);
-  if (kind === 'source-quiet') return has('source-rejected');
+  if (kind === 'source-quiet' || kind === 'source-partly-rejected') return has('source-rejected');
   // If a chat rejects every notice, each notice about its delay would cause the next one.
   if (kind === 'subscription-behind')
     return has('subscription-stopped') || (listeners.includes(name ?? '') && has('items-parked'));

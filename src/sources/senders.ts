@@ -29,6 +29,8 @@ export type Sender = {
   readonly answersFormsEmpty?: true;
   /** Its check of the address fails if a 401 has a body. */
   readonly wantsEmpty401?: true;
+  /** It regularly sends a check with a wrong signature, to see that it gets 401. */
+  readonly testsSignatures?: true;
   /** The members that the body of its check has besides the challenge of `echo`. */
   readonly checkMembers?: readonly string[];
 };
@@ -63,6 +65,9 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
     earlierKey: null,
   },
   asana: { wants200: true },
+  // https://discord.com/developers/docs/events/webhook-events
+  discord: { testsSignatures: true },
+  'discord-interactions': { testsSignatures: true },
   // https://developers.docusign.com/platform/webhooks/connect/hmac: one header for each key of the account, up to 100.
   docusign: {
     otherWays: (first) =>

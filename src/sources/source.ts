@@ -76,7 +76,10 @@ export type Source = Comparison & {
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
-  readonly sender: Pick<Sender, 'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401'>;
+  readonly sender: Pick<
+    Sender,
+    'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401' | 'testsSignatures'
+  >;
   /** The scheme of a well-known sender, such as `stripe`. */
   readonly senderName: string | null;
   /** For the log. */

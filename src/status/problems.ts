@@ -43,7 +43,8 @@ export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openP
   ];
   // Redis has counted the rejections of all instances.
   const isKnown = ({ kind, name }: Problem): boolean =>
-    kind === 'source-rejections' && has(ofSources, name, 'source-rejected', 'source-rejections');
+    kind === 'source-rejections' &&
+    has(ofSources, name, 'source-rejected', 'source-partly-rejected', 'source-rejections');
   return {
     openProblems: [...found.filter((one) => !isKnown(one)), ...others],
     problems: [
@@ -60,6 +61,7 @@ export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openP
 /** The member `problems` has the kinds of version 0.4.0, and lacks what nobody should be woken for. */
 const RELEASED_KINDS: Partial<Record<ProblemKind, ReleasedProblem['kind']>> = {
   'source-rejected': 'source',
+  'source-partly-rejected': 'source',
   'source-quiet': 'source',
   'subscription-stopped': 'subscription',
   'items-parked': 'parked',

@@ -2,8 +2,25 @@
 import { counted, durationText, problem, sourcePath } from './problems.ts';
 import type { Problem } from './report.ts';
 
+const DAY_MS = 86_400_000;
 /** As long as rejected webhooks are kept. */
-const REJECTED_FOR_MS = 7 * 86_400_000;
+const REJECTED_FOR_MS = 7 * DAY_MS;
+/** Fewer rejections among accepted webhooks are strays. */
+const MIN_PARTLY_REJECTED = 3;
+/** Rejections that last longer are reported as `source-rejected`. */
+const BURST_MS = 25_000;
+const MAX_UNKNOWN_NAMES = 5;
+/** A scan tries each name once. */
+const MIN_UNSIGNED_REQUESTS = 3;
+
+type Rejected = {
+  readonly atMs: number;
+  readonly reason: string;
+  readonly count: number;
+  /** It looks like a webhook, and not like the scan of a stranger. */
+  readonly isOfSender: boolean;
+  readonly acceptedBeforeMs?: number;
+};
 
 /** Times are in ms since 1970. */
 export type SourceFacts = {
@@ -11,12 +28,14 @@ export type SourceFacts = {
   readonly lastEventMs: number | null;
   /** Since when events are expected, and how often. Null without `expectEvery`. */
   readonly expected: { readonly sinceMs: number; readonly everyMs: number } | null;
-  /** Newest first. `isOfSender`: it looks like a webhook, and not like the scan of a stranger. */
-  readonly rejections: readonly { readonly atMs: number; readonly reason: string; readonly isOfSender: boolean }[];
+  /** Newest first. */
+  readonly rejections: readonly Rejected[];
+  /** When a rejected webhook was last accepted. */
+  readonly recoveredMs: number | null;
   readonly rejectedLastHour: number;
   readonly savedLateLastHour: number;
   readonly differingLastDay: number;
-  readonly kept: { readonly count: number; readonly valid: number | null };
+  readonly kept: { readonly count: number; readonly valid: number | null; readonly oldestMs?: number | null };
 };
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -62,14 +81,44 @@ export function problemsOfSource(facts: SourceFacts, nowMs: number): Problem[] {
   return problems;
 }
 
+const OF_SECRET: ReadonlySet<string> = new Set(['signature-wrong', 'secret-missing', 'secrets-locked']);
+
+/** The rejected webhooks of the sender, newest first, without those whose secret has proven to be right since. */
+export function uncorrectedIn({ rejections, kept, recoveredMs }: SourceFacts): Rejected[] {
+  const areAllValid = kept.count > 0 && kept.valid === kept.count;
+  // What was left behind then needs yet another secret.
+  const correctedMs = recoveredMs !== null && (kept.oldestMs ?? Infinity) > recoveredMs ? recoveredMs : 0;
+  const isCorrected = ({ reason, atMs }: Rejected): boolean =>
+    OF_SECRET.has(reason) && (areAllValid || atMs <= correctedMs);
+  return rejections.filter((one) => one.isOfSender && !isCorrected(one));
+}
+
+/** As with a second endpoint of the sender, which has a secret of its own. `rejected` is newest first. */
+function partlyRejected({ name, lastEventMs }: SourceFacts, rejected: readonly Rejected[], nowMs: number): Problem[] {
+  const [last, first] = [rejected[0], rejected.at(-1)];
+  const count = rejected.reduce((total, one) => total + one.count, 0);
+  if (last === undefined || first === undefined || count < MIN_PARTLY_REJECTED || nowMs - last.atMs > DAY_MS) return [];
+  const acceptedMs = Math.max(...rejected.map(({ acceptedBeforeMs = 0 }) => acceptedBeforeMs));
+  const isBurst = last.atMs - acceptedMs < BURST_MS && (lastEventMs ?? 0) > last.atMs;
+  if (acceptedMs <= first.atMs && !isBurst) return [];
+  const summary = `Source ${name} accepts some webhooks, but has rejected at least ${count.toLocaleString('en')} others (${reasonText(last.reason)}).`;
+  const cure =
+    last.reason === 'signature-wrong'
+      ? 'If a second endpoint of the sender posts to this URL, add its secret, or give it a source of its own.'
+      : 'Read its rejections.';
+  return [problem('source-partly-rejected', name, sourcePath(name), summary, cure)];
+}
+
 function rejectionProblems(facts: SourceFacts, nowMs: number): Problem[] {
   const { name, lastEventMs, rejections, rejectedLastHour, savedLateLastHour, kept } = facts;
   const valid = kept.valid ?? 0;
-  const last = rejections.find(({ isOfSender }) => isOfSender);
-  const isRejecting = last !== undefined && last.atMs >= Math.max(lastEventMs ?? 0, nowMs - REJECTED_FOR_MS);
-  // If all that is kept verifies, the secret has been corrected.
-  const isCorrected = valid > 0 && valid === kept.count && last?.reason === 'signature-wrong';
-  const problems = isRejecting && !isCorrected ? [sourceRejected(name, last.reason, kept.count - valid)] : [];
+  const rejected = uncorrectedIn(facts).filter(({ atMs }) => nowMs - atMs <= REJECTED_FOR_MS);
+  const [last] = rejected;
+  const isRejecting = last !== undefined && last.atMs >= (lastEventMs ?? 0);
+  const problems = [
+    ...(isRejecting ? [sourceRejected(name, last.reason, kept.count - valid)] : []),
+    ...partlyRejected(facts, rejected, nowMs),
+  ];
   if (valid > 0) {
     const summary = `Source ${name}: ${valid.toLocaleString('en')} of ${counted(kept.count, 'rejected webhook')} ${valid === 1 ? 'is' : 'are'} valid now.`;
     const cure = `Accept ${valid === 1 ? 'it' : 'them'} before the seven days are over.`;
@@ -81,4 +130,30 @@ function rejectionProblems(facts: SourceFacts, nowMs: number): Problem[] {
   const summary = `Source ${name} has rejected ${counted(rejectedLastHour, 'request')} in the last hour${late}.`;
   const why = rejections[0] === undefined ? '' : `The last reason: ${reasonText(rejections[0].reason)}.`;
   return [problem('source-rejections', name, sourcePath(name), summary, why)];
+}
+
+type ToUnknownName = {
+  readonly name: string;
+  readonly atMs: number;
+  readonly count: number;
+  readonly isSigned: boolean;
+};
+
+/** `requests` are newest first. */
+export function problemsOfUnknownNames(requests: readonly ToUnknownName[], nowMs: number): Problem[] {
+  const recent = requests.filter(({ atMs }) => Math.abs(nowMs - atMs) < DAY_MS);
+  return [...Map.groupBy(recent, ({ name }) => name)]
+    .map(([name, all]) => ({
+      name,
+      count: all.reduce((total, { count }) => total + count, 0),
+      isSigned: all.some(({ isSigned }) => isSigned),
+    }))
+    .filter(({ count, isSigned }) => isSigned || count >= MIN_UNSIGNED_REQUESTS)
+    .toSorted((a, b) => Number(b.isSigned) - Number(a.isSigned) || b.count - a.count)
+    .slice(0, MAX_UNKNOWN_NAMES)
+    .map(({ name, count }) => {
+      const summary = `No source is named ${name}, but at least ${counted(count, 'webhook was', 'webhooks were')} sent to it in the last day, and got 404.`;
+      const cure = 'Correct the URL at the sender, or create this source. Then have the sender send them again.';
+      return problem('unknown-source', name, '/console/sources', summary, cure);
+    });
 }

@@ -17,6 +17,7 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'source-rejections',
   'source-repeats',
   'source-quiet',
+  'unknown-source',
   'webhooks-kept',
   'subscription-paused',
   'items-failing',

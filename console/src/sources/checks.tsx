@@ -1,4 +1,4 @@
-// Requests that got a success and were no event.
+// Requests that were no event.
 import { number, sentence } from '../format.ts';
 import { useSession } from '../session.ts';
 import { Icon } from '../ui/icon.tsx';
@@ -11,13 +11,14 @@ import { RequestFacts } from './rejections.tsx';
 const REASONS: Readonly<Record<string, string>> = {
   'no-event': 'No event',
   'query-ignored': 'Query not saved',
+  'signature-test': 'Signature test',
 };
 
 export function Checks({ name }: { readonly name: string }) {
   const { client } = useSession();
   const data = useData(name, (signal) => client.source(name).checks({ signal }), 2 * LIVE_MS);
   return (
-    <Card title="Checks of the address" note="newest first; answered with a success, and not saved">
+    <Card title="Checks of the address" note="newest first; they had no event, and were not saved">
       <Loaded data={data}>
         {(checks) => (
           <>

@@ -1,6 +1,7 @@
 // All sources, and one source.
 import type { SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
+import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, go, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
@@ -54,6 +55,7 @@ export function SourcesView() {
           </>
         )}
       </Heading>
+      <UnknownNames />
       <Loaded data={data}>
         {(sources) => (
           <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
@@ -66,6 +68,19 @@ export function SourcesView() {
         <Rejections key={name} name={name} title={`Rejected by ${name}`} limit={5} />
       ))}
     </>
+  );
+}
+
+function UnknownNames() {
+  const { openProblems = [] } = useStatus(2 * LIVE_MS).value ?? {};
+  const unknown = openProblems.filter(({ kind }) => kind === 'unknown-source');
+  if (unknown.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      {unknown.map(({ name, text }) => (
+        <p key={name}>{text}</p>
+      ))}
+    </Notice>
   );
 }
 

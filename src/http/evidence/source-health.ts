@@ -1,15 +1,18 @@
 // Reads what Redis has kept about a source, for its state and for the list of problems.
+import { readMark } from '../../evidence/marks.ts';
 import { type Counts, DIFFERING, type Rejection, SAVED_LATE, type Series } from '../../evidence/store.ts';
 import { inSpace } from '../../items/space.ts';
 import { fieldOf } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { spellingsOf } from '../../sources/webhook.ts';
 import type { Problem } from '../../status/report.ts';
-import { problemsOfSource } from '../../status/source-problems.ts';
+import { problemsOfSource, problemsOfUnknownNames, type SourceFacts } from '../../status/source-problems.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { KeptStates } from '../webhooks/kept-states.ts';
+import { SIGNED, UNKNOWN_LIST } from '../webhooks/unknown-sources.ts';
 
 const RENEW_EVERY_MS = 86_400_000;
+const MAX_CLOCK_DIFFERENCE_MS = 60_000;
 /** Anybody can cause these, or they are problems of Redis or of an instance. */
 const NOT_OF_SOURCE: ReadonlySet<string> = new Set([
   'signature-missing',
@@ -41,8 +44,15 @@ export class SourceHealth {
 
   /** Throws `ServiceFailure`. */
   async problemsOf(sources: Iterable<Source>): Promise<Problem[]> {
-    const all = await Promise.all(Array.from(sources, (source) => this.read(source)));
-    return all.flatMap(({ problems }) => problems);
+    const known = [...sources];
+    const [unknown, ...all] = await Promise.all([
+      this.#deps.evidence.store.rejectionsOf(UNKNOWN_LIST),
+      ...known.map((source) => this.read(source)),
+    ]);
+    const requests = unknown
+      .map(({ reason: name, atMs, count, detail }) => ({ name, atMs, count, isSigned: detail === SIGNED }))
+      .filter(({ name }) => !known.some((source) => source.name === name));
+    return [...all.flatMap(({ problems }) => problems), ...problemsOfUnknownNames(requests, Date.now())];
   }
 
   /** Throws `ServiceFailure`. */
@@ -50,27 +60,35 @@ export class SourceHealth {
     const { store } = this.#deps.evidence;
     const series = seriesOf(source);
     const nowMs = Date.now();
-    const [{ points, lastEventMs }, rejections, kept, day] = await Promise.all([
+    const [{ points, lastEventMs: storedMs }, rejections, kept, day] = await Promise.all([
       store.read(series, 'hour', nowMs),
       store.rejectionsOf(series.name),
       this.#keptStates.of(source),
       source.hasEventId ? null : store.read(series, 'day', nowMs),
     ]);
+    // A time from a clock that was ahead would hide later rejections and silence, or keep a problem open.
+    const isPast = (ms: number): boolean => ms < nowMs + MAX_CLOCK_DIFFERENCE_MS;
+    const lastEventMs = storedMs !== null && isPast(storedMs) ? storedMs : null;
+    const judged = rejections
+      .filter(({ atMs }) => isPast(atMs))
+      .map((one) => ({ ...one, isOfSender: isOfSender(one, source) }));
+    const recoveredMs = judged.some((one) => one.isOfSender) ? await readMark(store, series, 'recovered') : null;
     const lastHour = { saved: sumAt(0, points), duplicate: sumAt(1, points), rejected: sumAt(2, points) };
     const [savedLateLastHour, differingLastDay] = [sumAt(SAVED_LATE, points), day && sumAt(DIFFERING, day.points)];
     const { name, expectEveryMs: everyMs } = source;
-    const facts = {
+    const facts: SourceFacts = {
       name,
       lastEventMs,
       expected: everyMs === null ? null : { everyMs, sinceMs: await this.#quietSinceMs(source, lastEventMs) },
-      rejections: rejections.map((one) => ({ ...one, isOfSender: isOfSender(one, source) })),
+      rejections: judged,
+      recoveredMs: recoveredMs !== null && isPast(recoveredMs) ? recoveredMs : null,
       rejectedLastHour: lastHour.rejected,
       savedLateLastHour,
       differingLastDay: differingLastDay ?? 0,
-      kept,
+      kept: { ...kept, oldestMs: kept.oldest && kept.oldest / 1_000 },
     };
     const problems = problemsOfSource(facts, nowMs);
-    return { points, lastEventMs, lastHour, savedLateLastHour, differingLastDay, rejections, kept, problems };
+    return { points, lastEventMs, lastHour, savedLateLastHour, differingLastDay, rejections, kept, facts, problems };
   }
 
   /** A source that has never had an event is quiet since it was first seen. A series of its own keeps that time. */
@@ -79,7 +97,7 @@ export class SourceHealth {
     const own = seriesOf(source);
     const series = lastEventMs === null ? { ...own, name: `${own.name}:seen` } : own;
     const sinceMs = lastEventMs ?? (await evidence.store.read(series, 'hour', Date.now())).lastEventMs;
-    if (sinceMs === null) {
+    if (sinceMs === null || sinceMs > Date.now() + MAX_CLOCK_DIFFERENCE_MS) {
       const seen = (await metrics.sourceLastWebhook.get()).values.find(({ labels }) => labels.source === source.name);
       const seenMs = seen === undefined ? Date.now() : Math.round(1_000 * seen.value);
       evidence.recorder.count(series, [], true, seenMs);

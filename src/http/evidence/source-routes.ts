@@ -1,7 +1,7 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KEPT_AGE_MS } from '../../evidence/kept-store.ts';
-import { RANGES, type SeriesReading } from '../../evidence/store.ts';
+import { RANGES, type Rejection, type SeriesReading } from '../../evidence/store.ts';
 import { nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -37,7 +37,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
 
   app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
     const rejections = await store.rejectionsOf(seriesOf(named(request)).name);
-    return sendFresh(reply, { rejections: rejections.map(withTime) });
+    return sendFresh(reply, { rejections: rejections.map(rejectionJson) });
   });
 
   app.get('/v1/sources/:source/checks', READ_EVIDENCE, async (request, reply) => {
@@ -54,7 +54,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
 }
 
 async function stateOf(health: SourceHealth, source: Source) {
-  const { points, lastEventMs, rejections, kept, ...figures } = await health.read(source);
+  const { points, lastEventMs, rejections, kept, facts: _, ...figures } = await health.read(source);
   const [lastRejection] = rejections;
   return {
     name: source.name,
@@ -66,10 +66,12 @@ async function stateOf(health: SourceHealth, source: Source) {
     expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
     ...figures,
     savedPerMinute: ratesOf(points, Date.now()),
-    lastRejection: lastRejection === undefined ? null : withTime(lastRejection),
+    lastRejection: lastRejection === undefined ? null : rejectionJson(lastRejection),
     kept: keptJson(kept),
   };
 }
+
+const rejectionJson = ({ acceptedBeforeMs: _before, ...rejection }: Rejection) => withTime(rejection);
 
 const keptJson = ({ count, valid, oldest, notKept }: VerifiedState) => ({
   count,

@@ -11,6 +11,7 @@ import { ProblemError } from '../response/problems.ts';
 import { proxyAttemptOf } from '../save/save-request.ts';
 import { nameIn } from '../subscriptions/subscription-access.ts';
 import { noSource } from '../webhooks/webhook-access.ts';
+import { noteTestEvent } from '../webhooks/webhook-records.ts';
 import { saveWebhook } from '../webhooks/webhook-save.ts';
 import { lookAgain } from './look-again.ts';
 
@@ -27,6 +28,7 @@ export function testEventRoute(app: FastifyInstance, options: RouteShorthandOpti
     const event = testEventFor(source, { id, origin: 'https://localhost', nowMs: Date.now() });
     if (typeof event === 'string') throw new ProblemError('cannot-sign', event);
     audit(deps.auditLog, request, { event: 'setup', outcome: 'test', source: source.name });
+    noteTestEvent(request);
     const stored = await saveWebhook(itemsOf(source, event.webhook, event.proof), source, request, deps);
     const itemId = stored === 'held' ? null : (stored[0]?.item.id ?? null);
     return sendFresh(reply.code(itemId === null ? 200 : 201), { id: itemId, type: TEST_TYPE });

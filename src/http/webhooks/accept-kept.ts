@@ -1,5 +1,6 @@
 // Verifies kept webhooks with the present secrets, and saves the valid ones. No other way leads from them to an item.
 import type { Kept } from '../../evidence/kept-store.ts';
+import { setMark } from '../../evidence/marks.ts';
 import type { LateWebhook } from '../../items/late-webhook.ts';
 import { requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
@@ -80,6 +81,7 @@ async function acceptOne(
   const stored = late.length === 0 ? [] : await saveLater({ source, receivedMs, request, items: late }, deps);
   // Of two requests that accept it at once, both find their token in the item.
   const isFirst = await deps.kept.store.remove(source, position);
+  setMark(deps.evidence.recorder, { kind: 'source', name: source }, 'recovered');
   // It stays among the rejected ones of the last hour, which would look as if it were lost.
   if (isFirst && stored.length > 0 && Date.now() - receivedMs < HOUR_MS)
     deps.evidence.recorder.count({ kind: 'source', name: source }, [0, 0, 0, 1]);

@@ -1,4 +1,4 @@
-// Keeps the requests that got a success without an item, so that people see if an event was taken for a check.
+// Keeps the requests that were neither an event nor a rejected webhook, so that people see if an event was taken for a check.
 import type { FastifyRequest } from 'fastify';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
@@ -10,7 +10,12 @@ const DETAILS = {
   'no-event': 'the request had no event',
   'query-ignored': 'this source takes no events from the query of such a request',
   options: 'the sender asked what the address accepts',
+  'signature-test':
+    'the handshake had a wrong signature, which this sender sends on purpose. If none has a right one, compare the public key',
 };
+
+const checks = new WeakSet<FastifyRequest>();
+export const wasCheck = (request: FastifyRequest): boolean => checks.has(request);
 
 /** Checks are kept like the rejections of a source, in a list of their own. No source has a colon in its name. */
 export const checkListOf = ({ space, name }: Source): string => `${inSpace(space, name)}:checks`;
@@ -22,6 +27,7 @@ export function recordCheck(
   request: FastifyRequest,
   { evidence }: AppDeps,
 ): void {
+  checks.add(request);
   evidence.recorder.rejected(checkListOf(source), reason, () => ({
     detail: DETAILS[reason],
     status,

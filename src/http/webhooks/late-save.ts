@@ -3,6 +3,7 @@ import { identityOfEvent, type NewItem } from '../../items/content.ts';
 import type { LateItem, LateWebhook } from '../../items/late-webhook.ts';
 import { saveConfirmed, type StoredOutcome } from '../../items/save.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
+import { TEST_TYPE } from '../../sources/test-event.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../save/save-request.ts';
 import { formToSave } from './legacy-items.ts';
@@ -22,7 +23,11 @@ export async function saveLater(webhook: LateWebhook, deps: LateSaveDeps): Promi
   const stored = await saveEach(webhook.items, deps.admission.batchWindow, (item) => saveOne(item, webhook, deps));
   const source = deps.sources.get(nameIn(webhook.source));
   // A source that was removed has no metrics.
-  if (source !== undefined && inSpace(source.space, source.name) === webhook.source) countStored(stored, source, deps);
+  if (source === undefined || inSpace(source.space, source.name) !== webhook.source) return stored;
+  countStored(stored, source, deps);
+  // A test event can be held, too.
+  const isOfSender = webhook.items[0]?.item.content.text.includes(TEST_TYPE) !== true;
+  if (isOfSender) deps.evidence.recorder.count({ kind: 'source', name: webhook.source }, [], true, webhook.receivedMs);
   return stored;
 }
 

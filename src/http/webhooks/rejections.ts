@@ -50,10 +50,12 @@ export function recordRejection(error: Error, source: Source, request: Described
   const { code, message } = toProblem(error);
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
   if (reason === 'signature-wrong') sourceWatch.signatureWasWrong(source.name);
+  const acceptedBeforeMs = sourceWatch.acceptedMs(source.name);
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
     status: PROBLEMS[code].status,
     ...describeRequest(request, source),
+    ...(acceptedBeforeMs > 0 && { acceptedBeforeMs }),
   }));
 }
 

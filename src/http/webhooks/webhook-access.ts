@@ -2,12 +2,14 @@
 import type { FastifyRequest } from 'fastify';
 import { PUSH_HEADER } from '../../access/keyring.ts';
 import type { Proof } from '../../items/content.ts';
+import { answerToCheck } from '../../sources/echo.ts';
 import { type Refusal, verify } from '../../sources/signing/verify.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
+import { recordCheck } from './checks.ts';
 import { keepRejected } from './keep-rejected.ts';
 import { noteRefusal } from './rejections.ts';
 
@@ -51,9 +53,13 @@ export function proofOf(webhook: Webhook, source: Source, request: FastifyReques
   const nowMs = Date.now();
   const result = verify(signer, webhook, nowMs);
   if (typeof result !== 'string') return result;
-  noteRefusal(request, source.lacksSecret ?? result, signer.ways, webhook);
-  // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
-  keepRejected(webhook, source, nowMs, deps);
+  if (result === 'wrong' && isSignatureTest(webhook, source)) {
+    recordCheck('signature-test', 401, source, request, deps);
+  } else {
+    noteRefusal(request, source.lacksSecret ?? result, signer.ways, webhook);
+    // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
+    keepRejected(webhook, source, nowMs, deps);
+  }
   if (source.lacksSecret === 'locked') throw new ProblemError('secrets-locked', REFUSALS.locked);
   // RFC 9110, section 11.3.
   const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
@@ -63,6 +69,11 @@ export function proofOf(webhook: Webhook, source: Source, request: FastifyReques
     name,
   );
 }
+
+const isSignatureTest = (webhook: Webhook, source: Source): boolean =>
+  source.sender.testsSignatures === true &&
+  source.lacksSecret === undefined &&
+  answerToCheck(source, webhook, '') !== undefined;
 
 const REFUSALS: Readonly<Record<Refusal | 'missing' | 'locked', string>> = {
   missing: 'this source has no secret yet, and accepts nothing until it gets one',

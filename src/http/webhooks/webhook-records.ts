@@ -7,6 +7,11 @@ import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { wasPassedOn } from './passed-on.ts';
 
+const testEvents = new WeakSet<FastifyRequest>();
+
+/** The service signs a test event itself, so it says nothing about the sender or the secret. Call it before the save. */
+export const noteTestEvent = (request: FastifyRequest): void => void testEvents.add(request);
+
 export function recordStored(
   stored: readonly StoredOutcome[],
   source: Source,
@@ -21,7 +26,7 @@ export function recordStored(
   }));
   const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
   const saved = stored.length - duplicates;
-  sourceWatch.accepted(source, request, found);
+  if (!testEvents.has(request)) sourceWatch.accepted(source, request, found);
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
 
@@ -36,7 +41,7 @@ export function countStored(
 
 /** It is counted for its source when it is handed in. */
 export function recordHeld(source: Source, request: FastifyRequest, { sourceWatch }: AppDeps): void {
-  sourceWatch.accepted(source, request, []);
+  if (!testEvents.has(request)) sourceWatch.accepted(source, request, []);
   request.saveLog = { outcome: 'held', source: source.name };
 }
 
@@ -57,10 +62,11 @@ export function recordFailed({ name }: Source, request: FastifyRequest, { metric
 export function recordSavedLate(
   stored: readonly StoredOutcome[],
   { space, name }: Source,
+  request: FastifyRequest,
   { evidence }: AppDeps,
 ): void {
   const counts = stored.every(({ kind }) => kind === 'duplicate') ? [0, 1, 0, 1] : [1, 0, 0, 1];
-  evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, true);
+  evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, !testEvents.has(request));
 }
 
 /** For a webhook that ended before its items were saved. */

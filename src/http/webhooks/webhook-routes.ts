@@ -7,9 +7,10 @@ import { itemsOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
-import { recordCheck } from './checks.ts';
+import { recordCheck, wasCheck } from './checks.ts';
 import { wasPassedOn, watchProxy } from './passed-on.ts';
 import { recordRejection } from './rejections.ts';
+import { UnknownSources } from './unknown-sources.ts';
 import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
 import { recordRejected } from './webhook-records.ts';
@@ -37,6 +38,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
   for (const types of [/^/, '*'])
     addBodyParser(app, types, (unpacked, _request, sent): Received => ({ sent, unpacked }), { takesCharsets: true });
 
+  const unknownSources = new UnknownSources(deps.evidence.recorder, deps.nowMs);
   const isSigned = (request: FastifyRequest): boolean => findSource(request, deps)?.asksFor === 'signature';
   const options: RouteShorthandOptions = {
     config: {
@@ -50,9 +52,11 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     },
     errorHandler(error, request, reply) {
       const source = findSource(request, deps);
-      if (source !== undefined && !wasPassedOn(request)) recordRejection(error, source, request, deps);
-      if (request.saveLog === null && source !== undefined) recordRejected(error, source, request, deps);
-      if (source?.sender.wantsEmpty401 !== true || !isUnauthorized(error)) throw error;
+      if (source === undefined && hasCode(error, 'not-found')) unknownSources.record(request);
+      if (source === undefined || wasCheck(request)) throw error;
+      if (!wasPassedOn(request)) recordRejection(error, source, request, deps);
+      if (request.saveLog === null) recordRejected(error, source, request, deps);
+      if (source.sender.wantsEmpty401 !== true || !hasCode(error, 'unauthorized')) throw error;
       void sendText(reply.code(401).header('www-authenticate', 'Bearer realm="items"'), '');
     },
   };
@@ -65,7 +69,8 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
   });
 }
 
-const isUnauthorized = (error: Error): boolean => error instanceof ProblemError && error.code === 'unauthorized';
+const hasCode = (error: Error, code: ProblemError['code']): boolean =>
+  error instanceof ProblemError && error.code === code;
 
 const needsApiKey = (request: FastifyRequest, source: Source | undefined): boolean =>
   source?.asksFor === 'api-key' && !hasNoEvent(request, source);

@@ -68,7 +68,7 @@ export async function saveWebhook(
   } catch (error) {
     recordFailed(source, request, deps);
     saved.then(
-      (stored) => wasPassedOn(request) || recordSavedLate(stored, source, deps),
+      (stored) => wasPassedOn(request) || recordSavedLate(stored, source, request, deps),
       () => {},
     );
     throw error;

@@ -74,21 +74,32 @@ test('attempts add up for their subscription in its space, and a correction does
   expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
 });
 
-test('each webhook of a source counts once, also at the end, and a rejected one is no event', async () => {
+test('each webhook of a source counts once, also at the end, and only one that its sender got through is an event', async () => {
   const count = vi.fn<Recorder['count']>();
-  let total = { name: 'acme/shop', saved: 2, duplicate: 0, rejected: 0 };
+  let total = { name: 'acme/shop', saved: 2, duplicate: 0, rejected: 0, acceptedMs: 7 };
   const stop = countSourceTraffic(async () => [total], { count });
   await vi.advanceTimersByTimeAsync(3_000);
   total = { ...total, rejected: 3 };
+  await vi.advanceTimersByTimeAsync(3_000);
+  total = { ...total, acceptedMs: 9 };
   await vi.advanceTimersByTimeAsync(3_000);
   total = { ...total, duplicate: 1 };
   await stop();
   const series = { kind: 'source', name: 'acme/shop' };
   expect(count.mock.calls).toEqual([
-    [series, [2, 0, 0], true, undefined],
-    [series, [0, 0, 3], false, undefined],
-    [series, [0, 1, 0], true, undefined],
+    [series, [2, 0, 0], true, 7],
+    [series, [0, 0, 3]],
+    [series, [0, 0, 0], true, 9],
+    [series, [0, 1, 0]],
   ]);
+});
+
+test('a webhook that is saved late does not set the time of the last event back', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  for (const eventMs of [9, 7]) recorder.count({ kind: 'source', name: 'shop' }, [1], true, eventMs);
+  await recorder.flush();
+  expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ counts: [2], eventMs: 9 }] }]]);
 });
 
 test('counts and rejections are written by themselves, and only once', async () => {

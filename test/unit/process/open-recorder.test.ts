@@ -17,5 +17,5 @@ test('invalid and failed webhooks count as rejected, in the space of their sourc
     for (const source of ['shop', 'removed']) metrics.sourceWebhooks.inc({ source, outcome }, 2 ** i);
   }
   await close();
-  expect(written).toEqual([{ series: { kind: 'source', name: 'acme/shop' }, counts: [1, 2, 12], isEvent: true }]);
+  expect(written).toEqual([{ series: { kind: 'source', name: 'acme/shop' }, counts: [1, 2, 12], isEvent: false }]);
 });

@@ -71,13 +71,19 @@ test.each([
 
 describe('a source', () => {
   const hoursAgo = (hours: number): number => NOW_MS - hours * HOUR_MS;
-  const wrong = (hours: number) => ({ atMs: hoursAgo(hours), reason: 'signature-wrong', isOfSender: true });
-  const scan = { atMs: NOW_MS, reason: 'signature-missing', isOfSender: false };
+  const wrong = (hours: number) => ({ atMs: hoursAgo(hours), reason: 'signature-wrong', count: 1, isOfSender: true });
+  const after = (acceptedHours: number, hours: number) => ({
+    ...wrong(hours),
+    acceptedBeforeMs: hoursAgo(acceptedHours),
+  });
+  const MIXED = { lastEventMs: hoursAgo(1), rejections: [after(3, 2), after(5, 4), after(7, 6)] };
+  const scan = { atMs: NOW_MS, reason: 'signature-missing', count: 1, isOfSender: false };
   const SHOP: SourceFacts = {
     name: 'shop',
     lastEventMs: hoursAgo(8),
     expected: null,
     rejections: [],
+    recoveredMs: null,
     rejectedLastHour: 0,
     savedLateLastHour: 0,
     differingLastDay: 0,
@@ -99,6 +105,42 @@ describe('a source', () => {
       'a secret that is right for some',
       { rejections: [wrong(5)], kept: { count: 2, valid: 1 } },
       ['source-rejected', 'webhooks-kept'],
+    ],
+    [
+      'a secret that was missing',
+      { rejections: [{ ...wrong(5), reason: 'secret-missing' }], kept: { count: 1, valid: 1 } },
+      ['webhooks-kept'],
+    ],
+    ['all rejected webhooks recovered', { rejections: [wrong(5)], recoveredMs: hoursAgo(1) }, []],
+    ['a rejection after that', { rejections: [wrong(1)], recoveredMs: hoursAgo(2) }, ['source-rejected']],
+    [
+      'only some recovered',
+      { rejections: [wrong(5)], recoveredMs: hoursAgo(1), kept: { count: 1, valid: 0, oldestMs: hoursAgo(5) } },
+      ['source-rejected'],
+    ],
+    ['rejections between accepted webhooks', MIXED, ['source-partly-rejected']],
+    [
+      'the same, and the last one rejected',
+      { ...MIXED, lastEventMs: hoursAgo(3) },
+      ['source-rejected', 'source-partly-rejected'],
+    ],
+    ['the same, and the second secret added', { ...MIXED, kept: { count: 3, valid: 3 } }, ['webhooks-kept']],
+    ['two strays', { ...MIXED, rejections: MIXED.rejections.slice(1) }, []],
+    ['none of them for a day', { ...MIXED, rejections: [after(26, 25), after(28, 27), after(30, 29)] }, []],
+    [
+      'a burst among accepted webhooks',
+      { ...MIXED, rejections: [{ ...after(2.001, 2), count: 3 }] },
+      ['source-partly-rejected'],
+    ],
+    [
+      'a wrong secret that the sender has corrected',
+      { ...MIXED, rejections: [after(7, 2), after(7, 4), after(7, 6)] },
+      [],
+    ],
+    [
+      'scans between accepted webhooks',
+      { ...MIXED, rejections: MIXED.rejections.map((one) => ({ ...one, isOfSender: false })) },
+      [],
     ],
     ['repeats that differ', { differingLastDay: 2 }, ['source-repeats']],
     ['a pause within its limit', { expected: { sinceMs: 0, everyMs: 8 * HOUR_MS } }, []],

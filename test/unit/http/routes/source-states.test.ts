@@ -61,7 +61,8 @@ test('each source is listed once, with what it asks for, its last hour and its n
       { name: 'till', sender: 'stripe', checks: ['hmac'], differingLastDay: null },
     ],
   });
-  expect(read.mock.calls.map(([, range]) => range)).toEqual(['hour', 'day', 'hour', 'day', 'hour']);
+  const ofTraffic = read.mock.calls.filter(([{ name }]) => !name.endsWith(':recovered'));
+  expect(ofTraffic.map(([, range]) => range)).toEqual(['hour', 'day', 'hour', 'day', 'hour']);
 });
 
 test.each([
