@@ -76,6 +76,7 @@ export async function startArchiver(
   const site: SiteJob | null =
     places && new SiteJob({ ...places, store: redis.site, archiver: () => archiver, onResult: report, say });
   undo.defer(() => site?.close());
+  await site?.checkStart();
 
   const startedMs = performance.now();
   const connecting: PollLoop = new PollLoop(async () => {

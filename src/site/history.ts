@@ -1,6 +1,6 @@
 // Each takeover forks the history of items. After the cut, both sites give ids of their own, and even the same ones.
 import { earliest, isAfter, type LogId, MAX_ID, splitItemId } from '../items/log-id.ts';
-import type { Cut } from './site-files.ts';
+import { type Claim, type Cut, cutName, type SiteListing } from './site-files.ts';
 
 /** The last id of a partition that two archives have in common. */
 export type SharedUpTo = (partition: number) => LogId;
@@ -26,6 +26,17 @@ export function sharedUpTo(cuts: readonly Cut[], a: string, b: string): SharedUp
   const between = [...ofA, ...ofB].filter((cut) => ofA.includes(cut) !== ofB.includes(cut));
   return (partition) => earliest(...between.map(({ lastIds }) => lastIds[partition] ?? MAX_ID));
 }
+
+/** Whether its takeover has stopped before the cut, so that its archive has never had an item of its own. */
+export const isUnfinished = ({ key, from, archive }: Claim, { claims, cuts }: SiteListing): boolean =>
+  from !== archive &&
+  // Otherwise the holding place was replaced, and has lost the cut with the claim.
+  claims.some((claim) => claim.key === key) &&
+  !cuts.some(({ name }) => name === cutName(archive));
+
+/** Whether the service has gone on in another archive than this one. */
+export const isReplaced = (archive: string, newest: Claim, listing: SiteListing): boolean =>
+  archive !== newest.archive && !(archive === newest.from && isUnfinished(newest, listing));
 
 export function isShared(upTo: SharedUpTo, itemId: string): boolean {
   const { id, partition } = splitItemId(itemId);

@@ -70,8 +70,9 @@ export async function listSites(place: FileStore): Promise<SiteListing> {
 export const writeClaim = (place: FileStore, { key, site }: Claim): Promise<void> =>
   writeJson(place, `${FOLDER}/claim_${key}.json`, { site, at: new Date().toISOString() });
 
-export const writeCut = (place: FileStore, cut: Cut): Promise<void> =>
-  writeJson(place, `${FOLDER}/cut_${cut.archive}.json`, cut);
+export const cutName = (archive: string): string => `${FOLDER}/cut_${archive}.json`;
+
+export const writeCut = (place: FileStore, cut: Cut): Promise<void> => writeJson(place, cutName(cut.archive), cut);
 
 export const reportName = (site: string): string => `${FOLDER}/site_${site}.json`;
 

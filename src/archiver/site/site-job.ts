@@ -1,11 +1,15 @@
 // What the archiver does for its site: as a standby it copies the other archive, and after stepping down it completes its own.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { explain, isMissing, unlessLost } from '../../files/errors.ts';
 import { readLabel } from '../../archive/label.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
 import { PollLoop } from '../../poll-loop.ts';
+import { ConfigError } from '../../process/config.ts';
 import { readReport, reportName, type SiteReport, writeReport } from '../../site/site-files.ts';
 import { claimsIn, handOverNote, type SiteStore, SiteWatch } from '../../site/site-watch.ts';
+import { waitAtMost } from '../../timeout.ts';
 import type { Archiver } from '../archiver.ts';
+import { readTakeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';
 import { onlyWhile, StandbyCopy } from './standby-copy.ts';
 
@@ -15,6 +19,8 @@ const COPY_MS = 10_000;
 const MAX_PAUSE_MS = 60_000;
 /** By then, each instance has read the claim in Redis, has closed its connections, and has had its last replies. */
 const STEP_DOWN_MS = 5_000;
+/** A place or a Redis that is unavailable delays the start no longer. The copy job then reports the same error. */
+const START_CHECK_MS = 5_000;
 
 export type SiteJobDeps = SitePlaces & {
   readonly store: SiteStore;
@@ -60,6 +66,18 @@ export class SiteJob {
     return !this.#wasStandby && (await readLabel(this.#deps.own).catch(() => null)) === newest?.archive;
   }
 
+  /** Throws `ConfigError` for a standby whose copy would never be current. */
+  async checkStart(): Promise<void> {
+    if (!this.#deps.site.isStandby) return;
+    const reading = readTakeovers(this.#deps).then((takeovers) => whyReplaced(this.#deps, takeovers));
+    const why = await waitAtMost(reading, START_CHECK_MS).catch(() => null);
+    if (!why) return;
+    const untilMs = performance.now() + START_CHECK_MS;
+    while (this.#watch.archive === undefined && performance.now() < untilMs) await sleep(TICK_MS / 10);
+    // A site that has stepped down has an earlier archive, too, and must start to complete it.
+    if (this.#watch.archive === null) throw new ConfigError(`${why}. See "Go back" in docs/second-site.md`);
+  }
+
   close(): void {
     this.#loop.close();
     this.#watch.close();
@@ -101,6 +119,9 @@ export class SiteJob {
     if (this.#copy === null) throw new Error('STANDBY_OF is unset');
     if (typeof this.#watch.archive === 'string')
       throw new Error('its Redis has data, and that of a standby must be empty');
+    const { newest, listing } = this.#watch;
+    const why = listing && (await whyReplaced(this.#deps, { newest, listing }));
+    if (why) throw new Error(why);
     await this.#copy.pass();
   }
 

@@ -14,8 +14,8 @@ import { retryUntil } from '../../items/retry.ts';
 import type { PartitionState } from '../../redis/archiver-store/partition-state.ts';
 import { isReadByInstances } from '../../redis/read-through/archive-watch.ts';
 import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut } from '../../site/site-files.ts';
-import { claimsIn } from '../../site/site-watch.ts';
 import { untilHandedOver } from './hand-over.ts';
+import { readTakeovers, type Takeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';
 import { onlyWhile } from './standby-copy.ts';
 
@@ -49,7 +49,8 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   const { site, own, holding, say } = deps;
   if ((await readHoldingLabel(holding)) === null)
     throw refusal(`${holding.place} has no ${HOLDING_LABEL}, so the other site would not see a claim: check HOLD_URL.`);
-  const newest = await newestClaim(deps);
+  const takeovers = await readTakeovers(deps);
+  const { newest } = takeovers;
   const label = await readLabel(own);
   if (newest?.site === site.name && newest.archive === label) {
     say(`The site ${site.name} has the newest claim, and its archive. Only the rebuild of Redis may be left.`);
@@ -58,9 +59,11 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   if (deps.keepsData) return goOnWithOwnData(deps, newest, label);
 
   // Behind a claim of ours, another run may be at its cut.
-  const failure = newest?.site === site.name ? await whyUnreadable(deps) : await copy(deps, newest);
-  const from = await checkCopy(deps, newest, failure);
-  await sayWhatIsMissing(deps, failure);
+  const copyFailure = newest?.site === site.name ? await whyUnreadable(deps) : await copy(deps, newest);
+  const from = await checkCopy(deps, newest, copyFailure);
+  const lacking = await checkIsCurrent(deps, takeovers, from);
+  const failure = lacking === null ? copyFailure : 'it is of an earlier archive';
+  await sayWhatIsMissing(deps, failure, lacking);
   if (!deps.isConfirmed) return unconfirmed(deps);
 
   await checkIsNewest(deps, newest);
@@ -73,10 +76,11 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   if ((await readLabel(own)) === claim.archive) return finish(deps, claim);
 
   const lastFailure = failure ?? (await copy(deps, claim));
+  const end = lacking === null ? ` The copy ends at ${await endOf(own)}.` : '';
   say(
     isHandedOver && lastFailure === null
       ? '2. The old site has stepped down, and the copy has all that it has acknowledged.'
-      : `2. The old site has not handed over. The copy ends at ${await endOf(own)}. Turn that site off if you can reach it.`,
+      : `2. The old site has not handed over.${end} Turn that site off if you can reach it.`,
   );
   const unlessOvertaken = (files: FileStore): FileStore => onlyWhile(files, () => checkIsNewest(deps, claim));
   await writeCut(unlessOvertaken(holding), { archive: claim.archive, from, lastIds: await lastIdsIn(own) });
@@ -95,7 +99,7 @@ async function finish(deps: TakeOverDeps, claim: Claim): Promise<number> {
   await deps.rebuild().catch((error: Error) => {
     throw new Error(`${explain(error)}\nUntil a takeover has ended, both sites only hold webhooks. Run this again.`);
   });
-  const newest = await newestClaim(deps);
+  const { newest } = await readTakeovers(deps);
   if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
   if (!(await untilInstancesWork(deps, claim))) deps.say('No instance uses Redis yet. Start them, or read their log.');
   deps.say(`5. The site ${claim.site} is active. Send all traffic here, then run "archive recover": see ${MANUAL}.`);
@@ -110,12 +114,6 @@ async function untilInstancesWork({ look }: TakeOverDeps, { archive }: Claim): P
     if (isRead) return true;
   }
   return false;
-}
-
-/** The journal knows the claims, too, in case the holding place was replaced. */
-async function newestClaim({ holding, own }: TakeOverDeps): Promise<Claim | null> {
-  const notes = (await readNewestParts(own)).flatMap(({ meta }) => Object.keys(meta));
-  return newestOf([...(await listSites(holding)).claims, ...claimsIn(notes)]);
 }
 
 const overtakenBy = ({ site }: Claim): FileError =>
@@ -164,13 +162,37 @@ async function checkCopy(deps: TakeOverDeps, newest: Claim | null, failure: stri
   return label;
 }
 
+/**
+ * Refuses a copy of another archive than that of the active site, unless that one is lost and the operator accepts it. Then it
+ * returns the claim whose items the copy lacks.
+ */
+async function checkIsCurrent(deps: TakeOverDeps, takeovers: Takeovers, copied: string): Promise<Claim | null> {
+  const { own, other, acceptsLoss } = deps;
+  const { newest } = takeovers;
+  const atOther = other && (await inTime(() => readLabel(other)).catch(() => null));
+  // Without a claim, nothing says which of the two is right.
+  if (newest === null && atOther !== null && atOther !== copied && !acceptsLoss)
+    throw refusal(
+      `${own.place} is no copy of ${other?.place}, and lacks its items: correct STANDBY_OF, or give this site a new, empty ARCHIVE_URL. If the other site has lost its archive and begun a new one, add --accept-loss.`,
+    );
+  const why = await whyReplaced(deps, takeovers);
+  if (why === null) return null;
+  if (atOther === newest?.archive) throw refusal(`${why}. See "Go back" in ${MANUAL}.`);
+  if (!acceptsLoss) throw refusal(`${why}. If that archive is lost for good, add --accept-loss.`);
+  return newest;
+}
+
 async function endOf(files: FileStore): Promise<string> {
   for await (const { name } of listOursBackwards(files, JOURNAL)) return timeOfJournal(name);
   return 'its beginning';
 }
 
-async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | null): Promise<void> {
-  const late = `what the old site has acknowledged since about ${await endOf(own)} will be missing`;
+async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | null, lacking: Claim | null): Promise<void> {
+  // The last file of an earlier archive can be much newer than its items.
+  const late =
+    lacking === null
+      ? `what the old site has acknowledged since about ${await endOf(own)} will be missing`
+      : `all that the site ${lacking.site} has acknowledged since its takeover will be missing`;
   say(
     failure === null
       ? `The copy is current. If the old site runs and sees the claim, nothing will be missing.\nOtherwise ${late}:`
@@ -178,6 +200,7 @@ async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | nu
   );
   say('- Its items and erasures, until "archive recover" can read its archive. If its disks are gone, they are lost.');
   say('- The confirmations of consumers, who get those items again.');
+  say('- Changes of sources, subscriptions and their secrets in the console or the API. Repeat them.');
 }
 
 async function waitForOldSite({ other, handOverMs, say }: TakeOverDeps, claim: Claim): Promise<boolean> {

@@ -1,0 +1,35 @@
+// Keeps a standby from using an archive that a takeover has replaced, which lacks all that was saved since.
+import { readNewestParts } from '../../archive/journal-file.ts';
+import { readLabel } from '../../archive/label.ts';
+import { isReplaced } from '../../site/history.ts';
+import { type Claim, listSites, newestOf, type SiteListing } from '../../site/site-files.ts';
+import { claimsIn } from '../../site/site-watch.ts';
+import type { SitePlaces } from './site-places.ts';
+
+export type Takeovers = { readonly newest: Claim | null; readonly listing: SiteListing };
+
+/** The journal knows the claims, too, in case the holding place was replaced. Throws `FileError`. */
+export async function readTakeovers({ holding, own }: SitePlaces): Promise<Takeovers> {
+  const notes = (await readNewestParts(own)).flatMap(({ meta }) => Object.keys(meta));
+  const listing = await listSites(holding);
+  return { newest: newestOf([...listing.claims, ...claimsIn(notes)]), listing };
+}
+
+/**
+ * What is wrong with the settings of a standby, and what to do; else null. It judges the copy, and before there is one, the
+ * archive that would be copied. Throws `FileError`.
+ */
+export async function whyReplaced(places: SitePlaces, { newest, listing }: Takeovers): Promise<string | null> {
+  const { site, own, other } = places;
+  if (newest === null) return null;
+  const copy = await readLabel(own);
+  const archive = copy ?? (other && (await readLabel(other)));
+  // An interrupted takeover of this site goes on with its copy.
+  const isInterrupted = newest.site === site.name && newest.from === archive;
+  if (archive === null || isInterrupted || !isReplaced(archive, newest, listing)) return null;
+  const lacks = `has an earlier archive, which lacks all that the site ${newest.site} has saved since its takeover`;
+  const current = `the archive that ${newest.site} uses now`;
+  if (copy === null) return `${other?.place} ${lacks}: set STANDBY_OF to ${current}`;
+  if (newest.site === site.name) return `${own.place} ${lacks}: set ARCHIVE_URL to the archive of that takeover`;
+  return `${own.place} ${lacks}: give this site a new, empty ARCHIVE_URL, and set STANDBY_OF to ${current}`;
+}

@@ -1,0 +1,46 @@
+// Sites whose archives and holding place are in memory, for tests that move the clock.
+import { vi } from 'vitest';
+import { FileWriter } from '../../src/archive/file-writer.ts';
+import { storeJournal } from '../../src/archive/journal-file.ts';
+import { writeLabel } from '../../src/archive/label.ts';
+import type { FileStore } from '../../src/files/file-store.ts';
+import { writeLabel as writeHoldingLabel } from '../../src/holding/label.ts';
+import { NO_ID } from '../../src/items/log-id.ts';
+import { MemoryFiles } from './memory-files.ts';
+
+export const FIRST = 'aaaa';
+
+export const placeNamed = (place: string): MemoryFiles => Object.assign(new MemoryFiles(), { place });
+
+export async function newHoldingPlace(): Promise<MemoryFiles> {
+  const holding = placeNamed('holding');
+  await writeHoldingLabel(holding, 'ours');
+  return holding;
+}
+
+/** Adds a journal file without items. `notes` are those of its site. */
+export async function addJournal(files: FileStore, round: number, notes: readonly string[] = []): Promise<void> {
+  const counts = { saved: 0, deleted: 0, duplicates: 0, replayed: 0, expired: 0 };
+  const meta = { partitions: '1', ...Object.fromEntries(notes.map((note) => [note, '1'])) };
+  const ids = { after: NO_ID, last: NO_ID, sealed: NO_ID, expired: NO_ID };
+  const parts = [{ partition: 0, round, ...ids, counts, meta, subscriptions: {} }];
+  await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
+}
+
+export async function newArchive(place: string, id = FIRST): Promise<MemoryFiles> {
+  const files = placeNamed(place);
+  await writeLabel(files, id);
+  await addJournal(files, 1);
+  return files;
+}
+
+/** Moves the fake clock until the work has ended. */
+export async function untilEnded<T>(work: Promise<T>): Promise<T> {
+  let hasEnded = false;
+  const ended = work.finally(() => (hasEnded = true));
+  ended.catch(() => {});
+  for (;;) {
+    await vi.advanceTimersByTimeAsync(250);
+    if (hasEnded) return ended;
+  }
+}

@@ -1,0 +1,106 @@
+// Which archives a takeover and a standby accept, and what a takeover leaves to do. test/slow/site-recovery has real items.
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { readLabel } from '../../../src/archive/label.ts';
+import { SiteJob } from '../../../src/archiver/site/site-job.ts';
+import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
+import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
+import { listSites, nextClaim, readReport, reportName, writeClaim } from '../../../src/site/site-files.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed, untilEnded } from '../../support/two-sites.ts';
+
+beforeEach(useFakeTime);
+
+const standby = (name: string) => ({ name, isStandby: true });
+
+async function takingOver(places: SitePlaces, options: Partial<TakeOverDeps> = {}): Promise<string> {
+  const lines: string[] = [];
+  const flags = { isConfirmed: true, acceptsLoss: false, keepsData: false, handOverMs: 20_000 };
+  const redis = { look: async () => [], rebuild: async () => {} };
+  const say = (line: string): void => void lines.push(line);
+  await untilEnded(takeOver({ ...places, ...flags, ...redis, say, onProgress() {}, ...options }));
+  return lines.join('\n');
+}
+
+/** `b` is the standby of `a`. */
+async function twoSites() {
+  const [holding, ofA, ofB] = [await newHoldingPlace(), await newArchive('archive-a'), placeNamed('archive-b')];
+  const b = { site: standby('b'), own: ofB, other: ofA, holding };
+  return { holding, ofA, ofB, b };
+}
+
+/** `b` has taken over from a silent `a`, which is now to be its standby. */
+async function afterTakeover() {
+  const sites = await twoSites();
+  await takingOver(sites.b);
+  return { ...sites, a: { site: standby('a'), own: placeNamed('archive-a2'), other: sites.ofB, holding: sites.holding } };
+}
+
+function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
+  const store = { read: async () => ({ archive, notes: [] }), note: async () => {} };
+  const job = new SiteJob({ ...places, store, archiver: () => null, onResult() {}, say() {} });
+  onTestFinished(() => job.close());
+  return job;
+}
+
+describe('an archive that a takeover has replaced', () => {
+  test('is refused by the next takeover, also with --accept-loss, while the current one can be read', async () => {
+    const { a, ofA, holding } = await afterTakeover();
+    for (const acceptsLoss of [false, true])
+      await expect(takingOver({ ...a, own: ofA }, { acceptsLoss })).rejects.toThrow(
+        /archive-a has an earlier archive.* a new, empty ARCHIVE_URL.* Nothing was changed/,
+      );
+    expect((await listSites(holding)).claims).toHaveLength(1);
+    expect(await takingOver(a)).toContain('5. The site a is active');
+  });
+
+  test('is refused as the source of a copy', async () => {
+    const { a, ofA } = await afterTakeover();
+    await expect(takingOver({ ...a, other: ofA })).rejects.toThrow('has an earlier archive');
+  });
+
+  test('is refused although the holding place has lost the claim, because its journal knows that', async () => {
+    const { a, ofA, holding } = await afterTakeover();
+    const [claim] = (await listSites(holding)).claims;
+    await addJournal(ofA, 2, [`claim ${claim?.key}`]);
+    await expect(takingOver({ ...a, own: ofA, holding: await newHoldingPlace() })).rejects.toThrow('earlier archive');
+  });
+
+  test('is the last resort when the current one is lost, and the command says all that it lacks', async () => {
+    const { a, ofA } = await afterTakeover();
+    const places = { ...a, own: ofA, other: placeNamed('lost') };
+    await expect(takingOver(places)).rejects.toThrow('If that archive is lost for good, add --accept-loss');
+    const output = await takingOver(places, { acceptsLoss: true });
+    expect(output).toMatch(/all that the site b has acknowledged since its takeover will be missing[^]*5\. The site a/);
+    expect(output).not.toMatch(/\d{4}-\d\d-\d\dT/);
+  });
+
+  test('does not count as replaced by a takeover that has stopped before its cut', async () => {
+    const { b, holding } = await twoSites();
+    await writeClaim(holding, nextClaim(null, 'c', FIRST));
+    expect(await takingOver(b)).toContain('5. The site b is active');
+  });
+
+  test('keeps a standby from starting, but not a site that has stepped down', async () => {
+    const { a, ofA } = await afterTakeover();
+    const start = (places: SitePlaces, archive?: string) => untilEnded(startJob(places, archive).checkStart());
+    await expect(start({ ...a, own: ofA })).rejects.toThrow('a new, empty ARCHIVE_URL');
+    await expect(start({ ...a, other: ofA })).rejects.toThrow('set STANDBY_OF to the archive that b uses now');
+    await start({ ...a, own: ofA }, FIRST);
+    await start(a);
+  });
+
+  test('is not copied by a standby that runs, which reports why', async () => {
+    const { a, ofA, holding } = await afterTakeover();
+    startJob({ ...a, other: ofA });
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect((await readReport(holding, reportName('a'))).copy?.failure).toContain('archive-a has an earlier archive');
+    expect(await readLabel(a.own)).toBeNull();
+  });
+});
+
+test('before the first takeover, a copy of another archive than that of the other site needs --accept-loss', async () => {
+  const { b } = await twoSites();
+  const places = { ...b, own: await newArchive('archive-b', 'bbbb') };
+  await expect(takingOver(places)).rejects.toThrow('archive-b is no copy of archive-a');
+  expect(await takingOver(places, { acceptsLoss: true })).toContain('5. The site b is active');
+});
