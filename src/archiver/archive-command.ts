@@ -33,7 +33,7 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   recover [PLACE]  afterwards: brings what the old site has saved and erased last. Needs the settings of an instance
 
   --data DIR     take the settings of "up --keep DIR"
-  --accept-loss  for rebuild, repair and take-over: give up the items whose only copy is lost
+  --accept-loss  for rebuild, repair, take-over and recover: give up the items whose only copy is lost
   --own-data     for take-over: a site that has stepped down goes on with its own data
 
 docs/archive.md and docs/second-site.md say when to use which.`;
@@ -103,7 +103,11 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
     const opened = { config: loadArchiverConfig(deps.env, deps.readFile), own: files, undo };
     const { say, handOverMs = HAND_OVER_MS } = deps;
     if (command === 'recover')
-      return await runRecover(opened, place === undefined ? undefined : placeIn(place), { say, handOverMs });
+      return await runRecover(opened, place === undefined ? undefined : placeIn(place), {
+        say,
+        handOverMs,
+        acceptsLoss,
+      });
     const flags = { acceptsLoss, isConfirmed: values.yes === true, keepsData: values['own-data'] === true };
     const steps = stepsInRedis(files, { ...deps, acceptsLoss }, undo);
     return await runTakeOver(opened, { ...steps, ...flags, say, handOverMs, onProgress: showProgress(deps) });

@@ -9,6 +9,7 @@ import { NO_ID } from '../items/log-id.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { ownerOf } from '../redis/holding/holding-store.ts';
 import { firstOf, sharedUpTo } from '../site/history.ts';
+import { dueRecoveries, recoveryOf } from '../site/recovery.ts';
 import { type Cut, readCuts, readReport, type SiteReport } from '../site/site-files.ts';
 import { type Role, ROLES, type SiteStore, SiteWatch } from '../site/site-watch.ts';
 import { lagSecondsIn, type SiteProblem, siteProblemsIn, type SiteView } from '../site/standby-lag.ts';
@@ -63,8 +64,11 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     void reading.now();
   });
   const view = (): SiteView => {
-    const { role, newest, failure } = watch;
-    return { site, role, newest, failure, reports, startedAtMs };
+    const { role, newest, failure, claims, archive } = watch;
+    const known = { claims, marks: watch.listing?.marks ?? [] };
+    const recovery = typeof archive === 'string' ? recoveryOf(archive, known) : null;
+    const isRecoveryDue = dueRecoveries(known).length > 0;
+    return { site, role, newest, failure, reports, startedAtMs, recovery, isRecoveryDue };
   };
   const lagSeconds = (): number | null => lagSecondsIn(view(), Date.now());
 

@@ -8,6 +8,7 @@ const FOLDER = 'sites';
 const FORMAT = 1;
 export const SITE_NAME = /^[a-z0-9-]{1,32}$/;
 const CLAIM = /^(\d{6})_([a-z0-9-]+)_([0-9a-f-]+)_([0-9a-f-]+)_[0-9a-f]{8}$/;
+const MARK = /^sites\/recovery_(\d{6})_([0-9a-f-]+)_(due|abandoned|done)\.json$/;
 const MAX_SMALL_FILE_BYTES = 65_536;
 
 /** All of it is in the name of its file, so a listing is enough. */
@@ -25,6 +26,13 @@ export type Claim = {
 /** `archive` has the items of `from` up to these ids, one for each partition. */
 export type Cut = { readonly archive: string; readonly from: string; readonly lastIds: readonly LogId[] };
 
+/** Of two marks for one claim, the later state counts. */
+export const RECOVERY_STATES = ['due', 'abandoned', 'done'] as const;
+export type RecoveryState = (typeof RECOVERY_STATES)[number];
+
+/** How far the recovery from the archive of an old site is, as of the claim with this number. It is all in the name, too. */
+export type RecoveryMark = { readonly number: number; readonly archive: string; readonly state: RecoveryState };
+
 /** What the archiver of a site says about itself. */
 export type SiteReport = {
   readonly site: string;
@@ -34,9 +42,12 @@ export type SiteReport = {
 
 export type SiteListing = {
   readonly claims: readonly Claim[];
+  readonly marks: readonly RecoveryMark[];
   readonly cuts: readonly StoredFile[];
   readonly reports: readonly StoredFile[];
 };
+
+const sortable = (number: number): string => String(number).padStart(6, '0');
 
 /** Null if it is not the key of a claim. */
 export function claimIn(key: string): Claim | null {
@@ -53,7 +64,7 @@ export function nextClaim(newest: Claim | null, site: string, from: string, keep
   const isRepeat = newest?.site === site && newest.from === from && newest.archive !== from;
   const fresh = isRepeat ? newest.archive : hash('sha256', `${number} ${site} ${from}`).slice(0, 32);
   const archive = keepsData ? from : fresh;
-  const key = [String(number).padStart(6, '0'), site, from, archive, randomBytes(4).toString('hex')].join('_');
+  const key = [sortable(number), site, from, archive, randomBytes(4).toString('hex')].join('_');
   if (claimIn(key) === null) throw new FileError('refused', `"${from}" is not the id of an archive`);
   return { key, number, site, from, archive };
 }
@@ -64,11 +75,18 @@ export async function listSites(place: FileStore): Promise<SiteListing> {
   const named = (kind: string): StoredFile[] =>
     files.filter(({ name }) => name.startsWith(`${FOLDER}/${kind}_`) && name.endsWith('.json'));
   const claims = named('claim').flatMap(({ name }) => claimIn(name.slice(`${FOLDER}/claim_`.length, -5)) ?? []);
-  return { claims, cuts: named('cut'), reports: named('site') };
+  const marks = files.flatMap(({ name }) => {
+    const [, number, archive = '', state] = MARK.exec(name) ?? [];
+    return state === undefined ? [] : [{ number: Number(number), archive, state: state as RecoveryState }];
+  });
+  return { claims, marks, cuts: named('cut'), reports: named('site') };
 }
 
 export const writeClaim = (place: FileStore, { key, site }: Claim): Promise<void> =>
   writeJson(place, `${FOLDER}/claim_${key}.json`, { site, at: new Date().toISOString() });
+
+export const writeMark = (place: FileStore, { number, archive, state }: RecoveryMark): Promise<void> =>
+  writeJson(place, `${FOLDER}/recovery_${sortable(number)}_${archive}_${state}.json`, { at: new Date().toISOString() });
 
 export const cutName = (archive: string): string => `${FOLDER}/cut_${archive}.json`;
 

@@ -1,5 +1,5 @@
 // What a person must know about the sites. Both report a lagging standby, because only the active one can be relied on to alert.
-import { type Claim, reportName, type SiteReport } from './site-files.ts';
+import { type Claim, type RecoveryState, reportName, type SiteReport } from './site-files.ts';
 import type { Role, Site } from './site-watch.ts';
 
 /** The threshold of the alert StandbyLags. A copy begins at least once a minute. */
@@ -15,6 +15,10 @@ export type SiteView = {
   /** Why the holding place cannot be read, or null. */
   readonly failure: string | null;
   readonly startedAtMs: number;
+  /** Whether an archive of an old site waits for the recovery. */
+  readonly isRecoveryDue?: boolean;
+  /** That of this site's own archive. */
+  readonly recovery?: RecoveryState | null;
 };
 
 export type SiteProblem = { readonly kind: 'site' | 'standby-lag'; readonly name: string; readonly text: string };
@@ -43,6 +47,7 @@ export function siteProblemsIn(view: SiteView, nowMs: number): SiteProblem[] {
   const own = problemOfRole(view);
   return [
     ...(own === null ? [] : [{ kind: 'site', name: view.site.name, text: own } as const]),
+    ...(view.role === 'active' && view.isRecoveryDue === true ? [recoveryDue(view.site)] : []),
     ...lagging.map(({ site, atMs, failure }): SiteProblem => {
       const since = new Date(atMs).toISOString().replace(/\.\d+/, '');
       const why = failure ?? 'its archiver is stopped or slow';
@@ -53,7 +58,16 @@ export function siteProblemsIn(view: SiteView, nowMs: number): SiteProblem[] {
   ];
 }
 
-function problemOfRole({ site: { name }, role, newest, reports, failure }: SiteView): string | null {
+/** It has a name of its own, because it can last for days, and must not hide the notice of another problem. */
+const recoveryDue = ({ name }: Site): SiteProblem => ({
+  kind: 'site',
+  name: 'recovery',
+  text: `The site ${name} has taken over, and may lack the last items that the old site has acknowledged. Keep the data of the old site, start it, and run "archive recover" at ${name}. If that data is lost for good, add --accept-loss. See ${MANUAL}.`,
+});
+
+function problemOfRole({ site: { name }, role, newest, reports, failure, recovery }: SiteView): string | null {
+  if (role === 'stepped-down' && recovery === 'done')
+    return `The site ${name} has stepped down, and only holds webhooks. It can be emptied, because ${newest?.site} has all its items. To make it the standby, see ${MANUAL}.`;
   if (role === 'stepped-down')
     return `The site ${name} has stepped down, because ${newest?.site} has taken over: it only holds webhooks. Run "archive recover" there, see ${MANUAL}.`;
   if (role === 'taking-over')

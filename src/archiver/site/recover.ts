@@ -1,6 +1,6 @@
 // `archive recover`: repeats here what the old site has erased and saved after the cut. Its items take the way of any save.
 import { readErased } from '../../archive/erased-file.ts';
-import { FileError, unlessLost } from '../../files/errors.ts';
+import { explain, FileError, unlessLost } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
@@ -11,8 +11,19 @@ import type { ItemErasure } from '../../items/ports.ts';
 import { saveConfirmed, type StoredOutcome, type Submit } from '../../items/save.ts';
 import { savedItem } from '../../redis/data/stream-entry.ts';
 import { entryOf } from '../../redis/read-through/archived-entry.ts';
-import { isShared, sharedUpTo } from '../../site/history.ts';
-import { type Cut, listSites, newestOf, readCuts, readRecovered, writeRecovered } from '../../site/site-files.ts';
+import { isShared, type SharedUpTo, sharedUpTo } from '../../site/history.ts';
+import { dueRecoveries } from '../../site/recovery.ts';
+import {
+  type Claim,
+  type Cut,
+  listSites,
+  newestOf,
+  readCuts,
+  readRecovered,
+  type RecoveryState,
+  writeMark,
+  writeRecovered,
+} from '../../site/site-files.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { lateItems } from './late-items.ts';
 import type { SitePlaces } from './site-places.ts';
@@ -22,12 +33,15 @@ const BATCH_ITEMS = 1_000;
 const BATCH_CHARACTERS = 8_388_608;
 /** Longer than a failover. */
 const SAVE_DEADLINE_MS = 60_000;
+const WHEN_BACK = 'Run this again when it is back. If it is lost for good, add --accept-loss.';
 
 export type RecoverDeps = SitePlaces & {
   /** Called once it is certain that this site is active, because it would give an empty Redis a layout. */
   readonly connect: () => Promise<Store>;
   readonly say: (line: string) => void;
   readonly handOverMs: number;
+  /** Whether to give up what cannot be recovered. */
+  readonly acceptsLoss: boolean;
 };
 
 type Store = { readonly submit: Submit; readonly erasure: ItemErasure };
@@ -35,9 +49,9 @@ type Store = { readonly submit: Submit; readonly erasure: ItemErasure };
 const refusal = (text: string): FileError => new FileError('refused', text);
 const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition}`;
 
-/** Returns the exit code: 0 only if the old site can have nothing more. */
+/** Returns the exit code: 0 only if the old site can have nothing more, or the rest is given up. */
 export async function recover(deps: RecoverDeps): Promise<number> {
-  const { site, own, other, holding, say } = deps;
+  const { site, own, holding, say, acceptsLoss } = deps;
   const listing = await listSites(holding);
   const [into, newest] = [await readLabel(own), newestOf(listing.claims)];
   if (newest !== null && newest.site !== site.name)
@@ -46,18 +60,66 @@ export async function recover(deps: RecoverDeps): Promise<number> {
     throw refusal(
       `The site ${site.name} has not taken over. Run "archive take-over" at the standby first, or again if it was interrupted.`,
     );
+  const cuts = await readCuts(holding, listing);
+  const old = await findOldArchive(deps, cuts, into).catch((error: Error) => {
+    if (!acceptsLoss) throw error;
+    say(error.message);
+    return null;
+  });
+  const isWhole = old !== null && (await bring(deps, old, { claims: listing.claims, cuts, into }).catch(resumable));
+
+  const mark = (archive: string, state: RecoveryState) => writeMark(holding, { number: newest.number, archive, state });
+  const due = dueRecoveries(listing);
+  if (isWhole) {
+    await mark(old.from, 'done');
+    say('This site has all that the old site has acknowledged. The old site can be emptied.');
+  }
+  // --accept-loss is about the archive that was read. If that is not one of them, it is about all that are due.
+  const meant = old !== null && due.includes(old.from) ? [old.from] : due;
+  const abandoned = acceptsLoss ? meant.filter((archive) => !isWhole || archive !== old.from) : [];
+  for (const archive of abandoned) await mark(archive, 'abandoned');
+  if (abandoned.length > 0)
+    say('What was not recovered is given up, and no longer a problem. If the old site returns, run this again.');
+  for (const archive of due.filter((one) => one !== old?.from && !abandoned.includes(one)))
+    say(`The recovery of an earlier archive, with the id ${archive}, is still due: run "archive recover PLACE".`);
+  return isWhole || acceptsLoss ? 0 : 1;
+}
+
+type OldArchive = { readonly other: FileStore; readonly from: string; readonly cut: SharedUpTo };
+type History = { readonly claims: readonly Claim[]; readonly cuts: readonly Cut[]; readonly into: string };
+
+async function findOldArchive(
+  { other, holding }: RecoverDeps,
+  cuts: readonly Cut[],
+  into: string,
+): Promise<OldArchive> {
   if (other === null)
     throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover PLACE".');
-  const from = await readLabel(other);
-  if (from === null) throw refusal(`${other.place} has no archive.`);
-  const cuts = await readCuts(holding, listing);
+  const from = await readLabel(other).catch((error: Error) => {
+    throw refusal(`The archive of the old site, ${other.place}, cannot be read (${explain(error)}). ${WHEN_BACK}`);
+  });
+  if (from === null) throw refusal(`${other.place} has no archive. ${WHEN_BACK}`);
   const cut = from === into ? null : sharedUpTo(cuts, into, from);
   if (cut === null)
     throw refusal(`No takeover in ${holding.place} leads from ${other.place} to the archive of this site.`);
+  return { other, from, cut };
+}
 
+function resumable(error: Error): never {
+  if (!(error instanceof FileError) || error.code !== 'unavailable') throw error;
+  throw new FileError(error.code, `The recovery has stopped (${explain(error)}). Run this again: it goes on there.`);
+}
+
+/** Returns whether the old site can have nothing more. */
+async function bring(
+  deps: RecoverDeps,
+  { other, from, cut }: OldArchive,
+  { claims, cuts, into }: History,
+): Promise<boolean> {
+  const { own, holding, say } = deps;
   const store = await deps.connect();
   say(`Reading ${other.place}, as soon as the old site has stepped down and completed it.`);
-  const isFinal = await untilHandedOver(other, from, listing.claims, deps.handOverMs);
+  const isFinal = await untilHandedOver(other, from, claims, deps.handOverMs);
   const losses: string[] = [];
   const ownIdOf = await recoveredBefore(holding, cuts, from, into);
   const { erasedThere, unapplied } = await erasuresIn(other, own, losses);
@@ -85,10 +147,9 @@ export async function recover(deps: RecoverDeps): Promise<number> {
   if (losses.length > 0) say('Run this again, because a sweep may have been replacing files. What remains is lost.');
   if (!isFinal)
     say(
-      'The old site has not stepped down, so it may have more. Let it run and read the holding place, and run this again.',
+      'The old site has not stepped down, so it may have more. Let it run and read the holding place, and run this again. If its Redis is lost for good, add --accept-loss.',
     );
-  else if (losses.length === 0) say('This site has all that the old site has acknowledged.');
-  return isFinal && losses.length === 0 ? 0 : 1;
+  return isFinal && losses.length === 0;
 }
 
 /** Without this list, a second run would bring back what was erased here, and miss what was erased there. */

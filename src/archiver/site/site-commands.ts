@@ -33,7 +33,7 @@ export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof
 export async function runRecover(
   opened: Opened,
   place: FileLocation | undefined,
-  deps: Pick<RecoverDeps, 'say' | 'handOverMs'>,
+  deps: Pick<RecoverDeps, 'say' | 'handOverMs' | 'acceptsLoss'>,
 ): Promise<number> {
   const { config, own, undo } = opened;
   if (config.REDIS_USERNAME === 'archiver')

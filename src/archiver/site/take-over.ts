@@ -13,7 +13,9 @@ import { latest, NO_ID } from '../../items/log-id.ts';
 import { retryUntil } from '../../items/retry.ts';
 import type { PartitionState } from '../../redis/archiver-store/partition-state.ts';
 import { isReadByInstances } from '../../redis/read-through/archive-watch.ts';
-import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut } from '../../site/site-files.ts';
+import { isUnfinished } from '../../site/history.ts';
+import { dueRecoveries, recoveryOf } from '../../site/recovery.ts';
+import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut, writeMark } from '../../site/site-files.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { readTakeovers, type Takeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';
@@ -56,11 +58,11 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
     say(`The site ${site.name} has the newest claim, and its archive. Only the rebuild of Redis may be left.`);
     return deps.isConfirmed ? finish(deps, newest) : unconfirmed(deps);
   }
-  if (deps.keepsData) return goOnWithOwnData(deps, newest, label);
+  if (deps.keepsData) return goOnWithOwnData(deps, takeovers, label);
 
   // Behind a claim of ours, another run may be at its cut.
   const copyFailure = newest?.site === site.name ? await whyUnreadable(deps) : await copy(deps, newest);
-  const from = await checkCopy(deps, newest, copyFailure);
+  const from = await checkCopy(deps, takeovers, copyFailure);
   const lacking = await checkIsCurrent(deps, takeovers, from);
   const failure = lacking === null ? copyFailure : 'it is of an earlier archive';
   await sayWhatIsMissing(deps, failure, lacking);
@@ -68,6 +70,9 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
 
   await checkIsNewest(deps, newest);
   const claim = nextClaim(newest, site.name, from);
+  // Before the claim, so that no interruption can lose it. A run that repeats another has it already.
+  if (claim.archive !== newest?.archive)
+    await writeMark(holding, { number: claim.number, archive: lacking?.archive ?? from, state: 'due' });
   await writeClaim(holding, claim);
   say(`1. Claimed the service for ${site.name}. From now on, both sites hold webhooks.`);
   const [isHandedOver] = await Promise.all([failure === null && waitForOldSite(deps, claim), sleep(SETTLE_MS)]);
@@ -76,9 +81,10 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   if ((await readLabel(own)) === claim.archive) return finish(deps, claim);
 
   const lastFailure = failure ?? (await copy(deps, claim));
+  const isWhole = isHandedOver && lastFailure === null;
   const end = lacking === null ? ` The copy ends at ${await endOf(own)}.` : '';
   say(
-    isHandedOver && lastFailure === null
+    isWhole
       ? '2. The old site has stepped down, and the copy has all that it has acknowledged.'
       : `2. The old site has not handed over.${end} Turn that site off if you can reach it.`,
   );
@@ -87,7 +93,8 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   say('3. Noted where the copy ends.');
   await writeLabel(unlessOvertaken(own), claim.archive);
   say('4. The copy is now an archive of its own.');
-  return finish(deps, claim);
+  // With --accept-loss, the copy may lack files that the old site has.
+  return finish(deps, claim, isWhole && !deps.acceptsLoss);
 }
 
 function unconfirmed({ say }: TakeOverDeps): number {
@@ -95,14 +102,19 @@ function unconfirmed({ say }: TakeOverDeps): number {
   return 0;
 }
 
-async function finish(deps: TakeOverDeps, claim: Claim): Promise<number> {
+/** `isWhole`: the copy has all that the old site has acknowledged, so there is nothing to recover. */
+async function finish(deps: TakeOverDeps, claim: Claim, isWhole = false): Promise<number> {
   await deps.rebuild().catch((error: Error) => {
     throw new Error(`${explain(error)}\nUntil a takeover has ended, both sites only hold webhooks. Run this again.`);
   });
-  const { newest } = await readTakeovers(deps);
+  // Only after the rebuild, because the old site then says that it can be emptied.
+  if (isWhole) await writeMark(deps.holding, { number: claim.number, archive: claim.from, state: 'done' });
+  const { newest, listing } = await readTakeovers(deps);
   if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
   if (!(await untilInstancesWork(deps, claim))) deps.say('No instance uses Redis yet. Start them, or read their log.');
-  deps.say(`5. The site ${claim.site} is active. Send all traffic here, then run "archive recover": see ${MANUAL}.`);
+  const isDone = recoveryOf(claim.from, listing) === 'done' && dueRecoveries(listing).length === 0;
+  const next = isDone ? '. There is nothing to recover.' : `, then run "archive recover": see ${MANUAL}.`;
+  deps.say(`5. The site ${claim.site} is active. Send all traffic here${next}`);
   return 0;
 }
 
@@ -146,15 +158,16 @@ async function copy(deps: TakeOverDeps, newest: Claim | null): Promise<string | 
 }
 
 /** Refuses before the claim whatever would make the rebuild fail after it. Returns the id of the copy. */
-async function checkCopy(deps: TakeOverDeps, newest: Claim | null, failure: string | null): Promise<string> {
+async function checkCopy(deps: TakeOverDeps, { newest, listing }: Takeovers, failure: string | null): Promise<string> {
   const { site, own, look, acceptsLoss } = deps;
   const label = await readLabel(own);
   if (label === null || (await readNewestParts(own)).length === 0)
     throw refusal(`${own.place} has no complete copy yet: ${failure ?? 'the other archive has no journal file'}.`);
+  const first = recoveryOf(label, listing) === 'done' ? '' : 'first run "archive recover" there. Then ';
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
     throw refusal(
       newest !== null && newest.site !== site.name
-        ? `The site ${newest.site} has taken over. To go back, first run "archive recover" there. Then see "Go back" in ${MANUAL}.`
+        ? `The site ${newest.site} has taken over. To go back, ${first}see "Go back" in ${MANUAL}.`
         : `The site ${site.name} is no standby, because its Redis has data. Run "archive take-over" at the standby.`,
     );
   if (!acceptsLoss && !(await hasNoGaps(own)))
@@ -187,7 +200,11 @@ async function endOf(files: FileStore): Promise<string> {
   return 'its beginning';
 }
 
-async function sayWhatIsMissing({ own, say }: TakeOverDeps, failure: string | null, lacking: Claim | null): Promise<void> {
+async function sayWhatIsMissing(
+  { own, say }: TakeOverDeps,
+  failure: string | null,
+  lacking: Claim | null,
+): Promise<void> {
   // The last file of an earlier archive can be much newer than its items.
   const late =
     lacking === null
@@ -218,7 +235,8 @@ async function lastIdsIn(files: FileStore): Promise<string[]> {
   return lastIds;
 }
 
-async function goOnWithOwnData(deps: TakeOverDeps, newest: Claim | null, label: string | null): Promise<number> {
+async function goOnWithOwnData(deps: TakeOverDeps, takeovers: Takeovers, label: string | null): Promise<number> {
+  const { newest, listing } = takeovers;
   const { site, holding, say } = deps;
   if (newest === null || label === null || !(await deps.look()).every(({ archive }) => archive === label))
     throw refusal('--own-data is only for a site that has stepped down, and still has its Redis and its archive.');
@@ -227,6 +245,8 @@ async function goOnWithOwnData(deps: TakeOverDeps, newest: Claim | null, label: 
   );
   if (!deps.isConfirmed) return unconfirmed(deps);
   const claim = nextClaim(newest, site.name, label, true);
+  if (!isUnfinished(newest, listing))
+    await writeMark(holding, { number: claim.number, archive: newest.archive, state: 'due' });
   await writeClaim(holding, claim);
   return finish(deps, claim);
 }

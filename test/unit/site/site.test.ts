@@ -7,7 +7,15 @@ import { listHeld } from '../../../src/holding/holding-place.ts';
 import { acrossTakeovers, cursorsFor } from '../../../src/http/request/cursors.ts';
 import { MAX_ID, positionOf } from '../../../src/items/log-id.ts';
 import { sharedUpTo } from '../../../src/site/history.ts';
-import { listSites, newestOf, nextClaim, readCuts, writeClaim, writeCut } from '../../../src/site/site-files.ts';
+import {
+  listSites,
+  newestOf,
+  nextClaim,
+  readCuts,
+  type RecoveryState,
+  writeClaim,
+  writeCut,
+} from '../../../src/site/site-files.ts';
 import { handOverNote, isHandedOver, roleOf, type SiteStore, SiteWatch } from '../../../src/site/site-watch.ts';
 import { lagSecondsIn, MAX_LAG_MS, siteProblemsIn, type SiteView } from '../../../src/site/standby-lag.ts';
 import { atEnd } from '../../support/ending.ts';
@@ -148,4 +156,14 @@ test('a second active site is reported, until it copies or a claim decides', () 
     [],
     [],
   ]);
+});
+
+test('the new site reports a recovery that is due, and the old one can be emptied only when that is done', () => {
+  const atB: SiteView = { site: B, role: 'active', newest: there, reports: [], failure: null, startedAtMs: 0 };
+  const due = { kind: 'site', name: 'recovery', text: expect.stringContaining('run "archive recover" at b') };
+  expect([siteProblemsIn({ ...atB, isRecoveryDue: true }, 0), siteProblemsIn(atB, 0)]).toEqual([[due], []]);
+  const textAtA = (recovery: RecoveryState | null) =>
+    siteProblemsIn({ ...atB, site: A, role: 'stepped-down', recovery }, 0)[0]?.text;
+  for (const state of [null, 'due', 'abandoned'] as const) expect(textAtA(state)).toContain('Run "archive recover"');
+  expect(textAtA('done')).toMatch(/^(?!.*recover).*It can be emptied/);
 });

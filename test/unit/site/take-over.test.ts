@@ -1,10 +1,14 @@
 // Which archives a takeover and a standby accept, and what a takeover leaves to do. test/slow/site-recovery has real items.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readLabel } from '../../../src/archive/label.ts';
+import { recover, type RecoverDeps } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
 import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
 import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
+import { FileError } from '../../../src/files/errors.ts';
+import { dueRecoveries, recoveryOf } from '../../../src/site/recovery.ts';
 import { listSites, nextClaim, readReport, reportName, writeClaim } from '../../../src/site/site-files.ts';
+import { handOverNote } from '../../../src/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed, untilEnded } from '../../support/two-sites.ts';
 
@@ -32,7 +36,10 @@ async function twoSites() {
 async function afterTakeover() {
   const sites = await twoSites();
   await takingOver(sites.b);
-  return { ...sites, a: { site: standby('a'), own: placeNamed('archive-a2'), other: sites.ofB, holding: sites.holding } };
+  return {
+    ...sites,
+    a: { site: standby('a'), own: placeNamed('archive-a2'), other: sites.ofB, holding: sites.holding },
+  };
 }
 
 function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
@@ -103,4 +110,80 @@ test('before the first takeover, a copy of another archive than that of the othe
   const places = { ...b, own: await newArchive('archive-b', 'bbbb') };
   await expect(takingOver(places)).rejects.toThrow('archive-b is no copy of archive-a');
   expect(await takingOver(places, { acceptsLoss: true })).toContain('5. The site b is active');
+});
+
+describe('the recovery', () => {
+  async function recovering(places: SitePlaces, acceptsLoss = false) {
+    const lines: string[] = [];
+    const connect = async () => ({}) as Awaited<ReturnType<RecoverDeps['connect']>>;
+    const say = (line: string): void => void lines.push(line);
+    const code = await untilEnded(recover({ ...places, connect, say, handOverMs: 0, acceptsLoss }));
+    return { code, output: lines.join('\n') };
+  }
+  const stateOf = async ({ holding }: SitePlaces) => recoveryOf(FIRST, await listSites(holding));
+  const handOver = async ({ holding, other }: SitePlaces) =>
+    addJournal(other!, 2, (await listSites(holding)).claims.map(handOverNote));
+  const atLine = (start: string, act: () => unknown) => ({
+    say: (line: string) => void (line.startsWith(start) && act()),
+  });
+  const crash = (): never => {
+    throw new Error('killed');
+  };
+
+  test('is due until a run has read all of an old site that has stepped down', async () => {
+    const { b } = await afterTakeover();
+    expect([(await recovering(b)).code, await stateOf(b)]).toEqual([1, 'due']);
+    await handOver(b);
+    expect(await recovering(b)).toEqual({ code: 0, output: expect.stringContaining('can be emptied') });
+    expect(await stateOf(b)).toBe('done');
+  });
+
+  test('is due after a takeover that was interrupted and repeated', async () => {
+    const { b } = await twoSites();
+    for (const step of ['1. ', '4. ']) await expect(takingOver(b, atLine(step, crash))).rejects.toThrow('killed');
+    expect(await takingOver(b)).toContain('then run "archive recover"');
+    expect(await stateOf(b)).toBe('due');
+  });
+
+  test.each([
+    ['done', async () => {}],
+    ['due', async () => crash()],
+  ])('is %s after a handover, depending on whether the rebuild has ended', async (state, rebuild) => {
+    const { b } = await twoSites();
+    await takingOver(b, { ...atLine('1. ', () => handOver(b)), rebuild }).catch(() => {});
+    expect(await stateOf(b)).toBe(state);
+  });
+
+  test('names an archive that is unavailable, and can be given up and be done later', async () => {
+    const { b } = await afterTakeover();
+    const read = () => Promise.reject(new FileError('unavailable', 'no route'));
+    const away = { ...b, other: Object.assign(placeNamed('archive-a'), { read }) };
+    await expect(recovering(away)).rejects.toThrow(/old site, archive-a, cannot be read \(no route\)\. Run this again/);
+    expect([(await recovering(away, true)).code, await stateOf(b)]).toEqual([0, 'abandoned']);
+    await handOver(b);
+    expect([(await recovering(b)).code, await stateOf(b)]).toEqual([0, 'done']);
+  });
+
+  test('stays due through the next takeover', async () => {
+    const { a } = await afterTakeover();
+    await takingOver(a);
+    await handOver(a);
+    expect((await recovering(a)).output).toContain(`with the id ${FIRST}, is still due`);
+    expect(dueRecoveries(await listSites(a.holding))).toEqual([FIRST]);
+  });
+
+  test('is due for the lost site when the old one goes on with its own data, and no longer done for that one', async () => {
+    const { a, b, ofA, ofB } = await afterTakeover();
+    await handOver(b);
+    await recovering(b);
+    const look = async () => [{ archive: FIRST, meta: {} }] as unknown as Awaited<ReturnType<TakeOverDeps['look']>>;
+    await takingOver({ ...a, own: ofA }, { keepsData: true, look });
+    expect([dueRecoveries(await listSites(a.holding)), await stateOf(a)]).toEqual([[await readLabel(ofB)], null]);
+  });
+
+  test('is unknown after a takeover of release 0.5.0, which may have been recovered long ago', async () => {
+    const { b, holding } = await twoSites();
+    await writeClaim(holding, nextClaim(null, 'b', FIRST));
+    expect([dueRecoveries(await listSites(holding)), await stateOf(b)]).toEqual([[], null]);
+  });
 });
