@@ -22,6 +22,9 @@ const UPLOAD_SILENCE_TIMEOUT_MS = 30_000;
 /** Of all attempts together, with the body. */
 const REQUEST_TIMEOUT_MS = 120_000;
 
+/** For each write, so that an old pile of versions does not hold it up. */
+const MAX_REPLACED = 20;
+
 const GOOGLE = /(?:^|\.)storage\.googleapis\.com$/;
 const SEE_MANUAL = 'see "Buckets that keep deleted files" in docs/archive.md';
 
@@ -35,6 +38,7 @@ type Version = {
 export class BucketStore implements FileStore {
   readonly place: string;
   readonly noun: string;
+  readonly isBucket = true;
   readonly #bucket: Bucket;
   readonly #client: S3Client;
   readonly #uploads: S3Client;
@@ -104,6 +108,22 @@ export class BucketStore implements FileStore {
       await this.#removeVersions(name);
     } catch (error) {
       if ((error as Error).name !== 'NoSuchKey') throw this.#unavailable(`remove ${name}`, error);
+    }
+  }
+
+  /** Never the latest version, so two writers cannot leave each other without the file. */
+  async removeReplaced(name: string): Promise<void> {
+    if (!this.#hasVersions) return;
+    const { Bucket, Key } = this.#at(name);
+    let left = MAX_REPLACED;
+    try {
+      for await (const { key, id, isLatest } of this.#versionsOf(Key)) {
+        if (key !== Key || isLatest !== false) continue;
+        await this.#client.send(new DeleteObjectCommand({ Bucket, Key, VersionId: id }), inTime());
+        if (--left === 0) return;
+      }
+    } catch {
+      // The next write tries again. Without the rights, a lifecycle rule of the bucket must do it.
     }
   }
 

@@ -18,6 +18,8 @@ export interface FileStore {
   readonly place: string;
   /** What messages call it, such as "the archive". */
   readonly noun: string;
+  /** A bucket charges for each request. */
+  readonly isBucket?: boolean;
   /** Resolves when the file would survive a power cut. Readers see all of it or nothing. */
   write(name: string, bytes: Buffer): Promise<void>;
   /** Returns fewer bytes if the file ends earlier. */
@@ -28,11 +30,19 @@ export interface FileStore {
   listBackwards?(folder: string): AsyncIterable<StoredFile>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
+  /** Only in a bucket with versions: deletes those that later writes have replaced, if it may. Never rejects. */
+  removeReplaced?(name: string): Promise<void>;
   /** A sentence if the place itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */
   formerCopies?(): Promise<FormerCopies | null>;
   /** Null for a bucket. */
   diskSpace(): Promise<DiskSpace | null>;
   close(): void;
+}
+
+/** For a file that is written again and again. Some buckets always keep versions, which would pile up. */
+export async function overwrite(files: FileStore, name: string, bytes: Buffer): Promise<void> {
+  await files.write(name, bytes);
+  await files.removeReplaced?.(name);
 }
 
 /** Writes a file and reads it back, because stores have confirmed uploads that they kept only in part. */

@@ -54,6 +54,11 @@ export class HandIn {
     });
   }
 
+  /** Whether it stays until a person restores it or updates the service. */
+  isStuck({ name }: HeldFile): boolean {
+    return Object.values(UNREADABLE).includes(this.#progress.get(name)?.fault?.text ?? '');
+  }
+
   /** Those that are worth a pass now. Forgets all files that are not among `files`. */
   due(files: readonly HeldFile[]): HeldFile[] {
     this.#progress = new Map(files.flatMap(({ name }) => (this.#progress.has(name) ? [[name, this.#of(name)]] : [])));
@@ -104,7 +109,7 @@ export class HandIn {
 
   /** Saves count in a later pass only if they went into the right data: Redis may have come back empty during this one. */
   async #forgetUnlessOurs(files: readonly HeldFile[]): Promise<void> {
-    const begun = files.filter(({ name }) => this.#progress.has(name));
+    const begun = files.filter(({ name }) => (this.#progress.get(name)?.saved.size ?? 0) > 0);
     for (const ofOwner of Map.groupBy(begun, ({ owner }) => owner).values()) {
       if (await this.#deps.isOurs(ofOwner[0] as HeldFile).catch(() => false)) continue;
       for (const { name } of ofOwner) this.#progress.get(name)?.saved.clear();

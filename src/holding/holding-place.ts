@@ -40,10 +40,6 @@ export class HoldingPlace {
     return [...this.#files.values()];
   }
 
-  get isEmpty(): boolean {
-    return this.#files.size === 0;
-  }
-
   /** Which limit is reached, or null. Instances see each other's files only in listings, so they can pass it a little. */
   get whyFull(): string | null {
     const { maxBytes, maxFiles } = this.#limits;

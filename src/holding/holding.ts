@@ -4,16 +4,14 @@ import { FolderStore } from '../files/folder-store.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { HandIn } from './hand-in.ts';
-import type { HeldFile } from './held-file.ts';
+import { HELD, type HeldFile } from './held-file.ts';
 import { Holder } from './holder.ts';
 import { HoldingPlace, type PlaceLimits, reasonOf } from './holding-place.ts';
 import { ANYBODY, LABEL, readLabel } from './label.ts';
-import type { Hold, HoldingState, HoldingStore } from './ports.ts';
+import { ListingPace, type Situation } from './listing-pace.ts';
+import type { Hold, HoldingState, HoldingStore, Turn } from './ports.ts';
 
 const TICK_MS = 500;
-/** How often the place is listed while there is something to see, and otherwise. A bucket charges for each listing. */
-const BUSY_LIST_MS = 1_000;
-const IDLE_LIST_MS = 10_000;
 /** A long listing takes at most this share of the time. */
 const LIST_SHARE = 0.2;
 /** A listing that took longer was not long, but has waited for a place that stalled. That must not delay the hand-in. */
@@ -44,6 +42,7 @@ export class Holding {
   readonly #place: HoldingPlace;
   readonly #holder: Holder;
   readonly #handIn: HandIn;
+  readonly #pace: ListingPace;
   readonly #checks: PollLoop;
   /** Null until Redis has answered. */
   #owners: readonly [string, ...string[]] | null = null;
@@ -63,7 +62,14 @@ export class Holding {
       (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
       deps.files instanceof FolderStore,
     );
-    const isOurs = async ({ owner }: HeldFile) => owner === ANYBODY || (await deps.store.owners()).includes(owner);
+    const { files, store } = deps;
+    const isOurs = async ({ owner }: HeldFile): Promise<boolean> => {
+      if (owner === ANYBODY) return true;
+      await store.confirm?.();
+      return (await store.owners()).includes(owner);
+    };
+    const turn = files.isBucket === true ? store.listingTurn(`${files.place}/${HELD}`) : null;
+    this.#pace = new ListingPace(turn, store.confirm !== undefined);
     this.#handIn = new HandIn({ ...deps, place: this.#place, isOurs });
     this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);
   }
@@ -125,15 +131,30 @@ export class Holding {
 
   async #tick(nowMs: number): Promise<void> {
     const canSave = this.#deps.canSave();
-    const awaitsRedis = !this.#isPassive && (!canSave || this.#owners === null);
-    const isBusy = awaitsRedis || !this.#place.isEmpty || this.#obstacle !== null;
-    const pauseMs = Math.max(isBusy ? BUSY_LIST_MS : IDLE_LIST_MS, this.#listTookMs / LIST_SHARE);
-    if (nowMs - this.#listedMs < pauseMs && (this.#couldSave || !canSave)) return;
+    if (this.#couldSave || !canSave) {
+      if (nowMs - this.#listedMs < this.#listTookMs / LIST_SHARE) return;
+      if (!(await this.#pace.isDue(nowMs, this.#listedMs, this.#situation(canSave)))) return;
+    }
     this.#couldSave = canSave;
     this.#checkBeganMs = nowMs;
     const isPaired = await this.#check(nowMs, canSave);
     this.#checkBeganMs = null;
+    if (isPaired && this.#listFailure === null) this.#pace.listed();
     if (isPaired && !this.#isHandingIn) void this.#handInAll();
+  }
+
+  #situation(canSave: boolean): Situation {
+    const { files } = this.#place;
+    const isPassive = this.#isPassive;
+    const awaitsRedis = !isPassive && (!canSave || this.#owners === null);
+    const isTroubled = awaitsRedis || this.#obstacle !== null;
+    const mayLeave = (file: HeldFile): boolean => isPassive || (this.#isOurs(file) && !this.#handIn.isStuck(file));
+    return {
+      isTroubled,
+      files: files.length === 0 ? 'none' : files.some(mayLeave) ? 'waiting' : 'stuck',
+      isPassive,
+      state: `${canSave} ${isTroubled} ${files.length} ${files.at(-1)?.name}`,
+    };
   }
 
   /** Returns whether the owners are current. */
@@ -159,6 +180,7 @@ export class Holding {
     const wasUsed = await store.wasUsed(files.place);
     const labelled = await readLabel(files);
     if (labelled === null && wasUsed) return 'lost';
+    if (labelled !== owner) await store.confirm?.();
     if (labelled === ANYBODY) {
       await this.#place.list();
       await store.takeOver([...new Set(this.#place.files.map((file) => file.owner))]);
@@ -173,7 +195,12 @@ export class Holding {
     const files = this.#handIn.due(this.#place.files).filter(this.#isOurs);
     if (files.length === 0) return;
     this.#isHandingIn = true;
-    const turn = await store.takeTurn().catch(() => null);
+    const takeTurn = async (): Promise<Turn | null> => {
+      // A site that was cut off finds the held files as soon as it finds the claim. Files that stay are not worth that listing.
+      if (!files.every((file) => this.#handIn.isStuck(file))) await store.confirm?.();
+      return store.takeTurn();
+    };
+    const turn = await takeTurn().catch(() => null);
     if (turn !== null) {
       const webhooks = await this.#handIn.pass(files, () => canSave() && !turn.isLost && !this.#checks.isClosed);
       turn.release();

@@ -1,4 +1,5 @@
 // What holding needs of Redis, and what it offers to routes.
+import type { ListingTurn } from '../files/listing-turn.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
 
 /** A Redlock lock that is extended until it is released. */
@@ -14,6 +15,9 @@ export interface HoldingStore {
   remember(place: string): Promise<void>;
   /** Null while another instance hands in, or Redis is full. It only saves work: two at once would save nothing twice. */
   takeTurn(): Promise<Turn | null>;
+  listingTurn(folder: string): ListingTurn;
+  /** Only with a second site, before a change in the place that both share. Throws unless this site is still the active one. */
+  confirm?(): Promise<void>;
 }
 
 /** Resolves with whether the webhook is on disk. It is left out if `isNeeded` is false when its write begins. Never rejects. */

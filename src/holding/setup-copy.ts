@@ -1,7 +1,7 @@
 // The copy of the stored set-up in the holding place, with its secrets still encrypted. An instance that starts while Redis is
 // away verifies webhooks by it.
 import { isMissing } from '../files/errors.ts';
-import type { FileStore } from '../files/file-store.ts';
+import { type FileStore, overwrite } from '../files/file-store.ts';
 import type { SetupSnapshot } from '../setup/stored-entry.ts';
 import { reasonOf } from './holding-place.ts';
 import { LABEL, readLabel } from './label.ts';
@@ -57,7 +57,7 @@ export class SetupCopy {
     try {
       // In the folder of a volume that is not mounted, it would be hidden later.
       if ((await readLabel(this.#files)) === null) throw new Error(`it has no ${LABEL}`);
-      await this.#files.write(SETUP_COPY, Buffer.from(`${JSON.stringify({ format: FORMAT, ...snapshot })}\n`));
+      await overwrite(this.#files, SETUP_COPY, Buffer.from(`${JSON.stringify({ format: FORMAT, ...snapshot })}\n`));
       [this.#stamp, this.#failure] = [snapshot.stamp, null];
     } catch (error) {
       this.#failure = { reason: reasonOf(error), atMs: performance.now() };

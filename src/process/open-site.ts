@@ -65,7 +65,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
   });
   const view = (): SiteView => {
     const { role, newest, failure, claims, archive } = watch;
-    const known = { claims, marks: watch.listing?.marks ?? [] };
+    const known = { claims, marks: watch.marks };
     const recovery = typeof archive === 'string' ? recoveryOf(archive, known) : null;
     const isRecoveryDue = dueRecoveries(known).length > 0;
     return { site, role, newest, failure, reports, startedAtMs, recovery, isRecoveryDue };
@@ -101,9 +101,9 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
       wasUsed: (name) => inner.wasUsed(name),
       remember: (name) => inner.remember(name),
       takeTurn: () => inner.takeTurn(),
+      listingTurn: (folder) => inner.listingTurn(folder),
+      confirm: () => watch.confirm('active'),
       async owners() {
-        // A site that was cut off finds the held files as soon as it finds the claim.
-        await watch.confirm('active');
         const formerOwners = watch.claims.flatMap(({ from, archive }) => [ownerOf(from), ownerOf(archive)]);
         return [...(await inner.owners()), ...formerOwners];
       },

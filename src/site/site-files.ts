@@ -1,10 +1,10 @@
 // What sites write into the holding place. docs/second-site.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
 import { FileError } from '../files/errors.ts';
-import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
+import { type FileStore, overwrite, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { LogId } from '../items/log-id.ts';
 
-const FOLDER = 'sites';
+export const FOLDER = 'sites';
 const FORMAT = 1;
 export const SITE_NAME = /^[a-z0-9-]{1,32}$/;
 const CLAIM = /^(\d{6})_([a-z0-9-]+)_([0-9a-f-]+)_([0-9a-f-]+)_[0-9a-f]{8}$/;
@@ -96,7 +96,7 @@ export const reportName = (site: string): string => `${FOLDER}/site_${site}.json
 
 /** Not read back, because the next one replaces it, also one of a second archiver. */
 export const writeReport = (place: FileStore, report: SiteReport): Promise<void> =>
-  place.write(reportName(report.site), jsonOf(report));
+  overwrite(place, reportName(report.site), jsonOf(report));
 
 export const readCuts = (place: FileStore, { cuts }: SiteListing): Promise<Cut[]> =>
   Promise.all(cuts.map(({ name }) => readJson<Cut>(place, name)));

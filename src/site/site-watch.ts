@@ -2,11 +2,12 @@
 import { explain } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { inTime } from '../files/in-time.ts';
+import { type ListingTurn, SLOW_LIST_MS } from '../files/listing-turn.ts';
 import { PollLoop } from '../poll-loop.ts';
-import { type Claim, claimIn, listSites, newestOf, type SiteListing } from './site-files.ts';
+import { type Claim, claimIn, FOLDER, listSites, newestOf, type RecoveryMark, type SiteListing } from './site-files.ts';
 
-/** A bucket charges for each listing. */
-const LIST_MS = 3_000;
+/** With the second that a claim needs to reach the other processes through the store, a site steps down within five. */
+const LIST_MS = 4_000;
 const STORE_MS = 1_000;
 /** So many calls of `confirm` share one listing. */
 const FRESH_MS = 1_000;
@@ -17,11 +18,12 @@ export type Role = (typeof ROLES)[number];
 
 export type Site = { readonly name: string; readonly isStandby: boolean };
 
-/** The notes are part of the data, so journal files have them, too. Both methods throw if the store does not respond. */
+/** The notes are part of the data, so journal files have them, too. Its methods throw if the store does not respond. */
 export interface SiteStore {
   /** `archive`: the id of the archive that the data belongs to. */
   read(): Promise<{ readonly archive: string | null; readonly notes: readonly string[] }>;
   note(text: string): Promise<void>;
+  listingTurn(folder: string): ListingTurn;
 }
 
 const KNOWN = 'claim ';
@@ -63,7 +65,13 @@ export class SiteWatch {
   readonly #onChange: (role: Role) => void;
   /** None is forgotten, so an emptied or unmounted place starts no old site again. */
   readonly #claims = new Map<string, Claim>();
-  readonly #loops: readonly PollLoop[];
+  readonly #marks = new Map<string, RecoveryMark>();
+  /** Null for a folder. There listings cost nothing, and one of an unmounted volume would hide the claims from all. */
+  readonly #turn: ListingTurn | null;
+  readonly #listings: PollLoop;
+  readonly #reads: PollLoop;
+  /** Until then, another process lists, and would pass a new claim on through the store. */
+  #reliesUntilMs = 0;
   #role: Role = 'undecided';
   #look = { startedMs: -Infinity, done: Promise.resolve() };
 
@@ -72,7 +80,9 @@ export class SiteWatch {
     this.#place = place;
     this.#store = store;
     this.#onChange = onChange;
-    this.#loops = [new PollLoop(() => this.#list(), LIST_MS), new PollLoop(() => this.#readStore(), STORE_MS)];
+    this.#turn = place.isBucket === true ? store.listingTurn(`${place.place}/${FOLDER}`) : null;
+    this.#reads = new PollLoop(() => this.#readStore(), STORE_MS);
+    this.#listings = new PollLoop((nowMs) => this.#listIfDue(nowMs), STORE_MS);
   }
 
   get role(): Role {
@@ -83,25 +93,40 @@ export class SiteWatch {
     return [...this.#claims.values()];
   }
 
+  get marks(): RecoveryMark[] {
+    return [...this.#marks.values()];
+  }
+
   get newest(): Claim | null {
     return newestOf(this.#claims.values());
   }
 
   /** Before a change in a shared place. Throws unless a listing of the last second shows this role. */
   async confirm(role: Role): Promise<void> {
-    await this.#list();
+    await this.refresh();
     if (this.failure !== null) throw new Error(`the claims in ${this.#place.place} cannot be read: ${this.failure}`);
     if (this.#role !== role) throw new Error(`this site is no longer ${role}`);
   }
 
   close(): void {
-    for (const loop of this.#loops) loop.close();
+    this.#listings.close();
+    this.#reads.close();
   }
 
-  #list(): Promise<void> {
+  /** Resolves after a listing of the last second. Never rejects. */
+  refresh(): Promise<void> {
     const startedMs = performance.now();
     if (startedMs - this.#look.startedMs >= FRESH_MS) this.#look = { startedMs, done: this.#listNow() };
     return this.#look.done;
+  }
+
+  async #listIfDue(nowMs: number): Promise<void> {
+    // A standby needs no haste: it asks before each change, and when a takeover has filled its store.
+    const mayWait =
+      this.#turn !== null && this.failure === null && (this.#role === 'standby' || nowMs < this.#reliesUntilMs);
+    if (nowMs - this.#look.startedMs < (mayWait ? SLOW_LIST_MS : LIST_MS) - STORE_MS / 2) return;
+    await this.refresh();
+    if (this.failure === null && typeof this.archive === 'string') void this.#turn?.take(LIST_MS);
   }
 
   async #listNow(): Promise<void> {
@@ -111,13 +136,18 @@ export class SiteWatch {
     } catch (error) {
       this.failure = explain(error as Error);
     }
+    for (const mark of this.listing?.marks ?? []) this.#marks.set(JSON.stringify(mark), mark);
+    const known = this.#claims.size;
     this.#learn(this.listing?.claims ?? []);
+    if (this.#claims.size > known) void this.#reads.now();
   }
 
   /** Through the store, a claim reaches processes that cannot read the place, also after a restart. */
   async #readStore(): Promise<number> {
-    const found = await this.#store.read().catch(() => null);
+    const [found, isTaken] = await Promise.all([this.#store.read().catch(() => null), this.#turn?.isTaken()]);
+    this.#reliesUntilMs = isTaken === true && typeof found?.archive === 'string' ? performance.now() + 2 * STORE_MS : 0;
     if (found !== null) {
+      if (this.#role === 'standby' && found.archive !== null && found.archive !== this.archive) await this.refresh();
       this.archive = found.archive ?? this.archive ?? null;
       this.notes = found.notes;
       this.#learn(claimsIn(found.notes));

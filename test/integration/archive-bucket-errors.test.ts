@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { ColdFile, explain } from '../../src/files/errors.ts';
+import { overwrite } from '../../src/files/file-store.ts';
 import { type BucketAccess, parsePlace } from '../../src/files/place.ts';
 import { openFileStore } from '../../src/archive/place.ts';
 import { atEnd } from '../support/ending.ts';
@@ -242,6 +243,24 @@ test('in a bucket with versions, a file is removed with all of its own, and the 
   const { files, requests } = await bucketWith([marked, first, second, answer(204)]);
   await files.remove('one.zst');
   expect(deletionsIn(requests)).toEqual([null, '2', '1', 'm']);
+});
+
+test('a file that is written again loses its replaced versions, but never the latest, and needs no rights for that', async () => {
+  const listed = [entry('Version', 'one', '3', true), entry('Version', 'one', '2'), entry('Version', 'one.other', '1')];
+  const written = answer(200);
+  const { files, requests } = await bucketWith([
+    written,
+    versioned,
+    written,
+    versions(listed),
+    answer(204),
+    written,
+    failure(403, 'AccessDenied'),
+  ]);
+  await overwrite(files, 'one', BYTES);
+  await files.read('one', 0, 10);
+  for (const _ of ['with rights', 'without']) await overwrite(files, 'one', BYTES);
+  expect([requests.length, deletionsIn(requests)]).toEqual([7, ['2']]);
 });
 
 test('a fault between the versions leaves the file listed, and a lock leaves a marker', async () => {

@@ -17,6 +17,8 @@ const TICK_MS = 1_000;
 const COPY_MS = 10_000;
 /** Copying takes at most a fifth of the time, unless the pause would be longer than this. */
 const MAX_PAUSE_MS = 60_000;
+/** In a bucket, which charges for each write and may keep it as a version. About a third of the lag that is a problem. */
+const REPORT_MS = 65_000;
 /** By then, each instance has read the claim in Redis, has closed its connections, and has had its last replies. */
 const STEP_DOWN_MS = 5_000;
 /** A place or a Redis that is unavailable delays the start no longer. The copy job then reports the same error. */
@@ -41,6 +43,8 @@ export class SiteJob {
   #wasStandby = false;
   #isAnnounced = false;
   #copyDueMs = 0;
+  /** The copy that was reported last. */
+  #reported = { startedMs: -Infinity, hasFailed: false };
   /** The claim that Redis has been seen to know, and since when. */
   #noted = { key: '', sinceMs: 0 };
 
@@ -104,6 +108,8 @@ export class SiteJob {
       () => null,
       (thrown: Error) => thrown,
     );
+    // The cause can be this site's own takeover.
+    if (error !== null && holding.isBucket === true) await this.#watch.refresh();
     if (this.#watch.role !== 'standby') return;
     if (error === null) this.copiedAtMs = startedAtMs;
     const tookMs = performance.now() - startedMs;
@@ -111,8 +117,12 @@ export class SiteJob {
     const pauseMs = isMissing(error) ? TICK_MS : COPY_MS;
     this.#copyDueMs = startedMs + Math.min(MAX_PAUSE_MS, Math.max(pauseMs, 5 * tookMs));
     onResult('copy', error);
+    const hasFailed = error !== null;
+    const mayWait = hasFailed === this.#reported.hasFailed && this.#copyDueMs - this.#reported.startedMs <= REPORT_MS;
+    if (mayWait && holding.isBucket === true) return;
     const copy = { at: new Date(this.copiedAtMs).toISOString(), failure: error && explain(error) };
     if (!(await this.#report(copy))) throw new Error(`${holding.place} has no ${HOLDING_LABEL}`);
+    this.#reported = { startedMs, hasFailed };
   }
 
   async #pass(): Promise<void> {

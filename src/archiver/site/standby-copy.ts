@@ -8,6 +8,8 @@ import { copyArchive } from '../../archive/verify.ts';
 
 /** Deleted files are announced by no journal file, and they can have erased items. */
 const WHOLE_PASS_MS = 300_000;
+/** A sweep writes a journal file just before it deletes items, so a copy that has not changed lately can wait. */
+const IDLE_WHOLE_PASS_MS = 3_600_000;
 
 /** The same store, which changes nothing once `check` throws. */
 export function onlyWhile(files: FileStore, check: () => Promise<void>): FileStore {
@@ -34,17 +36,21 @@ export class StandbyCopy {
   /** What the copy had after the last pass; null if that failed. */
   #known: { readonly archive: string | null; readonly newest: string; readonly basis: string } | null = null;
   #wholeMs = -Infinity;
+  /** When a file of the copy was last written or deleted. */
+  #changedMs = -Infinity;
 
   constructor(from: FileStore, to: FileStore) {
     this.#from = from;
-    this.#to = to;
+    this.#to = onlyWhile(to, async () => void (this.#changedMs = performance.now()));
   }
 
   /** Afterwards the copy has all items that the archive had before the call. */
   async pass(): Promise<void> {
     const known = this.#known;
     this.#known = null;
-    const isWholeDue = known === null || performance.now() - this.#wholeMs > WHOLE_PASS_MS;
+    const isIdle = this.#changedMs < this.#wholeMs - WHOLE_PASS_MS;
+    const isWholeDue =
+      known === null || performance.now() - this.#wholeMs > (isIdle ? IDLE_WHOLE_PASS_MS : WHOLE_PASS_MS);
     const newest = isWholeDue ? null : await this.#copyJournal(known);
     if (known !== null && newest !== null) this.#known = { ...known, newest };
     else await this.#copyAll();

@@ -1,9 +1,11 @@
 // See `HoldingStore`. All of it is in the first partition.
 import { hash, randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
+import type { ListingTurn } from '../../files/listing-turn.ts';
 import type { HoldingStore, Turn } from '../../holding/ports.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';
 import { metaKey, partitionLockKey } from '../data/keys.ts';
+import { listingTurnOf } from '../data/listing-turn.ts';
 import { addToMeta } from '../data/meta-hash.ts';
 import type { Shards } from '../data/shards.ts';
 import { ContentLocks } from '../save/content-locks.ts';
@@ -51,6 +53,10 @@ export class RedisHoldingStore implements HoldingStore {
 
   async remember(place: string): Promise<void> {
     await addToMeta(this.#redis, this.#metaKey, { [USED + place]: '1' });
+  }
+
+  listingTurn(folder: string): ListingTurn {
+    return listingTurnOf(this.#shards, folder, 'service');
   }
 
   async takeTurn(): Promise<Turn | null> {

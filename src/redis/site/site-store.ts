@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import type { SiteStore } from '../../site/site-watch.ts';
 import { GatedRedis } from '../connection/gated-redis.ts';
 import { countsKey, metaKey } from '../data/keys.ts';
+import { listingTurnOf } from '../data/listing-turn.ts';
 import { addToMeta } from '../data/meta-hash.ts';
 import type { Shards } from '../data/shards.ts';
 
@@ -21,6 +22,7 @@ export function siteStoreOf(shards: Shards, user: 'service' | 'archiver'): SiteS
       );
       return { archive, notes: Object.keys(fields) };
     },
+    listingTurn: (folder) => listingTurnOf(shards, folder, user),
     async note(text) {
       await send<unknown>((redis) =>
         user === 'service' ? addToMeta(redis, meta(), { [text]: '1' }) : redis.hset(meta(), text, '1'),

@@ -9,15 +9,19 @@ import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { Holding } from '../../../src/holding/holding.ts';
 import { LIMITS } from '../../../src/holding/holding-place.ts';
 import { LABEL } from '../../../src/holding/label.ts';
+import type { HoldingStore } from '../../../src/holding/ports.ts';
 import { ServiceFailure } from '../../../src/items/errors.ts';
 import type { LateWebhook } from '../../../src/items/late-webhook.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { lateWebhook, textOf } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
+import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
 
 beforeEach(useFakeTime);
 const pass = (ms = 2_000) => vi.advanceTimersByTimeAsync(ms);
 const never = () => new Promise<never>(() => {});
+
+type Site = Pick<HoldingStore, 'confirm'> & { readonly isPassive?: boolean };
 
 /** One Redis and one place, for any number of instances. */
 function world() {
@@ -36,7 +40,8 @@ function world() {
     redis.isTaken = true;
     return { isLost: false, release: () => void (redis.isTaken = false) };
   };
-  const start = (limits = {}, place: FileStore = files) => {
+  const listingTurn = listingTurns();
+  const start = (limits = {}, place: FileStore = files, site: Site = {}) => {
     const holding = new Holding({
       files: place,
       store: {
@@ -45,8 +50,11 @@ function world() {
         wasUsed: () => answer(() => redis.used),
         remember: () => answer(() => void (redis.used = true)),
         takeTurn: () => answer(takeTurn),
+        listingTurn,
+        ...(site.confirm && { confirm: site.confirm }),
       },
-      canSave: () => redis.isUp,
+      isPassive: () => site.isPassive === true,
+      canSave: () => redis.isUp && site.isPassive !== true,
       async save(webhook) {
         await hooks.save(webhook);
         redis.saved.push(textOf(webhook));
@@ -356,5 +364,85 @@ describe('handing in', () => {
     await pass();
     expect([redis.saved, held()]).toEqual([['two'], [damaged]]);
     expect(holding.state.problems).toEqual([expect.stringContaining(`${damaged} is damaged`)]);
+  });
+});
+
+describe('in a bucket, which charges for listings', () => {
+  const MINUTE_MS = 60_000;
+  function bucketWorld() {
+    const all = world();
+    const bucket = asBucket(all.files);
+    const confirm = vi.fn<() => Promise<void>>(async () => {});
+    /** In ten minutes, after the first five. */
+    const listings = async (): Promise<number> => {
+      await pass(5 * MINUTE_MS);
+      bucket.listed.length = 0;
+      confirm.mockClear();
+      await pass(10 * MINUTE_MS);
+      return bucket.listed.filter((folder) => folder === 'held').length + confirm.mock.calls.length;
+    };
+    return { ...all, confirm, listings, startAtSite: () => all.start({}, all.files, { confirm }) };
+  }
+
+  test.each<[string, (all: ReturnType<typeof world>) => unknown]>([
+    ['no file', () => {}],
+    ['a damaged file', ({ files, put }) => files.bytes.get(put([lateWebhook('one')]))!.fill(0)],
+    ['a file of other data', ({ put }) => put([lateWebhook('one')], 'lost')],
+  ])('with %s, one of three instances lists twice a minute, and the others once', async (_case, prepare) => {
+    const all = bucketWorld();
+    prepare(all);
+    for (const _ of [1, 2, 3]) all.start();
+    expect(await all.listings()).toBeLessThanOrEqual(40);
+  });
+
+  test('with a second site and a damaged file, one instance lists every ten seconds, and a standby once a minute', async () => {
+    const { files, put, start, startAtSite, listings } = bucketWorld();
+    files.bytes.get(put([lateWebhook('one')]))!.fill(0);
+    for (const _ of [1, 2]) startAtSite();
+    start({}, files, { isPassive: true });
+    expect(await listings()).toBeLessThanOrEqual(60 + 10 + 10);
+  });
+
+  test('what a standby holds is saved within ten seconds, and soon also after the listing instance has ended', async () => {
+    const { put, redis, startAtSite } = bucketWorld();
+    const first = startAtSite();
+    await pass(3_000);
+    const second = startAtSite();
+    for (let n = 1; n <= 20; n++) {
+      await pass(7_300);
+      put([lateWebhook(`${n}`)]);
+      await pass(10_000);
+      expect(redis.saved).toHaveLength(n);
+    }
+    await pass(MINUTE_MS);
+    // One of them has the turn.
+    startAtSite();
+    await pass(1_000);
+    for (const holding of [first, second]) holding.stop();
+    put([lateWebhook('last')]);
+    await pass(13_000);
+    expect(redis.saved).toContain('last');
+  });
+
+  test('a long outage lists every ten seconds, and its end is noticed at once', async () => {
+    const { put, redis, start, listings } = bucketWorld();
+    start();
+    await pass();
+    redis.isUp = false;
+    put([lateWebhook('one')]);
+    expect(await listings()).toBeLessThanOrEqual(60);
+    redis.isUp = true;
+    await pass(600);
+    expect(redis.saved).toEqual(['one']);
+  });
+
+  test('a site that is no longer active neither saves nor labels', async () => {
+    const { files, put, redis, confirm, startAtSite } = bucketWorld();
+    confirm.mockRejectedValue(new Error('this site is no longer active'));
+    files.bytes.set(LABEL, Buffer.from('{"owner":"theirs"}'));
+    put([lateWebhook('one')]);
+    startAtSite();
+    await pass(20_000);
+    expect([redis.saved, files.bytes.get(LABEL)?.toString()]).toEqual([[], '{"owner":"theirs"}']);
   });
 });

@@ -19,6 +19,7 @@ import {
 import { handOverNote, isHandedOver, roleOf, type SiteStore, SiteWatch } from '../../../src/site/site-watch.ts';
 import { lagSecondsIn, MAX_LAG_MS, siteProblemsIn, type SiteView } from '../../../src/site/standby-lag.ts';
 import { atEnd } from '../../support/ending.ts';
+import { listingTurns } from '../../support/metered-bucket.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const FIRST = 'aaaa';
@@ -107,6 +108,7 @@ test('a place that is away stops no site, and starts none that has stepped down'
   const store: SiteStore = {
     read: async () => ({ archive: FIRST, notes }),
     note: async (text) => void notes.push(text),
+    listingTurn: listingTurns(),
   };
   const start = (): SiteWatch => {
     const watch = new SiteWatch(A, place, store, () => {});

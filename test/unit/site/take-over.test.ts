@@ -10,6 +10,7 @@ import { dueRecoveries, recoveryOf } from '../../../src/site/recovery.ts';
 import { listSites, nextClaim, readReport, reportName, writeClaim } from '../../../src/site/site-files.ts';
 import { handOverNote } from '../../../src/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
+import { listingTurns } from '../../support/metered-bucket.ts';
 import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed, untilEnded } from '../../support/two-sites.ts';
 
 beforeEach(useFakeTime);
@@ -43,7 +44,7 @@ async function afterTakeover() {
 }
 
 function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
-  const store = { read: async () => ({ archive, notes: [] }), note: async () => {} };
+  const store = { read: async () => ({ archive, notes: [] }), note: async () => {}, listingTurn: listingTurns() };
   const job = new SiteJob({ ...places, store, archiver: () => null, onResult() {}, say() {} });
   onTestFinished(() => job.close());
   return job;
