@@ -137,7 +137,7 @@ function stepsInRedis(files: FileStore, options: Options, undo: AsyncDisposableS
       return patiently(() => store.states({ archive: null, roundOf: () => 0 }));
     },
     async rebuild() {
-      const context = await open();
+      const context = { ...(await open()), isOfSite: true };
       const archiver = new Archiver(context, { rebuilds: true, acceptsLoss: options.acceptsLoss });
       return patiently(() => rebuild(archiver, context, options));
     },

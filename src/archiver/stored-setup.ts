@@ -6,17 +6,18 @@ import type { Context } from './context.ts';
 
 /** `round` is that of a catch-up. */
 export async function restoreSetup(
-  { store, observer }: Context,
+  { store, observer, isOfSite }: Context,
   state: PartitionState,
   archived: SavedSetup,
   round?: number,
 ): Promise<void> {
   const entries = await store.restoreSetup(state, archived, round);
   if (entries === 0) return;
-  observer.noticed(
-    'info',
-    `Redis has its stored sources and subscriptions again: ${entries}. Their secrets need the set-up key of before in SETUP_KEY_FILE; without it, all secrets must be entered again`,
-  );
+  const restored = `Redis has its stored sources and subscriptions again: ${entries}`;
+  const aboutKey =
+    'Their secrets need the set-up key of before in SETUP_KEY_FILE; without it, all secrets must be entered again';
+  // A takeover has checked the key.
+  observer.noticed('info', isOfSite === true ? restored : `${restored}. ${aboutKey}`);
 }
 
 export class SetupFiles {

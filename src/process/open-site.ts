@@ -9,13 +9,13 @@ import { NO_ID } from '../items/log-id.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { ownerOf } from '../redis/holding/holding-store.ts';
 import { firstOf, sharedUpTo } from '../site/history.ts';
-import { dueRecoveries, recoveryOf } from '../site/recovery.ts';
-import { type Cut, readCuts, readReport, type SiteReport } from '../site/site-files.ts';
+import { type Cut, readCuts } from '../site/site-files.ts';
+import { SiteSurvey } from '../site/site-survey.ts';
 import { type Role, ROLES, type SiteStore, SiteWatch } from '../site/site-watch.ts';
-import { lagSecondsIn, type SiteProblem, siteProblemsIn, type SiteView } from '../site/standby-lag.ts';
+import { lagSecondsIn, type SiteProblem, siteProblemsIn } from '../site/standby-lag.ts';
 import { type Config, siteOf } from './config.ts';
 
-const REPORTS_MS = 10_000;
+const CUTS_MS = 10_000;
 const RETRY_MS = 1_000;
 /** Of an archive's id, in cursors. */
 const MARK_LENGTH = 8;
@@ -33,6 +33,8 @@ export type OpenSite = {
   /** Resolves when it first turns out not to be. */
   readonly passive: Promise<void>;
   problems(): readonly SiteProblem[];
+  /** To compare the encryption keys of the sites. */
+  useSetup(setup: SiteSurvey['setup']): void;
   /** The same store, which hands in only for the active site, and also what former sites have held. */
   holdingIn(store: HoldingStore): HoldingStore;
   readonly history: ItemHistory;
@@ -50,8 +52,6 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
   const site = siteOf(config);
   if (site === null || files === undefined) return null;
   const place = files;
-  const startedAtMs = Date.now();
-  let reports: readonly SiteReport[] | null = null;
   let cuts: readonly Cut[] = [];
   /** The newest claim that had ended its takeover when the cuts were read. A cut can change until then. */
   let cutsAreFor: string | null = null;
@@ -63,39 +63,30 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     logger[role === 'stepped-down' ? 'warn' : 'info']({ site: site.name, role }, 'the role of this site');
     void reading.now();
   });
-  const view = (): SiteView => {
-    const { role, newest, failure, claims, archive } = watch;
-    const known = { claims, marks: watch.marks };
-    const recovery = typeof archive === 'string' ? recoveryOf(archive, known) : null;
-    const isRecoveryDue = dueRecoveries(known).length > 0;
-    return { site, role, newest, failure, reports, startedAtMs, recovery, isRecoveryDue };
-  };
-  const lagSeconds = (): number | null => lagSecondsIn(view(), Date.now());
+  const survey = new SiteSurvey(site, place, watch);
+  const lagSeconds = (): number | null => lagSecondsIn(survey.view, Date.now());
 
   async function read(): Promise<void> {
     const key = watch.role === 'active' ? (watch.newest?.key ?? null) : null;
-    if (key !== cutsAreFor && key !== null) {
-      await watch.confirm('active');
-      if (watch.listing !== null) [cuts, cutsAreFor] = [await readCuts(place, watch.listing), key];
-    }
-    if (watch.listing === null) throw new Error('the place was not listed yet');
-    reports = await Promise.all(watch.listing.reports.map(({ name }) => readReport(place, name)));
+    if (key === cutsAreFor || key === null) return;
+    await watch.confirm('active');
+    if (watch.listing !== null) [cuts, cutsAreFor] = [await readCuts(place, watch.listing), key];
   }
   const reading: PollLoop = new PollLoop(async () => {
-    // The first poll begins before `watch` has reported anything.
     const isRead = await inTime(read).then(
       () => true,
       () => false,
     );
-    return isRead || watch.failure !== null ? REPORTS_MS : RETRY_MS;
-  }, REPORTS_MS);
+    return isRead || watch.failure !== null ? CUTS_MS : RETRY_MS;
+  }, CUTS_MS);
 
   readiness.site = () => ({ role: watch.role, standbyLagSeconds: lagSeconds() });
   addSiteGauges(metrics.set, () => watch.role, lagSeconds);
   return {
     isActive: () => watch.role === 'active',
     passive: passive.promise,
-    problems: () => siteProblemsIn(view(), Date.now()),
+    problems: () => siteProblemsIn(survey.view, Date.now()),
+    useSetup: (setup) => void (survey.setup = setup),
     holdingIn: (inner) => ({
       takeOver: (owners) => inner.takeOver(owners),
       wasUsed: (name) => inner.wasUsed(name),
@@ -124,6 +115,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     },
     close() {
       reading.close();
+      survey.close();
       watch.close();
     },
   };

@@ -80,6 +80,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     reporting,
   );
   undo.defer(setup.stop);
+  site?.useSetup(setup.known);
 
   const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries, (name) =>
     sourceWatch.acceptedMs(name),

@@ -143,7 +143,7 @@ export class KnownSetup {
   }
 }
 
-function listOf(fields: readonly string[]): string {
+export function listOf(fields: readonly string[]): string {
   const named = fields.toSorted().slice(0, MAX_NAMED).join(', ');
   return fields.length > MAX_NAMED ? `${named} and ${fields.length - MAX_NAMED} more` : named;
 }

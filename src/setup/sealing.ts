@@ -12,9 +12,19 @@ type Subject = Pick<StoredEntry, 'kind' | 'name' | 'entry'>;
 /** Authenticated with the secrets, so that the password of Redis is not enough to redirect a push. */
 const contextOf = ({ kind, name, entry }: Subject): Buffer => Buffer.from(JSON.stringify([kind, name, entry]));
 
-const idOf = (key: Buffer): string => hash('sha256', `id ${key.toString('hex')}`).slice(0, 8);
+/** It is no secret: each record has it in the clear. */
+export const idOf = (key: Buffer): string => hash('sha256', `id ${key.toString('hex')}`).slice(0, 8);
 
 export const isSealedWith = (key: Buffer, sealed: string): boolean => sealed.startsWith(`${idOf(key)}.`);
+
+/** The entries that do not work with only the keys of these ids. Sources without a secret and pulls need no key. */
+export const lockedWith = (keyIds: readonly string[], records: readonly StoredEntry[]): StoredEntry[] =>
+  records.filter(
+    ({ kind, entry, sealed, secrets }) =>
+      (kind === 'sources' ? secrets.count > 0 : entry['push'] !== undefined) &&
+      sealed !== '' &&
+      !keyIds.some((id) => sealed.startsWith(`${id}.`)),
+  );
 
 /** The id of the key, a dot, and in base64url: nonce, tag and cipher text. */
 export function seal(key: Buffer, subject: Subject, secrets: Secrets): string {

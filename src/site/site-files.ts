@@ -1,6 +1,6 @@
 // What sites write into the holding place. docs/second-site.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
-import { FileError } from '../files/errors.ts';
+import { FileError, unlessLost } from '../files/errors.ts';
 import { type FileStore, overwrite, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { LogId } from '../items/log-id.ts';
 
@@ -38,6 +38,8 @@ export type SiteReport = {
   readonly site: string;
   /** Null unless it is a standby. `at`: when its last complete copy began, or it was set up. */
   readonly copy: { readonly at: string; readonly failure: string | null } | null;
+  /** Absent in release 0.5.0. After a rollback to it, the file with the ids of the keys is no longer kept current. */
+  readonly reportsKeys?: true;
 };
 
 export type SiteListing = {
@@ -96,12 +98,24 @@ export const reportName = (site: string): string => `${FOLDER}/site_${site}.json
 
 /** Not read back, because the next one replaces it, also one of a second archiver. */
 export const writeReport = (place: FileStore, report: SiteReport): Promise<void> =>
-  overwrite(place, reportName(report.site), jsonOf(report));
+  overwrite(place, reportName(report.site), jsonOf({ ...report, reportsKeys: true }));
 
 export const readCuts = (place: FileStore, { cuts }: SiteListing): Promise<Cut[]> =>
   Promise.all(cuts.map(({ name }) => readJson<Cut>(place, name)));
 
 export const readReport = (place: FileStore, name: string): Promise<SiteReport> => readJson(place, name);
+
+const keysName = (site: string): string => `${FOLDER}/keys_${site}.json`;
+
+/** The ids of the encryption keys that the instances of a standby have. */
+export const writeKeyIds = (place: FileStore, site: string, keyIds: readonly string[]): Promise<void> =>
+  overwrite(place, keysName(site), jsonOf({ site, keyIds }));
+
+/** Null if none has reported them. */
+export async function readKeyIds(place: FileStore, site: string): Promise<readonly string[] | null> {
+  const found = await unlessLost(readJson<{ readonly keyIds?: unknown }>(place, keysName(site)));
+  return Array.isArray(found?.keyIds) ? found.keyIds.map(String) : null;
+}
 
 /** Pairs of item ids: that at the old site, and that in the archive `into`. */
 export type Recovered = { readonly into: string; readonly ids: readonly (readonly [old: string, own: string])[] };

@@ -17,6 +17,8 @@ export type SiteView = {
   readonly startedAtMs: number;
   /** Whether an archive of an old site waits for the recovery. */
   readonly isRecoveryDue?: boolean;
+  /** The standbys that cannot decrypt stored secrets, see standby-keys.ts. */
+  readonly locked?: readonly { readonly site: string; readonly text: string }[];
   /** That of this site's own archive. */
   readonly recovery?: RecoveryState | null;
 };
@@ -55,6 +57,7 @@ export function siteProblemsIn(view: SiteView, nowMs: number): SiteProblem[] {
       const text = `The standby ${site} has no copy of the items since ${since}, which a takeover would miss: ${why}. ${cure}`;
       return { kind: 'standby-lag', name: site, text };
     }),
+    ...(view.locked ?? []).map(({ site, text }): SiteProblem => ({ kind: 'standby-lag', name: site, text })),
   ];
 }
 

@@ -19,7 +19,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   files: { ours: [], packages: ['@aws-sdk/client-s3'] },
   archive: { ours: ['files', 'items', 'search'], packages: ['lru-cache', 'p-limit'] },
   holding: { ours: ['files', 'items', 'setup'], packages: ['p-limit'] },
-  site: { ours: ['files', 'items'], packages: [] },
+  site: { ours: ['holding', 'setup', 'files', 'items'], packages: [] },
   access: { ours: [], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'items'], packages: ['ipaddr.js', 'zod'] },
@@ -100,7 +100,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     packages: ['client', 'ipaddr.js', 'zod'],
   },
   archiver: {
-    ours: ['archive', 'files', 'holding', 'http', 'items', 'observability', 'process', 'redis', 'site'],
+    ours: ['archive', 'files', 'holding', 'http', 'items', 'observability', 'process', 'redis', 'setup', 'site'],
     packages: ['p-limit'],
   },
   small: { ours: ['archiver', 'observability', 'process', 'push'], packages: [] },

@@ -6,6 +6,8 @@ import { writeLabel } from '../../src/archive/label.ts';
 import type { FileStore } from '../../src/files/file-store.ts';
 import { writeLabel as writeHoldingLabel } from '../../src/holding/label.ts';
 import { NO_ID } from '../../src/items/log-id.ts';
+import { seal } from '../../src/setup/sealing.ts';
+import { NO_SECRETS, stateOfSecrets, type StoredEntry } from '../../src/setup/stored-entry.ts';
 import { MemoryFiles } from './memory-files.ts';
 
 export const FIRST = 'aaaa';
@@ -32,6 +34,29 @@ export async function newArchive(place: string, id = FIRST): Promise<MemoryFiles
   await writeLabel(files, id);
   await addJournal(files, 1);
   return files;
+}
+
+export const [OLD_KEY, NEW_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+
+/** Stored entries, of which `signed` and `pushed` need the key. */
+export function entriesWith(key: Buffer): StoredEntry[] {
+  const record = (subject: Pick<StoredEntry, 'kind' | 'name' | 'entry'>, ...secrets: string[]): StoredEntry => ({
+    ...subject,
+    sealed: seal(key, subject, { ...NO_SECRETS, secrets }),
+    secrets: stateOfSecrets({ ...NO_SECRETS, secrets }),
+    revision: '1',
+    atMs: 0,
+    by: 'test',
+    action: 'created',
+    token: '',
+    isGenerated: false,
+  });
+  return [
+    record({ kind: 'sources', name: 'signed', entry: { verify: { scheme: 'github' } } }, 'a-secret'),
+    record({ kind: 'sources', name: 'open', entry: { verify: 'none' } }),
+    record({ kind: 'subscriptions', name: 'pushed', entry: { push: { url: 'https://example.com/hook' } } }),
+    record({ kind: 'subscriptions', name: 'pulled', entry: {} }),
+  ];
 }
 
 /** Moves the fake clock until the work has ended. */

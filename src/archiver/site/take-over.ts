@@ -7,15 +7,28 @@ import { readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel, writeLabel } from '../../archive/label.ts';
 import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../../archive/names.ts';
 import { inTime } from '../../files/in-time.ts';
+import { readSetup } from '../../archive/setup-file.ts';
 import { copyArchive, hasNoGaps, type Progress } from '../../archive/verify.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
+import { SetupCopy } from '../../holding/setup-copy.ts';
 import { latest, NO_ID } from '../../items/log-id.ts';
 import { retryUntil } from '../../items/retry.ts';
 import type { PartitionState } from '../../redis/archiver-store/partition-state.ts';
 import { isReadByInstances } from '../../redis/read-through/archive-watch.ts';
+import { storedEntryIn } from '../../setup/stored-entry.ts';
 import { isUnfinished } from '../../site/history.ts';
 import { dueRecoveries, recoveryOf } from '../../site/recovery.ts';
-import { type Claim, listSites, newestOf, nextClaim, writeClaim, writeCut, writeMark } from '../../site/site-files.ts';
+import {
+  type Claim,
+  listSites,
+  newestOf,
+  nextClaim,
+  readKeyIds,
+  writeClaim,
+  writeCut,
+  writeMark,
+} from '../../site/site-files.ts';
+import { whyLocked } from '../../site/standby-keys.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { readTakeovers, type Takeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';
@@ -66,6 +79,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   const lacking = await checkIsCurrent(deps, takeovers, from);
   const failure = lacking === null ? copyFailure : 'it is of an earlier archive';
   await sayWhatIsMissing(deps, failure, lacking);
+  await sayWhatIsLocked(deps);
   if (!deps.isConfirmed) return unconfirmed(deps);
 
   await checkIsNewest(deps, newest);
@@ -218,6 +232,22 @@ async function sayWhatIsMissing(
   say('- Its items and erasures, until "archive recover" can read its archive. If its disks are gone, they are lost.');
   say('- The confirmations of consumers, who get those items again.');
   say('- Changes of sources, subscriptions and their secrets in the console or the API. Repeat them.');
+}
+
+async function sayWhatIsLocked({ site, own, holding, say }: TakeOverDeps): Promise<void> {
+  // The standby follows the copy in the holding place, which can be newer than the one that the rebuild will restore.
+  const setups = [await readSetup(own), await new SetupCopy(holding).read()];
+  const records = setups.flatMap((setup) =>
+    Object.values(setup?.records ?? {}).flatMap((text) => storedEntryIn(text) ?? []),
+  );
+  const keyIds = await readKeyIds(holding, site.name);
+  const why = whyLocked(site.name, keyIds ?? [], records);
+  if (why === null) return;
+  say(
+    keyIds === null
+      ? 'No instance of this site has reported its encryption key. Stored secrets need the setup.key of the active site.'
+      : why,
+  );
 }
 
 async function waitForOldSite({ other, handOverMs, say }: TakeOverDeps, claim: Claim): Promise<boolean> {

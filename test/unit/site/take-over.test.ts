@@ -1,17 +1,31 @@
 // Which archives a takeover and a standby accept, and what a takeover leaves to do. test/slow/site-recovery has real items.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readLabel } from '../../../src/archive/label.ts';
+import { storeSetup } from '../../../src/archive/setup-file.ts';
 import { recover, type RecoverDeps } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
 import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
 import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
 import { FileError } from '../../../src/files/errors.ts';
+import { SetupCopy } from '../../../src/holding/setup-copy.ts';
+import { idOf } from '../../../src/setup/sealing.ts';
+import { fieldOf } from '../../../src/setup/stored-entry.ts';
 import { dueRecoveries, recoveryOf } from '../../../src/site/recovery.ts';
-import { listSites, nextClaim, readReport, reportName, writeClaim } from '../../../src/site/site-files.ts';
+import { listSites, nextClaim, readReport, reportName, writeClaim, writeKeyIds } from '../../../src/site/site-files.ts';
 import { handOverNote } from '../../../src/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { listingTurns } from '../../support/metered-bucket.ts';
-import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed, untilEnded } from '../../support/two-sites.ts';
+import {
+  addJournal,
+  entriesWith,
+  FIRST,
+  NEW_KEY,
+  OLD_KEY,
+  newArchive,
+  newHoldingPlace,
+  placeNamed,
+  untilEnded,
+} from '../../support/two-sites.ts';
 
 beforeEach(useFakeTime);
 
@@ -49,6 +63,8 @@ function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
   onTestFinished(() => job.close());
   return job;
 }
+
+const start = (places: SitePlaces, archive?: string) => untilEnded(startJob(places, archive).checkStart());
 
 describe('an archive that a takeover has replaced', () => {
   test('is refused by the next takeover, also with --accept-loss, while the current one can be read', async () => {
@@ -90,7 +106,6 @@ describe('an archive that a takeover has replaced', () => {
 
   test('keeps a standby from starting, but not a site that has stepped down', async () => {
     const { a, ofA } = await afterTakeover();
-    const start = (places: SitePlaces, archive?: string) => untilEnded(startJob(places, archive).checkStart());
     await expect(start({ ...a, own: ofA })).rejects.toThrow('a new, empty ARCHIVE_URL');
     await expect(start({ ...a, other: ofA })).rejects.toThrow('set STANDBY_OF to the archive that b uses now');
     await start({ ...a, own: ofA }, FIRST);
@@ -113,24 +128,44 @@ test('before the first takeover, a copy of another archive than that of the othe
   expect(await takingOver(places, { acceptsLoss: true })).toContain('5. The site b is active');
 });
 
-describe('the recovery', () => {
-  async function recovering(places: SitePlaces, acceptsLoss = false) {
-    const lines: string[] = [];
-    const connect = async () => ({}) as Awaited<ReturnType<RecoverDeps['connect']>>;
-    const say = (line: string): void => void lines.push(line);
-    const code = await untilEnded(recover({ ...places, connect, say, handOverMs: 0, acceptsLoss }));
-    return { code, output: lines.join('\n') };
-  }
-  const stateOf = async ({ holding }: SitePlaces) => recoveryOf(FIRST, await listSites(holding));
-  const handOver = async ({ holding, other }: SitePlaces) =>
-    addJournal(other!, 2, (await listSites(holding)).claims.map(handOverNote));
-  const atLine = (start: string, act: () => unknown) => ({
-    say: (line: string) => void (line.startsWith(start) && act()),
-  });
-  const crash = (): never => {
-    throw new Error('killed');
-  };
+test.each(['archive', 'holding place'])(
+  'a takeover first names secrets in the %s whose key it lacks',
+  async (where) => {
+    const { b, ofA, holding } = await twoSites();
+    const records = Object.fromEntries(entriesWith(NEW_KEY).map((record) => [fieldOf(record), JSON.stringify(record)]));
+    const setup = { stamp: 'new', records };
+    await (where === 'archive' ? storeSetup(ofA, 1, setup) : new SetupCopy(holding).keep(() => setup));
+    const dryRun = () => takingOver(b, { isConfirmed: false });
+    expect(await dryRun()).toContain('No instance of this site has reported its encryption key');
+    await writeKeyIds(holding, 'b', [idOf(OLD_KEY)]);
+    expect(await dryRun()).toMatch(/lacks the encryption key of sources\/signed[^]*run this again with --yes/);
+    await writeKeyIds(holding, 'b', [OLD_KEY, NEW_KEY].map(idOf));
+    expect(await dryRun()).not.toContain('key');
+  },
+);
 
+const connect = async () => ({}) as Awaited<ReturnType<RecoverDeps['connect']>>;
+const noRoute = () => Promise.reject(new FileError('unavailable', 'no route'));
+const lookAtOwnData = async () =>
+  [{ archive: FIRST, meta: {} }] as unknown as Awaited<ReturnType<TakeOverDeps['look']>>;
+
+async function recovering(places: SitePlaces, acceptsLoss = false) {
+  const lines: string[] = [];
+  const say = (line: string): void => void lines.push(line);
+  const code = await untilEnded(recover({ ...places, connect, say, handOverMs: 0, acceptsLoss }));
+  return { code, output: lines.join('\n') };
+}
+const stateOf = async ({ holding }: SitePlaces) => recoveryOf(FIRST, await listSites(holding));
+const handOver = async ({ holding, other }: SitePlaces) =>
+  addJournal(other!, 2, (await listSites(holding)).claims.map(handOverNote));
+const atLine = (start: string, act: () => unknown) => ({
+  say: (line: string) => void (line.startsWith(start) && act()),
+});
+const crash = (): never => {
+  throw new Error('killed');
+};
+
+describe('the recovery', () => {
   test('is due until a run has read all of an old site that has stepped down', async () => {
     const { b } = await afterTakeover();
     expect([(await recovering(b)).code, await stateOf(b)]).toEqual([1, 'due']);
@@ -157,8 +192,7 @@ describe('the recovery', () => {
 
   test('names an archive that is unavailable, and can be given up and be done later', async () => {
     const { b } = await afterTakeover();
-    const read = () => Promise.reject(new FileError('unavailable', 'no route'));
-    const away = { ...b, other: Object.assign(placeNamed('archive-a'), { read }) };
+    const away = { ...b, other: Object.assign(placeNamed('archive-a'), { read: noRoute }) };
     await expect(recovering(away)).rejects.toThrow(/old site, archive-a, cannot be read \(no route\)\. Run this again/);
     expect([(await recovering(away, true)).code, await stateOf(b)]).toEqual([0, 'abandoned']);
     await handOver(b);
@@ -177,8 +211,7 @@ describe('the recovery', () => {
     const { a, b, ofA, ofB } = await afterTakeover();
     await handOver(b);
     await recovering(b);
-    const look = async () => [{ archive: FIRST, meta: {} }] as unknown as Awaited<ReturnType<TakeOverDeps['look']>>;
-    await takingOver({ ...a, own: ofA }, { keepsData: true, look });
+    await takingOver({ ...a, own: ofA }, { keepsData: true, look: lookAtOwnData });
     expect([dueRecoveries(await listSites(a.holding)), await stateOf(a)]).toEqual([[await readLabel(ofB)], null]);
   });
 

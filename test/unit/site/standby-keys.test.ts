@@ -1,0 +1,82 @@
+// A standby that lacks an encryption key, as the active site sees it.
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { FileStore } from '../../../src/files/file-store.ts';
+import { openEntry } from '../../../src/setup/open-entry.ts';
+import { reportName, writeReport } from '../../../src/site/site-files.ts';
+import { SiteSurvey } from '../../../src/site/site-survey.ts';
+import { SiteWatch } from '../../../src/site/site-watch.ts';
+import { siteProblemsIn } from '../../../src/site/standby-lag.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
+import { entriesWith, FIRST, NEW_KEY, newHoldingPlace, OLD_KEY } from '../../support/two-sites.ts';
+
+beforeEach(useFakeTime);
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+const setupWith = (keys: Buffer[], sealedWith: Buffer) => ({
+  keys,
+  entries: entriesWith(sealedWith).map((record) => openEntry(record, keys)),
+});
+
+function startInstance(name: 'a' | 'b', place: FileStore, setup: SiteSurvey['setup']): SiteSurvey {
+  const site = { name, isStandby: name === 'b' };
+  const read = async () => ({ archive: name === 'a' ? FIRST : null, notes: [] });
+  const watch = new SiteWatch(site, place, { read, note: async () => {}, listingTurn: listingTurns() }, () => {});
+  const survey = Object.assign(new SiteSurvey(site, place, watch), { setup });
+  onTestFinished(() => [watch, survey].forEach((one) => one.close()));
+  return survey;
+}
+
+async function twoSites() {
+  const holding = await newHoldingPlace();
+  const { written } = asBucket(holding);
+  // A time that never lags.
+  const copy = { at: '2999-01-01T00:00:00Z', failure: null };
+  await writeReport(holding, { site: 'a', copy: null });
+  await writeReport(holding, { site: 'b', copy });
+  const a = startInstance('a', holding, setupWith([OLD_KEY], OLD_KEY));
+  const b = startInstance('b', holding, setupWith([OLD_KEY], OLD_KEY));
+  await pass(35_000);
+  const rekey = (): void => {
+    a.setup = setupWith([OLD_KEY, NEW_KEY], NEW_KEY);
+    b.setup = setupWith([OLD_KEY], NEW_KEY);
+  };
+  return { holding, written, copy, a, b, rekey, problems: () => siteProblemsIn(a.view, Date.now()) };
+}
+
+test('the active site names what the standby cannot decrypt, until that has the key', async () => {
+  const { b, rekey, problems, written } = await twoSites();
+  expect(problems()).toEqual([]);
+  rekey();
+  const text = expect.stringContaining(
+    'The standby b lacks the encryption key of sources/signed, subscriptions/pushed. ',
+  );
+  expect(problems()).toEqual([{ kind: 'standby-lag', name: 'b', text }]);
+  b.setup = setupWith([OLD_KEY, NEW_KEY], NEW_KEY);
+  await pass(12_000);
+  expect(problems()).toEqual([]);
+  written.length = 0;
+  await pass(600_000);
+  expect(written).toEqual([]);
+});
+
+test('one instance without the key is enough, and counts no longer when it has ended', async () => {
+  const { holding, b, rekey, problems } = await twoSites();
+  rekey();
+  startInstance('b', holding, setupWith([OLD_KEY, NEW_KEY], NEW_KEY));
+  await pass(90_000);
+  expect(problems()).toHaveLength(1);
+  b.close();
+  await pass(180_000);
+  expect(problems()).toEqual([]);
+});
+
+test.each(['has gone back to release 0.5.0', 'was given up'])('a standby that %s raises no alarm', async (how) => {
+  const { holding, b, copy, rekey, problems } = await twoSites();
+  b.close();
+  if (how === 'was given up') await holding.remove(reportName('b'));
+  else await holding.write(reportName('b'), Buffer.from(JSON.stringify({ format: 1, site: 'b', copy })));
+  await pass(31_000);
+  rekey();
+  expect(problems()).toEqual([]);
+});
