@@ -16,6 +16,10 @@ const site = z
   .strictObject({
     role: z.enum(ROLES).meta({ description: 'Any other site than the `active` one takes only webhooks.' }),
     standbyLagSeconds: z.int().min(0).nullable().meta({ description: 'Null if there is no standby.' }),
+    seesClaims: z.boolean().meta({
+      description:
+        'False while it cannot read the holding place. Another site may then have taken over, whatever `role` says.',
+    }),
   })
   .meta({ description: 'Only with `SITE`, see docs/second-site.md.' });
 

@@ -13,12 +13,15 @@ export const LIMITS: PlaceLimits = { maxBytes: 2 ** 30, maxFiles: 100_000, minFr
 const MIN_FREE_SHARE = 0.1;
 
 const NO_LABEL = `it has no ${LABEL}. Mount its volume. If the place is new or lost for good, create an empty file with this name there`;
+/** An empty label in a folder of its own would hide the claims of the other site. */
+const NO_SHARED_LABEL = `it has no ${LABEL}, so it is not the location that both sites share. Mount its volume, or correct HOLD_URL. If it is lost for good, see "Limits" in docs/second-site.md`;
 
 export const reasonOf = (error: unknown): string => explain(error as Error);
 
 export class HoldingPlace {
   readonly #store: FileStore;
   readonly #limits: PlaceLimits;
+  readonly #noLabel: string;
   /** The last listing, with our own changes since. */
   #files = new Map<string, HeldFile>();
   #bytes = 0;
@@ -30,9 +33,10 @@ export class HoldingPlace {
   /** Why the last write failed; null if it did not. */
   failure: string | null = null;
 
-  constructor(store: FileStore, limits: PlaceLimits) {
+  constructor(store: FileStore, limits: PlaceLimits, isShared = false) {
     this.#store = store;
     this.#limits = limits;
+    this.#noLabel = isShared ? NO_SHARED_LABEL : NO_LABEL;
   }
 
   /** In no order. */
@@ -57,7 +61,7 @@ export class HoldingPlace {
       // The volume can go away during the write.
       if ((await readLabel(this.#store)) === null) {
         await this.#store.remove(file.name);
-        throw new Error(NO_LABEL);
+        throw new Error(this.#noLabel);
       }
       this.#written.push(file);
       this.#add(file);
@@ -115,7 +119,7 @@ export class HoldingPlace {
   async #besideLabel(work: (owner: string) => Promise<void>): Promise<boolean> {
     return this.#attempt(async () => {
       const owner = await readLabel(this.#store);
-      if (owner === null) throw new Error(NO_LABEL);
+      if (owner === null) throw new Error(this.#noLabel);
       await work(owner);
     });
   }

@@ -57,7 +57,8 @@ export class Holding {
 
   constructor(deps: HoldingDeps) {
     this.#deps = deps;
-    this.#place = new HoldingPlace(deps.files, deps.limits);
+    const hasSecondSite = deps.store.confirm !== undefined;
+    this.#place = new HoldingPlace(deps.files, deps.limits, hasSecondSite);
     this.#holder = new Holder(
       (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
       deps.files instanceof FolderStore,
@@ -69,7 +70,7 @@ export class Holding {
       return (await store.owners()).includes(owner);
     };
     const turn = files.isBucket === true ? store.listingTurn(`${files.place}/${HELD}`) : null;
-    this.#pace = new ListingPace(turn, store.confirm !== undefined);
+    this.#pace = new ListingPace(turn, hasSecondSite);
     this.#handIn = new HandIn({ ...deps, place: this.#place, isOurs });
     this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);
   }

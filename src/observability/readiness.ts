@@ -6,7 +6,7 @@ export type ReadinessReport = {
   /** Problems of the Redis setup, one sentence each. */
   readonly reasons: readonly string[];
   /** Only with SITE. */
-  readonly site?: { readonly role: string; readonly standbyLagSeconds: number | null };
+  readonly site?: { readonly role: string; readonly standbyLagSeconds: number | null; readonly seesClaims: boolean };
 };
 
 /** A problem of the Redis setup. With the effect `forbids`, Redis could lose items, so the process is never ready. */

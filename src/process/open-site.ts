@@ -7,7 +7,7 @@ import type { ItemHistory } from '../http/request/cursors.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import { NO_ID } from '../items/log-id.ts';
 import { PollLoop } from '../poll-loop.ts';
-import { ownerOf } from '../redis/holding/holding-store.ts';
+import { ownerOf, wasUsedIn } from '../redis/holding/holding-store.ts';
 import { firstOf, sharedUpTo } from '../site/history.ts';
 import { type Cut, readCuts } from '../site/site-files.ts';
 import { SiteSurvey } from '../site/site-survey.ts';
@@ -63,7 +63,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     logger[role === 'stepped-down' ? 'warn' : 'info']({ site: site.name, role }, 'the role of this site');
     void reading.now();
   });
-  const survey = new SiteSurvey(site, place, watch);
+  const survey = new SiteSurvey(site, place, watch, () => wasUsedIn(watch.notes, place.place));
   const lagSeconds = (): number | null => lagSecondsIn(survey.view, Date.now());
 
   async function read(): Promise<void> {
@@ -80,7 +80,10 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     return isRead || watch.failure !== null ? CUTS_MS : RETRY_MS;
   }, CUTS_MS);
 
-  readiness.site = () => ({ role: watch.role, standbyLagSeconds: lagSeconds() });
+  readiness.site = () => {
+    const { view } = survey;
+    return { role: view.role, standbyLagSeconds: lagSecondsIn(view, Date.now()), seesClaims: view.failure === null };
+  };
   addSiteGauges(metrics.set, () => watch.role, lagSeconds);
   return {
     isActive: () => watch.role === 'active',

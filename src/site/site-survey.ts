@@ -2,6 +2,7 @@
 import { isMissing } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { inTime } from '../files/in-time.ts';
+import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
 import { PollLoop } from '../poll-loop.ts';
 import type { KnownSetup } from '../setup/known-setup.ts';
 import { idOf } from '../setup/sealing.ts';
@@ -22,18 +23,23 @@ export class SiteSurvey {
   readonly #site: Site;
   readonly #place: FileStore;
   readonly #watch: SiteWatch;
+  readonly #wasLabelled: () => boolean;
   readonly #keyReport: KeyReport;
   readonly #loop: PollLoop;
   readonly #startedAtMs = Date.now();
   #reports: readonly SiteReport[] | null = null;
   #standbys: readonly { readonly site: string; readonly keyIds: readonly string[] | null }[] = [];
+  /** The folder of a volume that is not mounted can be listed, and has no claims. */
+  #hasLostLabel = false;
   /** A change of `state` is worth reading again at once. */
   #last = { state: '', startedMs: -Infinity, hasFailed: false };
 
-  constructor(site: Site, place: FileStore, watch: SiteWatch) {
+  /** `wasLabelled`: whether the place has ever had its label. A new one has none yet. */
+  constructor(site: Site, place: FileStore, watch: SiteWatch, wasLabelled: () => boolean) {
     this.#site = site;
     this.#place = place;
     this.#watch = watch;
+    this.#wasLabelled = wasLabelled;
     this.#keyReport = new KeyReport(place, site.name);
     this.#loop = new PollLoop((nowMs) => this.#readIfDue(nowMs), TICK_MS);
   }
@@ -44,7 +50,7 @@ export class SiteSurvey {
       site: this.#site,
       role,
       newest,
-      failure,
+      failure: failure ?? (this.#hasLostLabel ? `${this.#place.place} has no ${HOLDING_LABEL}` : null),
       reports: this.#reports,
       startedAtMs: this.#startedAtMs,
       recovery: typeof archive === 'string' ? recoveryOf(archive, { claims, marks }) : null,
@@ -86,6 +92,7 @@ export class SiteSurvey {
       readReport(place, name).catch(noneIfDeleted),
     );
     const reports = (this.#reports = (await Promise.all(reading)).flat());
+    this.#hasLostLabel = reports.length === 0 && this.#wasLabelled() && (await readHoldingLabel(place)) === null;
     const standbys = reports.filter(
       ({ site, copy, reportsKeys }) => site !== this.#site.name && copy !== null && reportsKeys === true,
     );

@@ -75,7 +75,8 @@ function problemOfRole({ site: { name }, role, newest, reports, failure, recover
     return `The site ${name} has stepped down, because ${newest?.site} has taken over: it only holds webhooks. Run "archive recover" there, see ${MANUAL}.`;
   if (role === 'taking-over')
     return `The site ${name} has claimed the service, but its Redis lacks the items: it only holds webhooks. Unless "archive take-over --yes" is running, run it again.`;
-  if (failure !== null) return `The site ${name} would not notice a takeover: ${failure}.`;
+  if (failure !== null)
+    return `The site ${name} would not notice a takeover: ${failure}. Let it reach the holding place again. If the other site takes over before that, turn this one off.`;
   const other = reports?.find(({ site, copy }) => site !== name && copy === null)?.site;
   if (role === 'active' && newest === null && other !== undefined)
     return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see ${MANUAL}. If ${other} is only a former name, delete ${reportName(other)} in the holding place.`;

@@ -19,6 +19,9 @@ const USED = 'holds in ';
 /** The owner of held files for the id of an archive or of data. */
 export const ownerOf = (id: string): string => hash('sha256', id).slice(0, 12);
 
+/** `fields` are those of the meta hash. */
+export const wasUsedIn = (fields: readonly string[], place: string): boolean => fields.includes(USED + place);
+
 export class RedisHoldingStore implements HoldingStore {
   readonly #shards: Shards;
   /** The metrics of locks are about those of contents. */
@@ -48,7 +51,7 @@ export class RedisHoldingStore implements HoldingStore {
   }
 
   async wasUsed(place: string): Promise<boolean> {
-    return USED + place in (await this.#redis.hgetall(this.#metaKey));
+    return wasUsedIn(Object.keys(await this.#redis.hgetall(this.#metaKey)), place);
   }
 
   async remember(place: string): Promise<void> {

@@ -233,6 +233,15 @@ describe('the label', () => {
     expect(holding.state).toMatchObject({ canHold: true, problems: [] });
   });
 
+  test('is not to be created empty by a site, which would then miss the claims of the other one', async () => {
+    const { files, start } = world();
+    const holding = start({}, files, { confirm: async () => {} });
+    await pass();
+    files.bytes.clear();
+    await pass(20_000);
+    expect(holding.state.problems).toEqual([expect.stringMatching(/^(?!.*empty file).*both sites share/)]);
+  });
+
   test('keeps webhooks from a Redis that came back empty, until its data is back', async () => {
     const { holding, hold, redis } = await inOutage();
     await hold('one');

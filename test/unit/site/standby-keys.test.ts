@@ -1,4 +1,4 @@
-// A standby that lacks an encryption key, as the active site sees it.
+// What the active site finds out from the holding place: a standby that lacks an encryption key, and a lost way to the claims.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { FileStore } from '../../../src/files/file-store.ts';
 import { openEntry } from '../../../src/setup/open-entry.ts';
@@ -22,7 +22,7 @@ function startInstance(name: 'a' | 'b', place: FileStore, setup: SiteSurvey['set
   const site = { name, isStandby: name === 'b' };
   const read = async () => ({ archive: name === 'a' ? FIRST : null, notes: [] });
   const watch = new SiteWatch(site, place, { read, note: async () => {}, listingTurn: listingTurns() }, () => {});
-  const survey = Object.assign(new SiteSurvey(site, place, watch), { setup });
+  const survey = Object.assign(new SiteSurvey(site, place, watch, () => true), { setup });
   onTestFinished(() => [watch, survey].forEach((one) => one.close()));
   return survey;
 }
@@ -78,5 +78,17 @@ test.each(['has gone back to release 0.5.0', 'was given up'])('a standby that %s
   else await holding.write(reportName('b'), Buffer.from(JSON.stringify({ format: 1, site: 'b', copy })));
   await pass(31_000);
   rekey();
+  expect(problems()).toEqual([]);
+});
+
+test('a site whose holding place has become an empty folder says that it would miss a takeover', async () => {
+  const { holding, problems } = await twoSites();
+  const files = new Map(holding.bytes);
+  holding.bytes.clear();
+  await pass(6_000);
+  const text = expect.stringContaining('would not notice a takeover: holding has no holding.json');
+  expect(problems()).toEqual([{ kind: 'site', name: 'a', text }]);
+  for (const [name, bytes] of files) holding.bytes.set(name, bytes);
+  await pass(6_000);
   expect(problems()).toEqual([]);
 });
