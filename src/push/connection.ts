@@ -44,6 +44,11 @@ const BODY_WAIT_MS = { success: 50, failure: 500 } as const;
 const NO_BODY: Buffer = Buffer.alloc(0);
 
 const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
+/**
+ * A connection that was closed while idle breaks within one round trip, which takes no longer than connecting did. After
+ * that time and this margin, the handler may have begun its work, so the request is not repeated.
+ */
+const STALE_MARGIN_MS = 100;
 
 export class Connection {
   readonly #agent: Agent;
@@ -51,6 +56,8 @@ export class Connection {
   /** Not a Set, which would keep finished requests and their bodies alive, see `TransientMap`. */
   #open: ClientRequest[] = [];
   #hasAnswered = false;
+  /** How long it took to open the last connection. */
+  #connectMs = 0;
   #isClosed = false;
 
   /** The time limit is for name lookup, connection and response together. */
@@ -82,11 +89,15 @@ export class Connection {
       const fail = (reason: string, wasReached: boolean, wasStale = false): void => {
         if (!hasHead) resolve({ answer: { status: null, reason, wasReached }, wasStale });
       };
+      const startedMs = performance.now();
       const request = this.#start(outgoing);
       // The item may be at fault, so this does not count as a receiver that is away.
       if (request === null) return fail('the request has a header that HTTP does not allow', true);
       let isConnected = false;
-      whenConnected(request, () => (isConnected = true));
+      whenConnected(request, () => {
+        isConnected = true;
+        if (!request.reusedSocket) this.#connectMs = performance.now() - startedMs;
+      });
       const timer = setTimeout(() => {
         fail(`no ${isConnected ? 'answer' : 'connection'} within ${this.#timeoutSeconds} s`, isConnected);
         request.destroy();
@@ -110,7 +121,8 @@ export class Connection {
       request.on('error', (error: NodeJS.ErrnoException) => {
         const mayRejectUs = outgoing.url.protocol === 'https:' && !this.#hasAnswered;
         const { reason, wasReached } = reasonOf(error, { isConnected, mayRejectUs });
-        fail(reason, wasReached, request.reusedSocket && CLOSED.has(error.code ?? ''));
+        const isAtOnce = performance.now() - startedMs <= this.#connectMs + STALE_MARGIN_MS;
+        fail(reason, wasReached, request.reusedSocket && isAtOnce && CLOSED.has(error.code ?? ''));
       });
       request.on('close', () => {
         clearTimeout(timer);

@@ -1,4 +1,4 @@
-// Keeps the pauses of items short while their receiver is away. The pauses are in the store, so they outlast this process.
+// Keeps the pauses of items short while their requests cannot reach the handler. The pauses are in the store, so they outlast this process.
 import { pauseAfter } from '../subscriptions/retry-rules.ts';
 
 /** The longest pause of an item that has missed its receiver. */
@@ -37,8 +37,13 @@ export class MissedItems {
     this.#retryAfterMs = retryAfterMs;
   }
 
-  answered(id: string, startedMs: number): void {
+  /** Its last request may have reached the handler. */
+  forget(id: string): void {
     this.#items.delete(id);
+  }
+
+  answered(id: string, startedMs: number): void {
+    this.forget(id);
     this.#answeredMs = Math.max(this.#answeredMs, startedMs);
   }
 

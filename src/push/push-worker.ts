@@ -6,6 +6,7 @@ import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
 import { isChatFormat } from '../subscriptions/push-target.ts';
+import { pauseAfter } from '../subscriptions/retry-rules.ts';
 import { chatRequestFor } from './chat-formats.ts';
 import { Connection } from './connection.ts';
 import { DirectNotices } from './direct-notices.ts';
@@ -35,7 +36,7 @@ type Deps = {
   readonly mark: string | null;
   readonly metrics: PushMetrics;
   readonly logger: Logger;
-  readonly reports: Pick<ReceiverReports, 'set'>;
+  readonly reports: Pick<ReceiverReports, 'set' | 'resend'>;
 };
 
 type Pushed = Delivery<PulledItem>;
@@ -49,7 +50,7 @@ const GONE = 'The receiver wants no more items (410). To continue, change its "p
 /** An item that got 429 more often than this may be the cause, and waits longer than the others. */
 const USUAL_LIMITS = 2;
 const LONGEST_WAIT_SECONDS = 3_600;
-const MAX_LIMITED_ITEMS = 10_000;
+const MAX_COUNTED_ITEMS = 10_000;
 
 export class PushWorker {
   readonly #name: string;
@@ -63,6 +64,10 @@ export class PushWorker {
   readonly #direct: DirectNotices | undefined;
   /** How often each item got 429, by id. */
   readonly #limited = new Map<string, number>();
+  /** How often the handler has failed with each item while it counted as down, by id. */
+  readonly #uncounted = new Map<string, number>();
+  /** The statuses of those failures. */
+  readonly #outageStatuses = new Set<number>();
   readonly #stop = new AbortController();
   /** Whether the requests were ended that still ran after the grace time. */
   #isCut = false;
@@ -153,7 +158,8 @@ export class PushWorker {
     const request = this.#requestFor(delivery.item, delivery.freshness);
     const startedMs = performance.now();
     const answer = await this.#connection.send(request);
-    if (this.#isCut && answer.status === null) return delivery.release();
+    if (this.#isCut && answer.status === null)
+      return delivery.release(answer.wasReached ? { afterSeconds: this.#plannedMs(delivery.attempt) / 1_000 } : {});
     const result = resultOf(answer, this.#receiver.accept);
     const ofItem = credentialsOf(delivery.item);
     const credentials = ofItem.length === 0 ? this.#credentials : [...this.#credentials, ...ofItem];
@@ -163,34 +169,54 @@ export class PushWorker {
     this.#report(result);
     if (result.kind === 'limited') return this.#slowDown(delivery, result.reason);
     this.#limited.delete(delivery.item.id);
+    if (!this.#health.isDown) this.#resendAfterOutage();
     if (result.kind === 'delivered') return this.#direct?.delivered(delivery.item);
-    const { isDown } = this.#health;
-    // While the receiver is down, no item is to blame, and `pace` spaces the attempts.
-    const afterMs = result.retryAfterMs ?? (isDown ? 0 : (next?.afterMs ?? null));
+    if (this.#health.isDown && result.kind === 'failed' && result.retryAfterMs === null)
+      this.#outageStatuses.add(answer.status ?? 0);
+    const { counts, afterMs: ownMs } = this.#retryOf(result, delivery, next);
+    const afterMs = result.retryAfterMs ?? ownMs;
     const after = afterMs === null ? {} : { afterSeconds: afterMs / 1_000 };
     const error = result.reason + remarksOn(request, delivery.item, answer.status);
-    if (!isDown && next?.counts !== false) return delivery.retry({ error, ...after });
+    if (counts) return delivery.retry({ error, ...after });
     delivery.release(after);
     delivery.report = { ...delivery.report, postponedBy: error };
   }
 
-  /** Null if the receiver has answered, or has said when it will. */
+  #retryOf({ kind }: Result, { item, attempt }: Pushed, next: Next | null): Pick<Next, 'counts' | 'afterMs'> {
+    // A slow handler does its work in each attempt, so the plan alone says when an item comes again, and how often.
+    if (kind === 'unanswered' || !this.#health.isDown) return next ?? { counts: true, afterMs: null };
+    // No item is to blame, so none is parked. `pace` spaces the attempts that miss the handler.
+    if (kind !== 'failed') return { counts: false, afterMs: 0 };
+    return { counts: false, afterMs: this.#plannedMs(attempt - 1 + countIn(this.#uncounted, item.id)) };
+  }
+
+  #plannedMs(attempt: number): number {
+    return pauseAfter(this.#receiver, attempt, 0);
+  }
+
+  /** The handler has said that it failed with these items, and works again. */
+  #resendAfterOutage(): void {
+    if (this.#outageStatuses.size === 0) return;
+    void this.#deps.reports.resend(this.#name, [...this.#outageStatuses]);
+    this.#outageStatuses.clear();
+    this.#uncounted.clear();
+  }
+
+  /** Null if the request may have reached the handler, or if the receiver has said when it is back. */
   #nextAfter(result: Result, { item, attempt }: Pushed, startedMs: number): Next | null {
-    if (result.kind !== 'unreached' && result.kind !== 'unanswered') {
-      this.#missed.answered(item.id, startedMs);
+    if (result.kind !== 'unreached' && result.kind !== 'unavailable') {
+      if (result.kind === 'unanswered') this.#missed.forget(item.id);
+      else this.#missed.answered(item.id, startedMs);
       return null;
     }
     if (result.retryAfterMs !== null) return null;
-    const request = { attempt, wasReached: result.kind === 'unanswered', startedMs };
+    const request = { attempt, wasReached: result.kind === 'unavailable', startedMs };
     return this.#missed.missed(item.id, request, performance.now());
   }
 
   /** Pauses the subscription in all processes. The attempt does not count. */
   #slowDown(delivery: Pushed, error: string): void {
-    const { id } = delivery.item;
-    const times = (this.#limited.get(id) ?? 0) + 1;
-    if (this.#limited.size >= MAX_LIMITED_ITEMS) this.#limited.clear();
-    this.#limited.set(id, times);
+    const times = countIn(this.#limited, delivery.item.id);
     const pauseSeconds = this.#health.pauseMs / 1_000;
     const ownSeconds = times > USUAL_LIMITS ? pauseSeconds * 2 ** Math.min(12, times - USUAL_LIMITS) : 0;
     const afterSeconds = Math.min(LONGEST_WAIT_SECONDS, Math.ceil(ownSeconds));
@@ -214,6 +240,14 @@ export class PushWorker {
   }
 }
 
+/** Adds one for this item, and returns its count. */
+function countIn(counts: Map<string, number>, id: string): number {
+  const count = (counts.get(id) ?? 0) + 1;
+  if (counts.size >= MAX_COUNTED_ITEMS) counts.clear();
+  counts.set(id, count);
+  return count;
+}
+
 /** How the request differed from that of its sender, if that may be why it failed. */
 function remarksOn(request: Prepared, item: PulledItem, status: number | null): string {
   const unsigned = request.unsigned === null ? '' : `; not signed for its sender: ${request.unsigned}`;
@@ -224,6 +258,8 @@ function remarksOn(request: Prepared, item: PulledItem, status: number | null): 
 function problemOf(result: Result, { isDown }: ReceiverHealth): string {
   if (result.kind === 'gone') return GONE;
   if (result.kind === 'delivered' || !isDown) return '';
-  const tried = result.kind === 'unreached' ? 'One item is' : 'Each new item is tried once. One of the others is';
-  return `The receiver is down (${result.reason}). ${tried} tried every second.`;
+  const down = `The receiver is down (${result.reason}).`;
+  if (result.kind === 'unreached') return `${down} One item is tried every second.`;
+  const others = result.kind === 'unavailable' ? 'one of the others every second' : 'the others as "retryAfter" says';
+  return `${down} Each new item is tried once, and ${others}.`;
 }

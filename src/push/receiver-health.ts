@@ -42,7 +42,7 @@ export class ReceiverHealth {
     if (result.kind === 'limited') this.#pause(result.retryAfterMs);
     if (result.kind === 'delivered') this.#nextPauseMs = FIRST_PAUSE_MS;
     this.#wasReached = result.kind !== 'unreached';
-    const hasFailed = result.kind === 'failed' || result.kind === 'unanswered';
+    const hasFailed = result.kind === 'failed' || result.kind === 'unanswered' || result.kind === 'unavailable';
     // A suspect item says nothing about the receiver, unless it did not even get there.
     if (result.kind === 'unreached' || (hasFailed && !isSuspect)) this.#failures++;
     else if (!hasFailed) this.#failures = 0;

@@ -5,6 +5,8 @@ import { readRetryAfterMs } from '../../client/retry-after.ts';
 import type { Answer } from './connection.ts';
 import { withoutCredentials } from './withhold.ts';
 
+type StatusKind = 'rejected' | 'failed' | 'unanswered' | 'unavailable' | 'limited' | 'gone';
+
 /** `reason` is from our own list, because a response could quote the item. */
 export type Result =
   | { readonly kind: 'delivered' }
@@ -12,20 +14,23 @@ export type Result =
       /**
        * - `rejected`: the receiver is up, and does not take this item.
        * - `failed`: the item or the receiver is at fault.
-       * - `unanswered`: the same, but the receiver itself gave no status: none came, or that of a proxy.
+       * - `unanswered`: the handler may have the request, and may still be working on it.
+       * - `unavailable`: a proxy or the server says that the handler is not there.
        * - `unreached`: the receiver did not get the request.
        * - `limited`: it wants fewer requests (429).
        * - `gone`: it wants no more items (410).
        */
-      readonly kind: 'rejected' | 'failed' | 'unanswered' | 'unreached' | 'limited' | 'gone';
+      readonly kind: StatusKind | 'unreached';
       readonly reason: string;
       readonly retryAfterMs: number | null;
     };
 
 /** Statuses about the request itself. */
 const REJECTIONS: ReadonlySet<number> = new Set([400, 406, 409, 412, 413, 414, 415, 422, 431]);
-/** What a proxy answers while its server is away. Cloudflare has 520 to 526, and 530 for a tunnel. */
-const OF_PROXIES: ReadonlySet<number> = new Set([502, 503, 504, 520, 521, 522, 523, 524, 525, 526, 530]);
+/** What a proxy answers while its server is down. From 520 on, they are Cloudflare's. */
+const UNAVAILABLE: ReadonlySet<number> = new Set([502, 503, 521, 522, 523, 525, 526, 530]);
+/** A proxy has passed the request on, and has got no response in time, or a broken one. */
+const UNANSWERED: ReadonlySet<number> = new Set([504, 520, 524]);
 /** With 0, an item would be repeated without a pause. */
 const MIN_RETRY_AFTER_MS = 1_000;
 /** A receiver could otherwise stop its subscription for ever. */
@@ -42,10 +47,11 @@ export function resultOf(answer: Answer, accept: readonly number[]): Result {
   return { kind: kindOf(status), reason: `status ${status}`, retryAfterMs };
 }
 
-function kindOf(status: number): 'rejected' | 'failed' | 'unanswered' | 'limited' | 'gone' {
+function kindOf(status: number): StatusKind {
   if (status === 429) return 'limited';
   if (status === 410) return 'gone';
-  if (OF_PROXIES.has(status)) return 'unanswered';
+  if (UNAVAILABLE.has(status)) return 'unavailable';
+  if (UNANSWERED.has(status)) return 'unanswered';
   return REJECTIONS.has(status) ? 'rejected' : 'failed';
 }
 

@@ -133,7 +133,7 @@ describe('the time limit', () => {
     using to = await startReceiver((response, _, count) => {
       if (count === 1) return response.end();
       if (count === 3) return repeated.resolve();
-      vi.advanceTimersByTime(6_000);
+      vi.advanceTimersByTime(50);
       return response.socket?.resetAndDestroy();
     });
     to.server.keepAliveTimeout = 0;
@@ -142,7 +142,7 @@ describe('the time limit', () => {
     await send();
     const answer = send();
     await Promise.race([repeated.promise, answer]);
-    vi.advanceTimersByTime(4_000);
+    vi.advanceTimersByTime(9_950);
     expect(await answer).toMatch(/within 10 s$/);
   });
 
@@ -237,11 +237,29 @@ describe('a connection', () => {
         response.writeHead(204).end();
       }
     });
+    useFakeTime();
     const send = senderTo({ url: to.url });
     expect(await Promise.all([send(), send(), send()])).toEqual([204, 204, 204]);
     const statuses = [await send(), await send(), await send(), await send()];
     expect(statuses).toEqual([204, 204, 204, 204]);
     expect(resets).toBeGreaterThan(0);
+  });
+
+  test.each([
+    [0, 200, 'reached: the connection to the receiver broke (ECONNRESET)'],
+    [300, 200, 200],
+  ])('that took %i ms to open, and breaks %i ms after its second request, gives %s', async (openMs, breakMs, result) => {
+    using to = await startReceiver((response, _, count) => {
+      if (count !== 2) return response.end();
+      vi.advanceTimersByTime(breakMs);
+      return response.destroy();
+    });
+    useFakeTime();
+    const send = senderTo({ url: to.url });
+    const first = send();
+    vi.advanceTimersByTime(openMs);
+    await first;
+    expect(await send()).toBe(result);
   });
 
   test('that is new and breaks is a failure, and is not repeated', async () => {

@@ -17,6 +17,7 @@ const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', 
 const status = (code: number, retryAfter?: string): Answer => ({ status: code, retryAfter, body: Buffer.alloc(0) });
 const REFUSED: Answer = { status: null, reason: 'it refuses connections', wasReached: false };
 const BROKEN: Answer = { status: null, reason: 'the connection broke', wasReached: true };
+const TIMEOUT: Answer = { status: null, reason: 'no answer within 15 s', wasReached: true };
 
 type Entry = string | { receipt: string; afterSeconds?: number; error?: string };
 type Body = Partial<Record<'done' | 'retry' | 'release', Entry[]>> & { max?: number; maxRetries?: number };
@@ -69,6 +70,7 @@ function start(answer: (content: string) => Answer, more = {}) {
     return { deliveries: given, leaseSeconds: 30 };
   };
   const problems: string[] = [];
+  const resent: (readonly number[])[] = [];
   const startWorker = () =>
     new PushWorker('shop', receiversIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
       channels: { outage: async () => null, of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
@@ -76,7 +78,10 @@ function start(answer: (content: string) => Answer, more = {}) {
       mark: null,
       metrics,
       logger: createLogger('silent'),
-      reports: { set: (_name, problem) => void problems.push(problem) },
+      reports: {
+        set: (_name, problem) => void problems.push(problem),
+        resend: async (_name, statuses) => void resent.push(statuses),
+      },
     });
   const pass = async (seconds: number): Promise<void> => {
     for (let ms = 0; ms < seconds * 1_000; ms += STEP_MS) {
@@ -90,6 +95,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   return {
     receiver,
     problems,
+    resent,
     pass,
     save: (...contents: string[]) => contents.map((content) => deliveries.save(content)),
     state: () => deliveries.state('shop'),
@@ -100,9 +106,9 @@ function start(answer: (content: string) => Answer, more = {}) {
   };
 }
 
-const AWAY = { refused: REFUSED, broken: BROKEN, 502: status(502), 503: status(503), 504: status(504) };
+const AWAY = { refused: REFUSED, 502: status(502), 503: status(503) };
 const outages = [
-  ...(['refused', 'broken', 502, 503, 504] as const).flatMap((kind) =>
+  ...(['refused', 502, 503] as const).flatMap((kind) =>
     [1, 3, 40].map((count) => ({ kind, count, seconds: 10 })),
   ),
   // Long enough to count as down.
@@ -161,7 +167,7 @@ test.each([400, 404, 422, 500])('an item that got %i keeps its pause through an 
   expect(await state()).toMatchObject({ done: 1, waiting: 1 });
 });
 
-test.each(['broken', 503] as const)('an item that alone gets %s returns to its pauses, and is parked', async (kind) => {
+test.each([502, 503] as const)('an item that alone gets %s returns to its pauses, and is parked', async (kind) => {
   const { receiver, save, pass, state, problems } = start(
     (content) => (content === '"bad"' ? AWAY[kind] : status(204)),
     { retryAfter: ['5s', '1m'], parkAfter: 3 },
@@ -195,6 +201,56 @@ test('an item is parked during an outage when its pauses say so', async () => {
   expect(await state()).toMatchObject({ parked: 0, lastFailure: { reason: 'it refuses connections' } });
   await pass(8);
   expect(await state()).toMatchObject({ parked: 1 });
+});
+
+const numbers = (count: number): string[] => Array.from({ length: count }, (_, n) => `${n}`);
+const mostOfOne = (requests: readonly string[]): number =>
+  Math.max(...Array.from(Map.groupBy(requests, String).values(), ({ length }) => length));
+const UNANSWERED = { timeout: TIMEOUT, broken: BROKEN, 504: status(504), 524: status(524) };
+
+// With 25 items, the receiver counts as down.
+test.each((['timeout', 'broken', 504, 524] as const).flatMap((kind) => [1, 25].map((count) => ({ kind, count }))))(
+  'after $kind, the handler may still work, so $count items come only as retryAfter and parkAfter say',
+  async ({ kind, count }) => {
+    const { receiver, save, pass, state } = start(() => UNANSWERED[kind], { retryAfter: ['1m'], parkAfter: 2 });
+    save(...numbers(count));
+    await pass(59);
+    expect(receiver.requests).toHaveLength(count);
+    await pass(120);
+    expect([receiver.requests.length, await state()]).toMatchObject([2 * count, { parked: count }]);
+  },
+);
+
+test('the extra attempts of an item end with the first one that reaches the handler', async () => {
+  const { receiver, save, pass } = start(() => REFUSED, { retryAfter: ['1h'] });
+  save('1');
+  await pass(12);
+  receiver.requests.length = 0;
+  receiver.answer = () => TIMEOUT;
+  await pass(60);
+  expect(receiver.requests).toHaveLength(1);
+});
+
+test('items that timed out keep their pauses when the handler is back', async () => {
+  const { receiver, save, pass, state, resent } = start(() => status(504), { retryAfter: ['1h'] });
+  save(...numbers(25));
+  await pass(5);
+  receiver.answer = () => status(204);
+  save('"new"');
+  await pass(10);
+  expect([resent, await state()]).toMatchObject([[], { done: 1, waiting: 25 }]);
+});
+
+test('while a handler fails with all items, their pauses grow and none is parked, and its first success ends them', async () => {
+  const plan = { retryAfter: ['5s', '30s', '1h'], parkAfter: 2 };
+  const { receiver, save, pass, state, resent } = start(() => status(500), plan);
+  save(...numbers(25));
+  await pass(240);
+  expect([mostOfOne(receiver.requests), resent, await state()]).toMatchObject([3, [], { parked: 0, waiting: 25 }]);
+  receiver.answer = () => status(204);
+  save('"new"', '"newer"');
+  await pass(2);
+  expect(resent).toEqual([[500]]);
 });
 
 test('a receiver that says when it is back gets no request before', async () => {

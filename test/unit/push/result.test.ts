@@ -24,7 +24,8 @@ test.each([
   ['delivered', [200, 202, 299]],
   ['rejected', [400, 406, 409, 412, 413, 414, 415, 422, 431]],
   ['failed', [199, 300, 401, 403, 404, 405, 408, 500, 501]],
-  ['unanswered', [502, 503, 504, 521, 530]],
+  ['unavailable', [502, 503, 521, 522, 523, 525, 526, 530]],
+  ['unanswered', [504, 520, 524]],
 ])('an item is %s with the statuses %j', (kind, statuses) => {
   expect(statuses.map((status) => resultOf(answered(status), []).kind)).toEqual(statuses.map(() => kind));
 });
