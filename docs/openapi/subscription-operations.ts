@@ -531,7 +531,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
   '/v1/subscriptions/{name}/resume': switching(
     'resume',
     'Resume a paused subscription',
-    'It continues where it was, within three seconds.',
+    'It continues where it was, within three seconds. This also ends a pause that a worker or an endpoint has asked for.',
     STATE,
   ),
   '/v1/subscriptions/{name}/versions': {

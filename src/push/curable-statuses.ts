@@ -6,11 +6,14 @@ const WRONG_ENTRY = [301, 302, 303, 307, 308, 401, 403, 404, 405, 407, 410, 421]
 /** Handlers also answer so if they cannot verify or read a request. Otherwise these are about the item. */
 const WRONG_REQUEST = [400, 415, 500];
 
-const requestOf = ({ as, secrets, signers, headers }: Receiver): string =>
-  JSON.stringify([as, secrets, signers, headers]);
+const requestOf = ({ as, secrets, signers, sources, headers }: Receiver): string =>
+  JSON.stringify([as, secrets, signers.filter(([source]) => sources?.includes(source) !== false), headers]);
+
+/** Whether items are now signed or sent in another way. The secrets of other sources do not matter. */
+export const isRequestNew = (receiver: Receiver, before: Receiver | undefined): boolean =>
+  before !== undefined && requestOf(before) !== requestOf(receiver);
 
 /** `before` is the last receiver of the subscription in this process. */
 export function curableStatuses(receiver: Receiver, before: Receiver | undefined): number[] {
-  const isRequestNew = before !== undefined && requestOf(before) !== requestOf(receiver);
-  return [...new Set([...WRONG_ENTRY, ...(isRequestNew ? WRONG_REQUEST : []), ...receiver.accept])];
+  return [...new Set([...WRONG_ENTRY, ...(isRequestNew(receiver, before) ? WRONG_REQUEST : []), ...receiver.accept])];
 }

@@ -6,7 +6,7 @@ import { buildOpsApp, urlOf } from '../http/app.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Readiness } from '../observability/readiness.ts';
 import type { Running } from '../process/entry.ts';
-import { curableStatuses } from './curable-statuses.ts';
+import { curableStatuses, isRequestNew } from './curable-statuses.ts';
 import { openReceivers } from './open-receivers.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics } from './push-metrics.ts';
@@ -17,6 +17,9 @@ import { ServiceChannels } from './service-channel.ts';
 
 /** Until the instances have noticed that the pulls of a replaced worker are over. An item for those would wait for its lease. */
 const HANDOVER_MS = 250;
+
+/** A worker goes on while this stays the same. */
+const identityOf = (receiver: Receiver | Mistake | undefined): string => JSON.stringify({ ...receiver, signers: null });
 
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(config: PushConfig, version: string, logger: Logger): Promise<Running> {
@@ -29,30 +32,39 @@ export async function startPush(config: PushConfig, version: string, logger: Log
   const deps = { channels, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
   const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();
   /** Also while a file has a mistake. */
-  const lastUsable = new Map<string, Receiver>();
+  const lastUsable = new Map<string, { readonly receiver: Receiver; readonly worker: PushWorker }>();
   const startWorker = (name: string, receiver: Receiver): PushWorker => {
     const before = lastUsable.get(name);
-    lastUsable.set(name, receiver);
     // Before its first request, so that no item is resent that has failed with the new entry.
     const resent = sleep(before === undefined ? 0 : HANDOVER_MS).then(() =>
-      reports.resend(name, curableStatuses(receiver, before)),
+      reports.resend(name, curableStatuses(receiver, before?.receiver)),
     );
-    return new PushWorker(name, receiver, deps, resent);
+    const worker = new PushWorker(name, receiver, deps, { ready: resent, isDown: before?.worker.isDown ?? false });
+    lastUsable.set(name, { receiver, worker });
+    return worker;
+  };
+  const renewSigners = (name: string, receiver: Receiver, worker: PushWorker): void => {
+    const before = lastUsable.get(name)?.receiver;
+    lastUsable.set(name, { receiver, worker });
+    worker.useSigners(receiver.signers);
+    if (isRequestNew(receiver, before)) void reports.resend(name, curableStatuses(receiver, before));
   };
   const replaced = (next: ReadonlyMap<string, Receiver | Mistake>): void => {
     for (const [name, { worker, receiver }] of workers) {
-      if (JSON.stringify(next.get(name)) === receiver) continue;
+      if (identityOf(next.get(name)) === receiver) continue;
       workers.delete(name);
       reports.forget(name);
       if (!next.has(name)) lastUsable.delete(name);
       void worker?.close(config.SHUTDOWN_GRACE_MS);
     }
     for (const [name, receiver] of next) {
-      if (workers.has(name)) continue;
       const isUsable = !('mistake' in receiver);
+      const running = workers.get(name)?.worker;
+      if (running && isUsable) renewSigners(name, receiver, running);
+      if (workers.has(name)) continue;
       workers.set(name, {
         worker: isUsable ? startWorker(name, receiver) : null,
-        receiver: JSON.stringify(receiver),
+        receiver: identityOf(receiver),
       });
       if (isUsable) continue;
       reports.set(name, receiver.mistake);

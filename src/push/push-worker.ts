@@ -5,8 +5,10 @@ import type { Delivery } from '../../client/delivery.ts';
 import { type Load, Worker } from '../../client/worker.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import type { Logger } from '../observability/logger.ts';
+import type { Signer } from '../sources/signing/sign-anew.ts';
 import { isChatFormat } from '../subscriptions/push-target.ts';
 import { pauseAfter } from '../subscriptions/retry-rules.ts';
+import { GONE } from '../subscriptions/subscription-status.ts';
 import { chatRequestFor } from './chat-formats.ts';
 import { Connection } from './connection.ts';
 import { DirectNotices } from './direct-notices.ts';
@@ -41,12 +43,20 @@ type Deps = {
 
 type Pushed = Delivery<PulledItem>;
 
+type Start = {
+  /** No items are taken before it resolves. */
+  readonly ready?: Promise<void>;
+  /** What the last worker of this subscription has found. */
+  readonly isDown?: boolean;
+};
+
 /** A lost request is repeated this long after its time limit. */
 const LEASE_MARGIN_SECONDS = 15;
 const RETRY_MS = 1_000;
 /** See `WorkerOptions`. */
 const LINGER_MS = 5;
-const GONE = 'The receiver wants no more items (410). To continue, change its "push" in the file.';
+/** After a 410. Some platforms answer so only while a workflow is turned off. */
+const GONE_PAUSE_SECONDS = 3_600;
 /** An item that got 429 more often than this may be the cause, and waits longer than the others. */
 const USUAL_LIMITS = 2;
 const LONGEST_WAIT_SECONDS = 3_600;
@@ -58,7 +68,8 @@ export class PushWorker {
   readonly #deps: Deps;
   readonly #destination: Destination;
   readonly #connection: Connection;
-  readonly #credentials: readonly string[];
+  #signers: ReadonlyMap<string, Signer> = new Map();
+  #credentials: readonly string[] = [];
   readonly #health: ReceiverHealth;
   readonly #missed: MissedItems;
   readonly #direct: DirectNotices | undefined;
@@ -74,28 +85,34 @@ export class PushWorker {
   #problem = '';
   readonly #running: Promise<void>;
 
-  /** Takes items as soon as `ready` resolves. */
-  constructor(name: string, receiver: Receiver, deps: Deps, ready: Promise<void> = Promise.resolve()) {
+  constructor(name: string, receiver: Receiver, deps: Deps, { ready = Promise.resolve(), isDown }: Start = {}) {
     const { url, appendPath, secrets, headers, timeoutSeconds, concurrency } = receiver;
     this.#name = name;
     this.#receiver = receiver;
     this.#deps = deps;
     const mark = deps.mark === null ? {} : { [PUSH_HEADER]: deps.mark };
-    const signers = new Map(receiver.signers);
-    const signerOf = ({ source }: PulledItem) => signers.get(source) ?? null;
+    const signerOf = ({ source }: PulledItem) => this.#signers.get(source) ?? null;
     this.#destination = { url, appendPath, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
-    this.#credentials = credentialsIn(this.#destination, [
-      ...secrets,
-      ...[...signers.values()].flatMap((signer) => signer.secrets),
-    ]);
-    this.#health = new ReceiverHealth(concurrency, () => performance.now());
+    this.useSigners(receiver.signers);
+    this.#health = new ReceiverHealth(concurrency, () => performance.now(), isDown);
     this.#missed = new MissedItems(receiver.retryAfterMs);
     const { noticeFilter: where } = receiver;
     const post = (item: PulledItem): Promise<boolean> => this.#postDirectly(item);
     this.#direct = where && new DirectNotices({ outage: () => deps.channels.outage(), where, post });
-    deps.reports.set(name, '');
+    deps.reports.set(name, '', false);
     this.#running = Promise.race([ready, once(this.#stop.signal, 'abort')]).then(() => this.#run());
+  }
+
+  get isDown(): boolean {
+    return this.#health.isDown;
+  }
+
+  /** Sources change more often than the receiver, and a new worker would cut the running requests. */
+  useSigners(signers: Receiver['signers']): void {
+    this.#signers = new Map(signers);
+    const secrets = [...this.#receiver.secrets, ...signers.flatMap(([, signer]) => signer.secrets)];
+    this.#credentials = credentialsIn(this.#destination, secrets);
   }
 
   /** Finishes the running requests within this time. */
@@ -144,7 +161,7 @@ export class PushWorker {
   }
 
   async #postDirectly(item: PulledItem): Promise<boolean> {
-    if (this.#health.pauseMs > 0 || this.#stop.signal.aborted) return false;
+    if (this.#health.pauseMs > 0 || this.#problem === GONE || this.#stop.signal.aborted) return false;
     const result = resultOf(await this.#connection.send(this.#requestFor(item)), this.#receiver.accept);
     if (result.kind === 'delivered') return true;
     if (result.kind === 'limited') this.#health.record(result, false);
@@ -156,19 +173,21 @@ export class PushWorker {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
     const request = this.#requestFor(delivery.item, delivery.freshness);
+    const ofReceiver = this.#credentials;
     const startedMs = performance.now();
     const answer = await this.#connection.send(request);
     if (this.#isCut && answer.status === null)
       return delivery.release(answer.wasReached ? { afterSeconds: this.#plannedMs(delivery.attempt) / 1_000 } : {});
     const result = resultOf(answer, this.#receiver.accept);
     const ofItem = credentialsOf(delivery.item);
-    const credentials = ofItem.length === 0 ? this.#credentials : [...this.#credentials, ...ofItem];
+    const credentials = ofItem.length === 0 ? ofReceiver : [...ofReceiver, ...ofItem];
     delivery.measured = measuredOf(answer, result, performance.now() - startedMs, credentials);
     const next = this.#nextAfter(result, delivery, startedMs);
     this.#health.record(result, delivery.redelivered, next?.isSuspect);
     this.#report(result);
     if (result.kind === 'limited') return this.#slowDown(delivery, result.reason);
     this.#limited.delete(delivery.item.id);
+    if (result.kind === 'gone') return this.#standBy(delivery, result.reason);
     if (!this.#health.isDown) this.#resendAfterOutage();
     if (result.kind === 'delivered') return this.#direct?.delivered(delivery.item);
     if (this.#health.isDown && result.kind === 'failed' && result.retryAfterMs === null)
@@ -223,6 +242,12 @@ export class PushWorker {
     delivery.report = { kind: 'release', details: { afterSeconds }, pauseSeconds, postponedBy: error };
   }
 
+  /** Pauses the subscription in all processes, unless another receiver may have taken the place of this one. */
+  #standBy(delivery: Pushed, error: string): void {
+    const pauseSeconds = this.#stop.signal.aborted ? 0 : GONE_PAUSE_SECONDS;
+    delivery.report = { kind: 'release', details: { afterSeconds: 0 }, pauseSeconds, postponedBy: error };
+  }
+
   #report(result: Result): void {
     const { metrics, logger, reports } = this.#deps;
     const subscription = this.#name;
@@ -231,12 +256,12 @@ export class PushWorker {
     // A worker for a changed file may have taken its place.
     if (this.#stop.signal.aborted) return;
     const problem = problemOf(result, this.#health);
+    // Another worker may have found it down, and a failure is no sign that it is back.
+    if (problem !== '' || outcome !== 'failed' || result.kind === 'rejected') reports.set(subscription, problem, true);
     if (problem === this.#problem) return;
     if (problem === '') logger.info({ subscription }, 'the receiver is back');
     else if (this.#problem === '' || result.kind === 'gone') logger.error({ subscription }, problem);
     this.#problem = problem;
-    reports.set(subscription, problem);
-    if (result.kind === 'gone') this.#stop.abort();
   }
 }
 

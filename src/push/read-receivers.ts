@@ -24,6 +24,8 @@ export type Receiver = PushTarget &
     /** For original requests: those of the sources in its space, by name. */
     readonly signers: readonly (readonly [source: string, signer: Signer])[];
     readonly allowsLoopback: boolean;
+    /** Of its subscription, without their space. Undefined if it takes all. */
+    readonly sources?: readonly string[] | undefined;
     /** Of its subscription. */
     readonly retryAfterMs: readonly number[];
     /** The filter of its subscription, if that gets notices. */
@@ -74,7 +76,7 @@ export function receiverOf(
 ): Receiver {
   const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
   const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
-  return { ...receiverFrom(push, files, readFile), signers, retryAfterMs, noticeFilter };
+  return { ...receiverFrom(push, files, readFile), signers, sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
 }
 
 function receiverFrom(

@@ -16,14 +16,15 @@ export class ReceiverHealth {
   readonly #concurrency: number;
   readonly #nowMs: () => number;
   /** Failures in a row for which no item is known to be at fault. */
-  #failures = 0;
+  #failures: number;
   #wasReached = true;
   #nextProbeMs = 0;
   #pausedUntilMs = 0;
   #nextPauseMs = FIRST_PAUSE_MS;
 
   /** `nowMs` is monotonic. */
-  constructor(concurrency: number, nowMs: () => number) {
+  constructor(concurrency: number, nowMs: () => number, isDown = false) {
+    this.#failures = isDown ? FAILURES_WHEN_DOWN : 0;
     this.#concurrency = concurrency;
     this.#nowMs = nowMs;
   }
@@ -41,10 +42,13 @@ export class ReceiverHealth {
   record(result: Result, isRetry: boolean, isSuspect = isRetry): void {
     if (result.kind === 'limited') this.#pause(result.retryAfterMs);
     if (result.kind === 'delivered') this.#nextPauseMs = FIRST_PAUSE_MS;
-    this.#wasReached = result.kind !== 'unreached';
+    // The store keeps the long pause after a 410. This one holds back the items that are already taken.
+    if (result.kind === 'gone') this.#pause(FIRST_PAUSE_MS);
+    this.#wasReached = result.kind !== 'unreached' && result.kind !== 'gone';
     const hasFailed = result.kind === 'failed' || result.kind === 'unanswered' || result.kind === 'unavailable';
+    if (result.kind === 'gone') this.#failures = FAILURES_WHEN_DOWN;
     // A suspect item says nothing about the receiver, unless it did not even get there.
-    if (result.kind === 'unreached' || (hasFailed && !isSuspect)) this.#failures++;
+    else if (result.kind === 'unreached' || (hasFailed && !isSuspect)) this.#failures++;
     else if (!hasFailed) this.#failures = 0;
     if (isRetry || !this.#wasReached) this.#nextProbeMs = this.#nowMs() + PROBE_PAUSE_MS;
   }

@@ -5,10 +5,15 @@ import { PollLoop } from '../poll-loop.ts';
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
 
+/** See `receiverBody`. */
+type Report = { readonly problem: string; readonly isNews?: boolean | undefined };
+
 export class ReceiverReports {
   readonly #baseUrl: string;
   readonly #key: string | undefined;
-  readonly #problems = new Map<string, string>();
+  readonly #reports = new Map<string, Report>();
+  /** The subscriptions that have had news. The first is sent at once, because the store may know something else. */
+  readonly #tried = new Set<string>();
   /** What `resend` has asked for, until an instance has done it. */
   readonly #statuses = new Map<string, readonly number[]>();
   readonly #end = new AbortController();
@@ -20,22 +25,28 @@ export class ReceiverReports {
     this.#repeats = new PollLoop(() => this.#repeat(), INTERVAL_MS);
   }
 
-  /** Replaces the last report of a subscription. `problem` is empty if there is none. */
-  set(name: string, problem: string): void {
-    if (this.#problems.get(name) === problem) return;
-    this.#problems.set(name, problem);
-    void this.#send(name, problem);
+  /**
+   * Replaces the last report of a subscription. `problem` is empty if there is none. `isNews` is true if a request has just
+   * shown that, false for a worker that has made none yet, and undefined for an error in the configuration.
+   */
+  set(name: string, problem: string, isNews?: boolean): void {
+    const isKnown = this.#reports.get(name)?.problem === problem && (isNews !== true || this.#tried.has(name));
+    const report = { problem, isNews };
+    this.#reports.set(name, report);
+    if (isNews === true) this.#tried.add(name);
+    if (!isKnown) void this.#send(name, report);
   }
 
   /** Makes the waiting items due whose last attempt got one of these statuses. Resolves after the first try. */
   async resend(name: string, statuses: readonly number[]): Promise<void> {
     this.#statuses.set(name, [...new Set([...(this.#statuses.get(name) ?? []), ...statuses])]);
-    const problem = this.#problems.get(name);
-    if (problem !== undefined) await this.#send(name, problem);
+    const report = this.#reports.get(name);
+    if (report !== undefined) await this.#send(name, report);
   }
 
   forget(name: string): void {
-    this.#problems.delete(name);
+    this.#reports.delete(name);
+    this.#tried.delete(name);
   }
 
   close(): void {
@@ -44,17 +55,25 @@ export class ReceiverReports {
   }
 
   async #repeat(): Promise<void> {
-    for (const [name, problem] of this.#problems) void this.#send(name, problem);
+    for (const [name, report] of this.#reports) void this.#sendAgain(name, report);
   }
 
-  /** The next report replaces a lost one. */
-  async #send(name: string, problem: string): Promise<void> {
+  /** News is repeated once, in case an earlier report has overtaken it. After that, another process may know better. */
+  async #sendAgain(name: string, report: Report): Promise<void> {
+    const isTaken = await this.#send(name, report);
+    if (isTaken && report.isNews === true && this.#reports.get(name) === report)
+      this.#reports.set(name, { ...report, isNews: false });
+  }
+
+  /** Resolves with whether an instance has taken it. The next report replaces a lost one. */
+  async #send(name: string, { problem, isNews }: Report): Promise<boolean> {
     const resendStatuses = this.#statuses.get(name);
-    const status = await this.#put(name, { problem, resendStatuses });
-    if (resendStatuses === undefined) return;
+    let status = await this.#put(name, { problem, resendStatuses, isNews });
+    // Instances of version 0.5.0 reject `isNews`, and those of 0.4.0 also `resendStatuses`.
+    if (status === 422 && isNews !== undefined) status = await this.#put(name, { problem, resendStatuses });
     if (status === 204 && this.#statuses.get(name) === resendStatuses) this.#statuses.delete(name);
-    // Instances of version 0.4.0 reject the member.
-    if (status === 422) await this.#put(name, { problem });
+    if (status === 422 && resendStatuses !== undefined) status = await this.#put(name, { problem });
+    return status === 204;
   }
 
   /** Returns the status, or null without a response. */

@@ -279,6 +279,7 @@ export interface Deliveries {
    * nothing. Creates the subscription if necessary.
    */
   halt(subscription: Subscription, by: string): Promise<void>;
+  /** Ends `halt` and `pause`. */
   resume(name: string): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */
   receiptSecret(): Promise<Buffer>;
@@ -286,8 +287,11 @@ export interface Deliveries {
   spaces(): Promise<ReadonlyMap<string, string>>;
   /** Null if the store does not know it. */
   state(name: string): Promise<SubscriptionState | null>;
-  /** Keeps what the push workers say about its receiver. `problem` is empty if there is none. */
-  reportReceiver(name: string, problem: string): Promise<void>;
+  /**
+   * Keeps what the push workers say about its receiver. `problem` is empty if there is none. If `isNews` is false, the last
+   * problem for which it was true takes its place, so a worker that knows nothing new ends none.
+   */
+  reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void>;
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage>;
   /** Makes parked items due now, as if they were new. Returns how many, and names them to `onRetried`. */
   retryParked(

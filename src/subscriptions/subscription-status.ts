@@ -9,6 +9,10 @@ type SubscriptionStatus = {
   readonly problem: string | null;
 };
 
+/** What the push workers report after a 410. */
+export const GONE =
+  'The endpoint wants no more items (410), so only one is tried every hour. To continue now, resend an item, or pause and resume the subscription.';
+
 /** The push workers report much more often. */
 const SILENT_AFTER_MS = 60_000;
 

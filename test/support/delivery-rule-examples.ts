@@ -24,6 +24,17 @@ export function ruleExamples(open: OpenExampleStore): void {
     return started;
   }
 
+  test('a problem that requests have shown outlasts other reports, until requests show something else', async () => {
+    const { name, deliveries, state } = await start([]);
+    const after = async (problem: string, isNews?: boolean) => {
+      await deliveries.reportReceiver(name, problem, isNews);
+      return (await state())?.receiver?.problem;
+    };
+    expect([await after('down', true), await after('', false)]).toEqual(['down', 'down']);
+    expect([await after('no secret'), await after('', false)]).toEqual(['no secret', 'down']);
+    expect([await after('', true), await after('down', false)]).toEqual(['', '']);
+  });
+
   describe('resend', () => {
     test('makes an item due that waits, is parked, done or dropped', async () => {
       const { ids, name, deliveries, take, settle, resend, outcomes } = await start(
@@ -334,6 +345,13 @@ export function ruleExamples(open: OpenExampleStore): void {
       await deliveries.pause(name, 0);
       expect(await take()).toEqual([]);
       expect(await state()).toMatchObject({ pausedUntilMs: expect.any(Number), unread: 1 });
+    });
+
+    test('of time ends with a resume', async () => {
+      const { ids, name, deliveries, take } = await start(numbered(1));
+      await deliveries.pause(name, LATER.afterMs);
+      await deliveries.resume(name);
+      expect(idsOf(await take())).toEqual(ids);
     });
 
     test('of a person holds new and due items until it is resumed, whatever else is done', async () => {

@@ -120,7 +120,7 @@ export class MemoryDeliveries implements Deliveries {
   }
 
   async resume(name: string): Promise<void> {
-    this.#change(name, (known) => known?.halt && Object.assign(known, { halt: null, pausedUntilMs: 0 }));
+    this.#change(name, (known) => known && Object.assign(known, { halt: null, pausedUntilMs: 0 }));
   }
 
   async receiptSecret(): Promise<Buffer> {
@@ -136,9 +136,11 @@ export class MemoryDeliveries implements Deliveries {
     return this.known.get(name)?.state(name) ?? null;
   }
 
-  async reportReceiver(name: string, problem: string): Promise<void> {
+  async reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void> {
     const known = this.known.get(name);
-    if (known !== undefined) known.receiver = { atMs: this.nowMs, problem };
+    if (known === undefined) return;
+    if (isNews === true) known.lastNews = problem;
+    known.receiver = { atMs: this.nowMs, problem: isNews === false ? known.lastNews : problem };
   }
 
   async parked(name: string, after: ItemPosition | null, limit: number) {

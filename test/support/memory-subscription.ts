@@ -70,6 +70,7 @@ export class MemorySubscription {
   pausedUntilMs = 0;
   halt: SubscriptionState['halt'] = null;
   receiver: { readonly atMs: number; readonly problem: string } | null = null;
+  lastNews = '';
   readonly #store: Store;
   /** Finished items without one were skipped. */
   readonly #outcomes = new Map<string, Outcome>();

@@ -11,6 +11,7 @@ import { rejectOtherWebsites } from '../access/other-websites.ts';
 import { groupsOf } from '../evidence/error-routes.ts';
 import { sendFresh } from '../evidence/responses.ts';
 import { ProblemError } from '../response/problems.ts';
+import { continueAfterGone } from './continue-after-gone.ts';
 import { consumerOf, knownName } from './subscription-access.ts';
 import { idsBody, readBody, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
 import { type StateDeps, stateOf } from './subscription-states.ts';
@@ -55,6 +56,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     const wanted = readBody(resendBody, request.body);
     if ('ids' in wanted) {
       const results = await actOnEach(request, 'resend', wanted.ids, (...one) => deliveries.resend(...one));
+      await continueAfterGone(consumerOf(request, deps).name, deps);
       return sendFresh(reply, { resent: results.filter(({ outcome }) => outcome === 'resent').length, results });
     }
     const { name } = consumerOf(request, deps);
@@ -68,6 +70,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     acting.audit('resend', positions);
     const resent = await deliveries.resendUnfinished(name, positions);
     acting.note('resend', resent);
+    await continueAfterGone(name, deps);
     await acting.written();
     return sendFresh(reply, { resent: resent.length });
   });
@@ -92,6 +95,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
       'ids' in wanted ? wanted.ids : 'all',
       noteRetried,
     );
+    await continueAfterGone(acting.subscription, deps);
     await acting.written();
     return sendFresh(reply, { retried });
   });
@@ -113,6 +117,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     const acting = await actingFor(request);
     acting.audit('seek');
     await deliveries.seek(acting.subscription, to);
+    await continueAfterGone(acting.subscription, deps);
     return sendFresh(reply, await stateOf(request, deps, acting.subscription));
   });
 

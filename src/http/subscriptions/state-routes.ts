@@ -11,6 +11,7 @@ import { JSON_TYPE } from '../response/responses.ts';
 import { parseQuery } from '../request/validation.ts';
 import { hasScope } from '../evidence/access-routes.ts';
 import { groupsOf } from '../evidence/error-routes.ts';
+import { continueAfterGone } from './continue-after-gone.ts';
 import { countMatches } from './count-matches.ts';
 import { timeOf } from './item-history.ts';
 import { consumerOf, knownName, noSubscription } from './subscription-access.ts';
@@ -61,10 +62,11 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   // The push workers have no access to the store.
   app.put('/v1/subscriptions/:name/receiver', REPORT, async (request, reply) => {
-    const { problem, resendStatuses } = readBody(receiverBody, request.body);
+    const { problem, resendStatuses, isNews } = readBody(receiverBody, request.body);
     if (request.caller !== null && request.caller !== PUSH_CALLER) throw noSubscription();
     const { name } = consumerOf(request, deps);
-    await deliveries.reportReceiver(name, problem);
+    await deliveries.reportReceiver(name, problem, isNews);
+    if (resendStatuses?.includes(410) === true) await continueAfterGone(name, deps);
     if (resendStatuses !== undefined) await resendFailed(name, resendStatuses, deps);
     return reply.code(204).send();
   });

@@ -150,6 +150,10 @@ export const receiverBody = z
       resendStatuses: z.array(z.int().min(100).max(599)).max(500).optional().meta({
         description: 'Waiting items whose last attempt got one of these statuses are due at once. Parked ones stay.',
       }),
+      isNews: z.boolean().optional().meta({
+        description:
+          'True if requests have just shown `problem`. With false, the last such problem stays, so a restart ends none.',
+      }),
     },
     OBJECT,
   )

@@ -177,8 +177,8 @@ export class RedisDeliveries implements Deliveries {
     return readState(this.#deps, name);
   }
 
-  async reportReceiver(name: string, problem: string): Promise<void> {
-    await this.#masters.at(0, 'receiver', { name, problem: shortened(problem) });
+  async reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void> {
+    await this.#masters.at(0, 'receiver', { name, problem: shortened(problem), isNews });
   }
 
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage> {

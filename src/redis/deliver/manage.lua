@@ -102,7 +102,8 @@ end
 
 function run.resume(call)
   tell(call.name, DUE)
-  return eachPart(call.name, function(part) return not isHalted(part) end, function(part)
+  local function runs(part) return not isHalted(part) and not command('HGET', part.state, 'paused') end
+  return eachPart(call.name, runs, function(part)
     command('HDEL', part.state, 'halted', 'paused')
   end)
 end
@@ -110,7 +111,11 @@ end
 -- Keeps what the push workers say about the receiver.
 function run.receiver(call)
   local part = partOf(logAt(0), call.name)
-  if part.pos then setField(part, 'receiver', digits(now) .. ' ' .. call.problem) end
+  if not part.pos then return 1 end
+  local problem = call.problem
+  if call.isNews then setField(part, 'endpoint', problem ~= '' and problem) end
+  if call.isNews == false then problem = command('HGET', part.state, 'endpoint') or '' end
+  setField(part, 'receiver', digits(now) .. ' ' .. problem)
   return 1
 end
 

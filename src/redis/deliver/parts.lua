@@ -23,6 +23,7 @@
 --   halted                  while a person has paused it: since when, and who. See `halt` in manage.lua
 --   trial                   the item that is on trial, see take.lua
 --   receiver                only in partition 0: when the push workers reported its problem, and the text
+--   endpoint                only in partition 0: the problem that the last requests of any push worker have shown
 --   notices                 only in partition 0: see notices/notices.lua
 --   filter, forgotten       see outcomes.lua
 --   own, former, formerDone, unindexed   see `adopt` in legacy.lua

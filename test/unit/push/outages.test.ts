@@ -79,7 +79,7 @@ function start(answer: (content: string) => Answer, more = {}) {
       metrics,
       logger: createLogger('silent'),
       reports: {
-        set: (_name, problem) => void problems.push(problem),
+        set: (_name, problem) => void (problem === problems.at(-1) || problems.push(problem)),
         resend: async (_name, statuses) => void resent.push(statuses),
       },
     });

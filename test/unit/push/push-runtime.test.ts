@@ -12,6 +12,9 @@ import { parseItemId } from '../../../src/items/log-id.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
+import { PushWorker } from '../../../src/push/push-worker.ts';
+import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
+import { ReceiverReports } from '../../../src/push/receiver-reports.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { event } from '../../../stack/events.ts';
 import { atEnd } from '../../support/ending.ts';
@@ -44,6 +47,9 @@ const names = [
   'changed',
   'corrected',
   'restarted',
+  'revived',
+  'down',
+  'resigned',
 ];
 // Leases never end here, so that of a replaced worker must not use up the places.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
@@ -187,6 +193,75 @@ test('a receiver that wants no more items gets none when another subscription is
   subscribe({ gone: to(gone.url), added: to(added.url, 'b.secret') });
   await expect.poll(() => added.received.length).toBeGreaterThan(1);
   expect(gone.received).toHaveLength(1);
+});
+
+test('a changed entry continues after a 410', async () => {
+  let status = 410;
+  using receiver = await startReceiver((response) => response.writeHead(status).end());
+  save();
+  await start({ revived: to(receiver.url) });
+  await expect.poll(problemOf('revived')).toMatch(/\(410\)/);
+  await expect.poll(async () => (await deliveries.state('revived'))?.waiting).toBe(1);
+  status = 204;
+  subscribe({ revived: to(`${receiver.url}/new`) });
+  await expect.poll(() => deliveries.state('revived')).toMatchObject({ done: 1, receiver: { problem: '' } });
+});
+
+test('a receiver that is down stays so through a change of its entry and a restart, until a request succeeds', async () => {
+  let status = 500;
+  using receiver = await startReceiver((response) => response.writeHead(status).end());
+  for (let n = 0; n < FAILURES_WHEN_DOWN; n++) save();
+  const { close } = await start({ down: to(receiver.url) });
+  await expect.poll(problemOf('down')).toMatch(/is down \(status 500/);
+  using reports = vi.spyOn(deliveries, 'reportReceiver');
+  const nextStart = async (): Promise<void> => {
+    await expect.poll(() => reports.mock.calls).toContainEqual(['down', '', false]);
+    expect(await problemOf('down')()).toMatch(/is down/);
+    reports.mockClear();
+  };
+  // The ended pull of the last worker can still take an item.
+  const afterSaving = (): Promise<string> => {
+    save();
+    return problemOf('down')();
+  };
+  subscribe({ down: to(`${receiver.url}/new`) });
+  await nextStart();
+  status = 501;
+  await expect.poll(afterSaving).toMatch(/is down \(status 501/);
+  await close();
+  reports.mockClear();
+  await start({ down: to(receiver.url) });
+  await nextStart();
+  status = 204;
+  await expect.poll(afterSaving).toBe('');
+});
+
+test('a change of a source cuts no request, and only that of its own source ends pauses', async () => {
+  const running = Promise.withResolvers<ServerResponse>();
+  using receiver = await startReceiver((response, _, count) =>
+    count === 2 ? running.resolve(response) : response.writeHead(500).end(),
+  );
+  const sources = (...some: string[]): void => {
+    const all = some.map((name) => [name, { verify: { scheme: 'github', secretFile: 'b.secret' } }] as const);
+    write('sources.json', JSON.stringify({ sources: Object.fromEntries(all) }));
+  };
+  sources();
+  save();
+  save();
+  const resigned = { ...to(receiver.url, 'a.secret', { as: 'original' }), sources: ['shop'] };
+  const { lines } = await start({ resigned });
+  const response = await running.promise;
+  using resends = vi.spyOn(ReceiverReports.prototype, 'resend');
+  using closes = vi.spyOn(PushWorker.prototype, 'close');
+  const loads = (): number => lines.filter(({ msg }) => msg === 'a changed file was loaded').length;
+  sources('other');
+  await expect.poll(loads).toBe(1);
+  expect(resends).not.toHaveBeenCalled();
+  sources('other', 'shop');
+  await expect.poll(() => resends.mock.lastCall?.[1]).toContain(500);
+  expect(closes).not.toHaveBeenCalled();
+  response.end();
+  await expect.poll(() => receiver.received.length).toBe(3);
 });
 
 test('a secret that a sender knows is not used', async () => {

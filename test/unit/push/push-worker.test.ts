@@ -8,6 +8,7 @@ import { type Answer, Connection } from '../../../src/push/connection.ts';
 import { createPushMetrics } from '../../../src/push/push-metrics.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
 import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
+import { GONE } from '../../../src/subscriptions/subscription-status.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { receiverOf, SECRET } from '../../support/push.ts';
 
@@ -50,7 +51,7 @@ function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[
     mark: null,
     metrics,
     logger,
-    reports: { set: (_name, problem) => void problems.push(problem), resend: async () => {} },
+    reports: { set: (_name, problem) => void (problem === problems.at(-1) || problems.push(problem)), resend: async () => {} },
   });
   onTestFinished(() => worker.close(0));
   const reported = (kind: 'done' | 'retry' | 'release') => reports.flatMap((report) => report[kind] ?? []);
@@ -63,6 +64,15 @@ test('429 pauses the subscription in all processes, and an item that was taken a
   expect(sent).toHaveBeenCalledOnce();
   expect(reported('release')).toMatchObject([{ receipt: 'a', error: 'status 429' }, 'b']);
   expect(reports.flatMap(({ pauseSeconds }) => pauseSeconds ?? [])).toEqual([10]);
+});
+
+test('410 pauses the subscription for an hour, and the worker goes on when the service hands out an item again', async () => {
+  const { sent, reports, reported, problems } = start([['a', 'b'], ['a']], [answer(410), answer(200)]);
+  await vi.advanceTimersByTimeAsync(500);
+  expect(sent).toHaveBeenCalledOnce();
+  expect(reports.flatMap(({ pauseSeconds }) => pauseSeconds ?? [])).toEqual([3_600]);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([reported('done'), problems]).toMatchObject([[{ receipt: 'a' }], ['', GONE, '']]);
 });
 
 test.each([
@@ -115,17 +125,17 @@ test('a worker asks again if the instances do not know its subscription yet', as
 test.each([
   ['is confirmed', answer(200), 'done'],
   ['fails', { status: null, reason: 'it broke', wasReached: true }, 'retry'],
-  ['says nothing about the receiver, which another worker may have now', answer(410), 'retry'],
+  ['says nothing about the receiver, which another worker may have now', answer(410), 'release'],
 ] as const)('a request that ends within the grace time %s', async (_name, late, kind) => {
   const slow = Promise.withResolvers<Answer>();
-  const { worker, reported, problems } = start([['a']], [slow.promise]);
+  const { worker, reports, reported, problems } = start([['a']], [slow.promise]);
   await vi.advanceTimersByTimeAsync(1_000);
   const closed = worker.close(5_000);
   await vi.advanceTimersByTimeAsync(4_000);
   slow.resolve(late);
   await closed;
   expect(reported(kind)).toMatchObject([{ receipt: 'a' }]);
-  expect(problems).toEqual(['']);
+  expect([problems, reports.flatMap(({ pauseSeconds }) => pauseSeconds ?? [])]).toEqual([[''], []]);
 });
 
 test.each([

@@ -112,6 +112,23 @@ test('the service hears of each change at once, and again regularly, until the r
   expect(bodies()).toEqual([]);
 });
 
+test('what a request has shown is news twice, and an instance of version 0.5.0 gets the report without that', async () => {
+  useFakeTime();
+  const statuses = [204, 422];
+  const sent = vi
+    .spyOn(globalThis, 'fetch')
+    .mockImplementation(async () => new Response(null, { status: statuses.shift() ?? 204 }));
+  const reports = new ReceiverReports('http://items.test/', 'key');
+  onTestFinished(() => {
+    reports.close();
+    sent.mockRestore();
+  });
+  for (const isNews of [false, true, true]) reports.set('shop', '', isNews);
+  await vi.advanceTimersByTimeAsync(25_000);
+  const bodies = sent.mock.calls.map(([, init]) => JSON.parse(init?.body as string) as { isNews?: boolean });
+  expect(bodies.map(({ isNews }) => isNews)).toEqual([false, true, undefined, true, false]);
+});
+
 test('a wish to resend is repeated until an instance takes it, and one of version 0.4.0 still gets the report', async () => {
   useFakeTime();
   const statuses = [204, 503, 422, 204];

@@ -10,6 +10,7 @@ import type { ItemStore } from '../../../../src/items/ports.ts';
 import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
 import type { Deliveries } from '../../../../src/subscriptions/deliveries.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { GONE } from '../../../../src/subscriptions/subscription-status.ts';
 import { event } from '../../../../stack/events.ts';
 import { positionAt } from '../../../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
@@ -332,4 +333,35 @@ test('an action has the time before it began, so that it comes before the attemp
   expect(written.filter(({ note }) => note.kind === 'action')).toMatchObject([
     { note: { subscription: 'shop', atMs: 1_000 } },
   ]);
+});
+
+describe('the pause after a 410', () => {
+  async function paused(problem: string): Promise<string> {
+    const id = await failed('retry');
+    await deliveries.reportReceiver('shop', problem, true);
+    await deliveries.pause('shop', 3_600_000);
+    return id;
+  }
+
+  test.each<[string, (id: string) => object]>([
+    ['resend', (id) => ({ ids: [id] })],
+    ['resend', () => ({ all: true })],
+    ['resend', () => ({ group: '0'.repeat(16) })],
+    ['parked/retry', () => ({ all: true })],
+    ['seek', () => ({ to: 'beginning' })],
+    ['resume', () => ({})],
+  ])('ends with %s (%#)', async (action, bodyFor) => {
+    expect((await post(`shop/${action}`, bodyFor(await paused(GONE)))).statusCode).toBe(200);
+    expect(await read('subscriptions/shop')).toMatchObject({ pausedUntil: null });
+  });
+
+  test('is the only one that ends when an item is resent', async () => {
+    const id = await paused('');
+    await post('shop/resend', { ids: [id] });
+    expect(await read('subscriptions/shop')).toMatchObject({ limit: 'pause' });
+    await deliveries.reportReceiver('shop', GONE, true);
+    await post('shop/pause', {});
+    await post('shop/resend', { ids: [id] });
+    expect(await read('subscriptions/shop')).toMatchObject({ state: 'paused' });
+  });
 });
