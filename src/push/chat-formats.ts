@@ -58,6 +58,19 @@ const WRITERS: Readonly<Record<ChatFormat, (message: Message) => Written>> = {
   }),
 };
 
+const DISCORD_HOST = /(?:^|\.)discord(?:app)?\.com$/;
+
+/**
+ * The URL that Discord shows has no API version. That means version 6, and before version 8, `Retry-After` is in
+ * milliseconds. Discord also takes the formats of Slack and GitHub, so its host counts as well as `as`.
+ */
+export function withDiscordVersion(url: URL, as: string): URL {
+  if (as !== 'discord' && !DISCORD_HOST.test(url.hostname)) return url;
+  const versioned = new URL(url);
+  versioned.pathname = url.pathname.replace(/^\/api(?:\/v[1-7])?\/webhooks\//, '/api/v10/webhooks/');
+  return versioned;
+}
+
 /** `item` is one of the service's own. `nowMs` is the time of day. */
 export function chatRequestFor(format: ChatFormat, item: PulledItem, to: Destination, nowMs: number): Prepared {
   const { content } = JSON.parse(item.json.toString()) as { readonly content: Notice };

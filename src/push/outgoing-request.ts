@@ -13,6 +13,8 @@ import type { PulledItem } from './pulled-items.ts';
 /** What all requests to a receiver have in common. */
 export type Destination = {
   readonly url: URL;
+  /** Whether `url` is kept as a secret. Any part of it can then be what protects the endpoint. */
+  readonly isUrlSecret?: boolean;
   /** Whether the sub-path of an original request is added to `url`. */
   readonly appendPath?: boolean | undefined;
   /** Each signs the request by Standard Webhooks. */
@@ -136,7 +138,7 @@ const MIN_SECRET_LENGTH = 8;
 const MIN_PATH_SECRET_LENGTH = 20;
 
 /** What a receiver could repeat of our credentials, the longest first. Error pages often quote the address or a header. */
-export function credentialsIn({ url, headers }: Destination, secrets: readonly string[]): string[] {
+export function credentialsIn({ url, isUrlSecret, headers }: Destination, secrets: readonly string[]): string[] {
   const values = Object.values(headers).flatMap((value) => [value, value.split(' ').at(-1) ?? '']);
   const written = url.search.split(/[?&]/).map((field) => field.slice(field.indexOf('=') + 1));
   const inPath = url.pathname.split('/').filter((part) => part.length >= MIN_PATH_SECRET_LENGTH);
@@ -145,7 +147,19 @@ export function credentialsIn({ url, headers }: Destination, secrets: readonly s
   );
   const passwords = [...secrets, ...logins].flatMap((secret) => [secret, secret.slice(secret.indexOf(':') + 1)]);
   const all = [...passwords, ...values, url.password, ...url.searchParams.values(), ...written, ...inPath];
-  return [...new Set(all)].filter(({ length }) => length >= MIN_SECRET_LENGTH).toSorted((a, b) => b.length - a.length);
+  const long = all.filter(({ length }) => length >= MIN_SECRET_LENGTH);
+  return [...new Set([...long, ...(isUrlSecret === true ? partsOf(url) : [])])].toSorted((a, b) => b.length - a.length);
+}
+
+/** Such as `hooks`, `v1` and `127`. Withheld by itself, it would garble other text. */
+const ORDINARY = /^(?:[a-z]*|.{0,3})$/;
+
+/** Path and query as a whole, and what an error could name alone: a token, a topic, or a subdomain that nobody can guess. */
+function partsOf({ hostname, pathname, search, searchParams }: URL): string[] {
+  const segments = pathname.split('/').filter((segment) => segment !== '');
+  const tokens = [hostname.replace(/\..*/, ''), ...segments, ...searchParams.values()];
+  const topic = segments.slice(-1).filter(({ length }) => length >= MIN_SECRET_LENGTH);
+  return [...topic, ...[pathname, search, ...tokens].filter((part) => !ORDINARY.test(part))];
 }
 
 /** The values in a stored request that look like credentials. An earlier release has stored them, or its source asks for them. */

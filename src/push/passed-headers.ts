@@ -1,14 +1,14 @@
 // Decides which stored headers a handler gets. A push is a first attempt, and takes another way than the webhook did.
 // `items listen` uses it too, so it imports no package.
 
-/** What proxies, CDNs, tunnels and platforms add. Senders have similar names: `CF-Webhook-Auth`, `X-Vercel-Signature`. */
+/** What proxies, CDNs, tunnels and platforms add. */
 const OF_PROXIES = [
   // Standards and habits.
   'cdn-loop max-forwards early-data surrogate-capability proxy-.* x-forwarded x-original-(?:host|proto|for|forwarded-.*)',
   '(?:x-)?(?:true-|cluster-)?client-(?:ip|port) x-real-port x-scheme x-url-scheme front-end-https x-(?:request|queue)-start',
   'client-cert(?:-chain)? (?:x-)?ssl-client-.* x-auth-request-.*',
   // Cloudflare, Fastly and Varnish, Akamai, Bunny, Imperva, Sucuri.
-  'cf-(?!webhook-).* fastly-.* x-varnish x-timer (?:x-)?akamai-.* incap-.* x-sucuri-.*',
+  'cf-.* fastly-.* x-varnish x-timer (?:x-)?akamai-.* incap-.* x-sucuri-.*',
   'cdn-(?:host|serverid|serverzone|pullzoneid|requestid|requestcountrycode|connectionid|mobiledevice|proxyver|loopcount)',
   // AWS.
   'cloudfront-.* x-amz-cf-id x-amzn-(?:trace-id|vpce?-.*|m?tls-.*|oidc-.*|waf-.*|apigateway-.*)',
@@ -22,6 +22,8 @@ const OF_PROXIES = [
   'x-vercel-(?:id|ip-.*|forwarded-for|proxied-for|proxy-.*|deployment-url|ja\\d-.*) connect-time total-route-time',
 ];
 const OF_PROXY = new RegExp(`^(?:${OF_PROXIES.join(' ').replaceAll(' ', '|')})$`);
+/** Some senders have the name of a proxy: `CF-Webhook-Auth`, `Tailscale-Webhook-Signature`, `X-Envoy-Signature`. */
+const OF_SENDER = /^(?!x-vercel-proxy-).*(?:signature|hmac|webhook)/;
 
 /** Such as `X-Slack-Retry-Num` and `X-Atlassian-Webhook-Retry`. An id, as in `X-Payment-Attempt-Id`, is data. */
 const OF_RETRY =
@@ -47,7 +49,8 @@ export function passedHeaders(
 ): Record<string, string> {
   const passed = Object.entries(headers).flatMap(([name, value]) => {
     const first = IN_FIRST_ATTEMPT.get(name);
-    const isUsual = first === undefined && !OF_PROXY.test(name) && !OF_RETRY.test(name);
+    const isOfProxy = OF_PROXY.test(name) && !OF_SENDER.test(name);
+    const isUsual = first === undefined && !isOfProxy && !OF_RETRY.test(name);
     if (isUsual || isNeeded(name)) return [[name, value] as const];
     return first === undefined ? [] : [[name, first] as const];
   });

@@ -9,7 +9,7 @@ import type { Signer } from '../sources/signing/sign-anew.ts';
 import { isChatFormat } from '../subscriptions/push-target.ts';
 import { pauseAfter } from '../subscriptions/retry-rules.ts';
 import { GONE } from '../subscriptions/subscription-status.ts';
-import { chatRequestFor } from './chat-formats.ts';
+import { chatRequestFor, withDiscordVersion } from './chat-formats.ts';
 import { Connection } from './connection.ts';
 import { DirectNotices } from './direct-notices.ts';
 import { MissedItems, type Next } from './missed-items.ts';
@@ -86,13 +86,20 @@ export class PushWorker {
   readonly #running: Promise<void>;
 
   constructor(name: string, receiver: Receiver, deps: Deps, { ready = Promise.resolve(), isDown }: Start = {}) {
-    const { url, appendPath, secrets, headers, timeoutSeconds, concurrency } = receiver;
+    const { url, as, urlFile, appendPath, secrets, headers, timeoutSeconds, concurrency } = receiver;
     this.#name = name;
     this.#receiver = receiver;
     this.#deps = deps;
     const mark = deps.mark === null ? {} : { [PUSH_HEADER]: deps.mark };
     const signerOf = ({ source }: PulledItem) => this.#signers.get(source) ?? null;
-    this.#destination = { url, appendPath, keys: secrets.map(keyIn), headers: { ...headers, ...mark }, signerOf };
+    this.#destination = {
+      url: withDiscordVersion(url, as),
+      isUrlSecret: urlFile !== undefined,
+      appendPath,
+      keys: secrets.map(keyIn),
+      headers: { ...headers, ...mark },
+      signerOf,
+    };
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
     this.useSigners(receiver.signers);
     this.#health = new ReceiverHealth(concurrency, () => performance.now(), isDown);

@@ -132,6 +132,7 @@ describe('headers', () => {
   test.each([
     'cf-connecting-ip cf-ray cf-visitor cf-ipcountry cdn-loop true-client-ip fastly-client-ip x-varnish akamai-origin-hop',
     'x-amz-cf-id cloudfront-viewer-country x-amzn-trace-id x-azure-ref x-arr-log-id x-cloud-trace-context x-envoy-internal',
+    'tailscale-user-login x-vercel-proxy-signature',
     'fly-client-ip x-vercel-id x-vercel-ip-country x-nf-request-id ngrok-trace-id x-original-host x-ms-client-principal-name',
     'x-slack-retry-num x-slack-retry-reason x-atlassian-webhook-retry x-webhook-attempt x-retry-count x-delivery-count',
   ])('of proxies and of retries are stored, but not pushed: %s', async (names) => {
@@ -142,6 +143,7 @@ describe('headers', () => {
 
   test.each([
     'paypal-auth-algo paypal-auth-version i-twilio-idempotency-token x-auth-signature x-auth-timestamp x-api-key-id',
+    'tailscale-webhook-signature x-envoy-signature fastly-hmac-sha256',
     'x-vercel-signature x-amz-sns-message-type x-goog-resource-state x-request-id traceparent x-payment-attempt-id x.y*z',
   ])('of senders arrive: %s', async (names) => {
     expect(pushed(await saved('open', withValue(names, '2'))).headers).toMatchObject(withValue(names, '2'));

@@ -112,6 +112,38 @@ test('the secrets that sign a request are withheld from its answer', async () =>
   expect(reported('retry')).toMatchObject([{ answer: 'neither (withheld) nor (withheld)' }]);
 });
 
+test.each([
+  ['/hooks/k7Qp2xVb9LmZ4tRw', 'Cannot POST /hooks/k7Qp2xVb9LmZ4tRw', 'Cannot POST (withheld)'],
+  ['/hooks/k7Qp2x/run', 'no hooks can run as "k7Qp2x"', 'no hooks can run as "(withheld)"'],
+  ['/my/own/way', '{"path":"\\/my\\/own\\/way"}', '{"path":"(withheld)"}'],
+  ['/purplealerts', 'topic purplealerts is full', 'topic (withheld) is full'],
+  ['/?k=7Qp2&v=two', 'at /?k=7Qp2&v=two, 7Qp2 is wrong', 'at /(withheld), (withheld) is wrong'],
+  ['/', 'eo4x9b.receiver.test is down at /', '(withheld).receiver.test is down at /'],
+])('the secret URL with %s is withheld from the answer %s', async (path, text, shown) => {
+  const files = { url: `https://eo4x9b.receiver.test${path}` };
+  const { reported } = start([['a']], [answer(404, undefined, text)], { url: undefined, urlFile: 'url' }, files);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(reported('retry')).toMatchObject([{ answer: shown }]);
+});
+
+test('the path of a URL that is no secret stays in an answer', async () => {
+  const quoting = answer(404, undefined, 'Cannot POST /hooks/v2beta');
+  const { reported } = start([['a']], [quoting], { url: 'https://receiver.test/hooks/v2beta' });
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(reported('retry')).toMatchObject([{ answer: 'Cannot POST /hooks/v2beta' }]);
+});
+
+test.each([
+  ['discord.com/api/webhooks/1/a', '/api/v10/webhooks/1/a'],
+  ['canary.discordapp.com/api/v6/webhooks/1/a/github', '/api/v10/webhooks/1/a/github'],
+  ['discord.com/api/v9/webhooks/1/a', '/api/v9/webhooks/1/a'],
+  ['shop.test/api/webhooks/1/a', '/api/webhooks/1/a'],
+])('Discord is asked in a version whose Retry-After is in seconds: %s gets %s', async (url, path) => {
+  const { sent } = start([['a']], [], { url: `https://${url}` });
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(sent.mock.lastCall?.[0].url.pathname).toBe(path);
+});
+
 test('a worker asks again if the instances do not know its subscription yet', async () => {
   const { reported, logger } = start([new ProblemError(404, new Headers(), {}), ['a']], []);
   const warnings = vi.spyOn(logger, 'warn');
