@@ -248,19 +248,22 @@ describe('a connection', () => {
   test.each([
     [0, 200, 'reached: the connection to the receiver broke (ECONNRESET)'],
     [300, 200, 200],
-  ])('that took %i ms to open, and breaks %i ms after its second request, gives %s', async (openMs, breakMs, result) => {
-    using to = await startReceiver((response, _, count) => {
-      if (count !== 2) return response.end();
-      vi.advanceTimersByTime(breakMs);
-      return response.destroy();
-    });
-    useFakeTime();
-    const send = senderTo({ url: to.url });
-    const first = send();
-    vi.advanceTimersByTime(openMs);
-    await first;
-    expect(await send()).toBe(result);
-  });
+  ])(
+    'that took %i ms to open, and breaks %i ms after its second request, gives %s',
+    async (openMs, breakMs, result) => {
+      using to = await startReceiver((response, _, count) => {
+        if (count !== 2) return response.end();
+        vi.advanceTimersByTime(breakMs);
+        return response.destroy();
+      });
+      useFakeTime();
+      const send = senderTo({ url: to.url });
+      const first = send();
+      vi.advanceTimersByTime(openMs);
+      await first;
+      expect(await send()).toBe(result);
+    },
+  );
 
   test('that is new and breaks is a failure, and is not repeated', async () => {
     using to = await startReceiver((response) => response.destroy());

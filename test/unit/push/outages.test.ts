@@ -108,9 +108,7 @@ function start(answer: (content: string) => Answer, more = {}) {
 
 const AWAY = { refused: REFUSED, 502: status(502), 503: status(503) };
 const outages = [
-  ...(['refused', 502, 503] as const).flatMap((kind) =>
-    [1, 3, 40].map((count) => ({ kind, count, seconds: 10 })),
-  ),
+  ...(['refused', 502, 503] as const).flatMap((kind) => [1, 3, 40].map((count) => ({ kind, count, seconds: 10 }))),
   // Long enough to count as down.
   ...(['refused', 502] as const).map((kind) => ({ kind, count: 1, seconds: 110 })),
 ];

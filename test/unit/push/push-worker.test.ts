@@ -51,7 +51,10 @@ function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[
     mark: null,
     metrics,
     logger,
-    reports: { set: (_name, problem) => void (problem === problems.at(-1) || problems.push(problem)), resend: async () => {} },
+    reports: {
+      set: (_name, problem) => void (problem === problems.at(-1) || problems.push(problem)),
+      resend: async () => {},
+    },
   });
   onTestFinished(() => worker.close(0));
   const reported = (kind: 'done' | 'retry' | 'release') => reports.flatMap((report) => report[kind] ?? []);
@@ -173,16 +176,19 @@ test.each([
 test.each([
   [true, { receipt: 'a', afterSeconds: 5 }],
   [false, 'a'],
-])('a request that is cut at a shutdown (it has reached the handler: %s) is given back as %j', async (wasReached, as) => {
-  const slow = Promise.withResolvers<Answer>();
-  const { worker, reported } = start([['a']], [slow.promise]);
-  await vi.advanceTimersByTimeAsync(1_000);
-  const closed = worker.close(100);
-  await vi.advanceTimersByTimeAsync(200);
-  slow.resolve({ status: null, reason: 'it ended', wasReached });
-  await closed;
-  expect(reported('release')).toEqual([as]);
-});
+])(
+  'a request that is cut at a shutdown (it has reached the handler: %s) is given back as %j',
+  async (wasReached, as) => {
+    const slow = Promise.withResolvers<Answer>();
+    const { worker, reported } = start([['a']], [slow.promise]);
+    await vi.advanceTimersByTimeAsync(1_000);
+    const closed = worker.close(100);
+    await vi.advanceTimersByTimeAsync(200);
+    slow.resolve({ status: null, reason: 'it ended', wasReached });
+    await closed;
+    expect(reported('release')).toEqual([as]);
+  },
+);
 
 test('an answer counts also if the grace time ends while its body is read', async () => {
   const slow = Promise.withResolvers<Answer>();
