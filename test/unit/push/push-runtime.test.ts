@@ -236,16 +236,17 @@ test('a receiver that is down stays so through a change of its entry and a resta
   await expect.poll(afterSaving).toBe('');
 });
 
+function writeSources(...some: string[]): void {
+  const all = some.map((name) => [name, { verify: { scheme: 'github', secretFile: 'b.secret' } }] as const);
+  write('sources.json', JSON.stringify({ sources: Object.fromEntries(all) }));
+}
+
 test('a change of a source cuts no request, and only that of its own source ends pauses', async () => {
   const running = Promise.withResolvers<ServerResponse>();
   using receiver = await startReceiver((response, _, count) =>
     count === 2 ? running.resolve(response) : response.writeHead(500).end(),
   );
-  const sources = (...some: string[]): void => {
-    const all = some.map((name) => [name, { verify: { scheme: 'github', secretFile: 'b.secret' } }] as const);
-    write('sources.json', JSON.stringify({ sources: Object.fromEntries(all) }));
-  };
-  sources();
+  writeSources();
   save();
   save();
   const resigned = { ...to(receiver.url, 'a.secret', { as: 'original' }), sources: ['shop'] };
@@ -254,10 +255,10 @@ test('a change of a source cuts no request, and only that of its own source ends
   using resends = vi.spyOn(ReceiverReports.prototype, 'resend');
   using closes = vi.spyOn(PushWorker.prototype, 'close');
   const loads = (): number => lines.filter(({ msg }) => msg === 'a changed file was loaded').length;
-  sources('other');
+  writeSources('other');
   await expect.poll(loads).toBe(1);
   expect(resends).not.toHaveBeenCalled();
-  sources('other', 'shop');
+  writeSources('other', 'shop');
   await expect.poll(() => resends.mock.lastCall?.[1]).toContain(500);
   expect(closes).not.toHaveBeenCalled();
   response.end();
