@@ -57,7 +57,7 @@ function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
 }
 
-const NO_VERSION = `recent items have no version there: one whole number of up to ${MAX_VERSION_DIGITS} digits, or an ISO time that is not in the future`;
+const NO_VERSION = `recent items have no version there: one whole number of up to ${MAX_VERSION_DIGITS} digits, or a time that is not in the future`;
 
 function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
   const { version, steps = {}, per = [] } = rule;

@@ -41,6 +41,11 @@ describe('a version', () => {
     ['"1999-01-01T00:00:00Z"', '"2027-01-31T13:00:00Z"'],
     ['9007199254740992', '9007199254740993'],
     ['"9"', '"10"'],
+    ['"1801389600.000009"', '"1801389600.000010"'],
+    ['1801389600', '1801389600.000001'],
+    ['1801389600.999999', '1801389601'],
+    ['1801389600.09', '1.8013896001E9'],
+    ['999999999.5', '1000000000.1'],
   ])('%s is lower than %s', (low, high) => {
     expect(versionOf(low)! < versionOf(high)!).toBe(true);
   });
@@ -53,6 +58,11 @@ describe('a version', () => {
     '2027-01-31 10:00:00 UTC',
     '2027-01-31t10:00z',
     '2027-01-31T10:00:00.000000999Z',
+    'Sun, 31 Jan 2027 10:00:00 +0000',
+    'Sun, 31 Jan 2027 10:00:00 GMT',
+    '31 Jan 2027 02:00 -0800 (PST)',
+    'Sun Jan 31 11:00:00 +0100 2027',
+    '/Date(1801389600000+1300)/',
   ])('%s is 10:00 in UTC', (time) => {
     expect(versionOf(`"${time}"`)).toBe(`t16${Date.UTC(2027, 0, 31, 10)}000-`);
   });
@@ -73,8 +83,17 @@ describe('a version', () => {
     '"2026-01-31T10:00:00+25:00"',
     '"0001-01-01T00:00:00Z"',
     '"2027-01-31T13:00:01Z"',
+    '"Sun, 31 Jan 2027 13:00:01 +0000"',
+    '"Sun, 31 Jan 2027 10:00:00 IST"',
+    '"Mon, 30 Feb 2026 10:00:00 GMT"',
+    '"Mon, 3 Foo 2026 10:00:00 GMT"',
   ])('%s is none', (written) => {
     expect(versionOf(written)).toBeNull();
+  });
+
+  test('is the same with and without zeros after the point', () => {
+    expect(versionOf('"1801389600.000000"')).toBe(versionOf('1801389600'));
+    expect(versionOf('"1801389600.500000"')).toBe(versionOf('1801389600.5'));
   });
 
   test('comes from the first place that has a value, also a header', () => {
