@@ -26,7 +26,16 @@ export function renderError(error: FastifyError, request: FastifyRequest, reply:
   const problem = toProblem(error);
   // Parser errors can quote the body, which must not be logged. So log only our own errors.
   request.failure = problem.code === 'internal-error' || error instanceof ServiceFailure ? error : problem;
-  return sendProblem(request, reply, problem);
+  return sendProblem(request, reply, sentProblem(problem, request));
+}
+
+/**
+ * After a 413, Amazon Data Firehose drops its whole batch. After any other error, it repeats the batch and then backs it up
+ * (https://docs.aws.amazon.com/firehose/latest/dev/httpdeliveryrequestresponse.html).
+ */
+export function sentProblem(problem: ProblemError, { headers }: Pick<FastifyRequest, 'headers'>): ProblemError {
+  const wouldBeDropped = problem.code === 'payload-too-large' && 'x-amz-firehose-request-id' in headers;
+  return wouldBeDropped ? new ProblemError('bad-request', problem.message) : problem;
 }
 
 function notFound(): ProblemError {

@@ -135,6 +135,15 @@ test.each([
   expect(service.items.saves).toEqual([]);
 });
 
+test.each([
+  ['a record', MAX_CONTENT_BYTES],
+  ['the whole batch', 8 * 2 ** 20],
+])('Firehose gets 400 if %s is too large, because it would drop the batch after a 413', async (_name, bytes) => {
+  const answer = await post('firehose', sentBy('firehose', { records: [{ data: 'A'.repeat(bytes) }] }));
+  expect(answer.json()).toMatchObject({ status: 400, detail: expect.stringContaining('must have at most') });
+  expect(answer.statusCode).toBe(400);
+});
+
 test('equal records of Firehose are different items', async () => {
   const answer = await post('firehose', sentBy('firehose', { records: [{ data: 'MTc=' }, { data: 'MTc=' }] }));
   expect([answer.headers['content-type'], answer.json()]).toEqual([
