@@ -1,6 +1,7 @@
 // Opens the stored sources and subscriptions, and keeps those in force up to date.
 import { EventEmitter } from 'node:events';
 import type { FileStore } from '../files/file-store.ts';
+import { listHeld } from '../holding/holding-place.ts';
 import { SetupCopy } from '../holding/setup-copy.ts';
 import type { SetupDeps } from '../http/app-deps.ts';
 import { ServiceFailure } from '../items/errors.ts';
@@ -34,6 +35,12 @@ type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> & {
   readonly changes?: EventEmitter;
 };
 type Settings = Pick<Config, 'SETUP_KEY_FILE' | 'PUSH_TARGETS' | 'SAVE_DEADLINE_MS' | 'PUBLISH' | 'HOST'>;
+
+const countHeld = (files: FileStore): Promise<number | null> =>
+  listHeld(files).then(
+    (held) => held.reduce((sum, { webhooks }) => sum + webhooks, 0),
+    () => null,
+  );
 
 export async function openSetup(
   config: Settings,
@@ -93,6 +100,7 @@ export async function openSetup(
     sources: sources.entries,
     consumers: subscriptions.entries,
     pushTargets: config.PUSH_TARGETS ?? [],
+    heldWebhooks: async () => (files === undefined ? 0 : ((await waitAtMost(countHeld(files), COPY_WAIT_MS)) ?? null)),
     whyNoKey: keys.whyNoKey,
     deadlineMs: config.SAVE_DEADLINE_MS,
     spreadMs: 1.5 * INTERVAL_MS,

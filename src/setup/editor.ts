@@ -23,11 +23,14 @@ import {
   stateOfSecrets,
   type StoredEntry,
 } from './stored-entry.ts';
+import { strandedWarnings } from './stranded-events.ts';
 import { type EntryView, etagOf, storedView } from './view.ts';
 import { sourceDeletionWarnings, subscriptionDeletionWarnings } from './warnings.ts';
 
 export type EditorDeps = Surroundings & {
   readonly store: SetupStore;
+  /** Of all sources. Null if they cannot be counted now. */
+  readonly heldWebhooks: () => Promise<number | null>;
   /** Why there is no key, and what to do. */
   readonly whyNoKey: () => string;
   /** How long to repeat a change that cannot be confirmed. */
@@ -107,7 +110,10 @@ export class SetupEditor {
       if (kind === 'subscriptions' && !inFile(kind).has(name))
         warnings = subscriptionDeletionWarnings(await deliveries.state(name));
       else if (source !== undefined && !inFile(kind).has(name))
-        warnings = sourceDeletionWarnings(source, [...consumers().values()]);
+        warnings = [
+          ...sourceDeletionWarnings(source, [...consumers().values()]),
+          ...(await strandedWarnings(source, undefined, this.#deps)),
+        ];
       const gone: StoredEntry = { ...record, ...stamp, action: 'deleted', sealed: '', isGenerated: false };
       return { records: [gone], result: resultOf({ record: gone, problem: null }, 'deleted', warnings) };
     });
@@ -194,6 +200,8 @@ export class SetupEditor {
     }
     const former = sources().get(draft.name) ?? present?.source ?? (last && openEntry(last, []).source);
     const all = [...warnings, ...(await judge(next, former, this.#deps))];
+    if (present?.source && !this.#deps.inFile(draft.kind).has(draft.name))
+      all.push(...(await strandedWarnings(present.source, next.source, this.#deps)));
     return { records: [record], result: resultOf(next, present ? 'changed' : 'created', all) };
   }
 

@@ -24,6 +24,7 @@ export const NO_SETUP: SetupDeps = {
     senders: () => [],
     deliveries: new MemoryDeliveries(),
     pushTargets: [],
+    heldWebhooks: async () => 0,
     deadlineMs: 0,
     spreadMs: 0,
     stored: async () => {},
