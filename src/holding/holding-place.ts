@@ -55,17 +55,21 @@ export class HoldingPlace {
   /** Returns whether the lines would survive a power cut. Without `owner`, the label names it. */
   async write(lines: readonly HeldLine[], owner: string | null): Promise<boolean> {
     if (this.whyFull !== null) return false;
-    return this.#besideLabel(async (labelled) => {
-      const { file, bytes } = newHeldFile(lines, owner ?? labelled);
+    // A bucket cannot be unmounted, and the sender waits for each request to it.
+    const isSafe = this.#store.isBucket === true && this.failure === null;
+    const writeAs = async (writer: string): Promise<void> => {
+      const { file, bytes } = newHeldFile(lines, writer);
       await writeVerified(this.#store, file.name, bytes);
       // The volume can go away during the write.
-      if ((await readLabel(this.#store)) === null) {
+      if (!isSafe && (await readLabel(this.#store)) === null) {
         await this.#store.remove(file.name);
         throw new Error(this.#noLabel);
       }
       this.#written.push(file);
       this.#add(file);
-    });
+    };
+    if (isSafe && owner !== null) return this.#attempt(() => writeAs(owner));
+    return this.#besideLabel((labelled) => writeAs(owner ?? labelled));
   }
 
   /** Returns whether it was written. */

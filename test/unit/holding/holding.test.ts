@@ -153,6 +153,14 @@ describe('holding', () => {
     expect(Math.max(...waitsMs)).toBeLessThanOrEqual(1_000);
   });
 
+  test('a bucket gets only the write and its check, because the sender waits for each request', async () => {
+    const { hold, files } = await inOutage();
+    asBucket(files);
+    const reads = vi.spyOn(files, 'read');
+    expect(await hold('one')).toBe(true);
+    expect(reads.mock.calls.map(([name]) => name.split('/')[0])).toEqual(['held']);
+  });
+
   test.each<[string, (files: MemoryFiles) => unknown, RegExp]>([
     ['has lost its label', (files) => files.bytes.delete(LABEL), /has no holding\.json\. Mount its volume/],
     [
