@@ -17,7 +17,35 @@ const TYPE_HEADER = /event|topic/;
 
 /** `proof` is missing if the source asks for none. */
 export type TestEvent = { readonly webhook: Webhook; readonly proof: Proof | undefined };
-type Asked = { readonly id: string; readonly origin: string; readonly nowMs: number };
+type Asked = {
+  readonly id: string;
+  readonly origin: string;
+  readonly nowMs: number;
+  /** The `api_version` of the source's last event, if that has one. */
+  readonly apiVersion?: string | undefined;
+};
+
+type Additions = { readonly headers?: Readonly<Record<string, string>>; readonly fields?: object };
+
+/** For a source that has had no event yet. Libraries compare only the name after the date. */
+const STRIPE_VERSION = '2026-08-26.dahlia';
+
+/** What the libraries of senders demand of every event, in the call that also checks its signature. */
+const DEMANDED: Readonly<Record<string, (asked: Asked) => Additions>> = {
+  // No real shop, whose data a handler could change.
+  shopify: ({ id, nowMs }) => ({
+    headers: {
+      'x-shopify-shop-domain': 'item-integration-test.myshopify.com',
+      'x-shopify-api-version': `${new Date(nowMs).getUTCFullYear()}-01`,
+      'x-shopify-event-id': id,
+      'x-shopify-triggered-at': new Date(nowMs).toISOString(),
+    },
+  }),
+  // Those for Go and .NET reject another version than their own, and the one for .NET an event without `request`.
+  stripe: ({ apiVersion = STRIPE_VERSION }) => ({
+    fields: { api_version: apiVersion, pending_webhooks: 1, request: { id: null, idempotency_key: null } },
+  }),
+};
 
 /** A text says why there can be none. `id` must be new, and of letters, digits and `_`. */
 export function testEventFor(source: Source, asked: Asked): TestEvent | string {
@@ -37,10 +65,13 @@ export function testEventFor(source: Source, asked: Asked): TestEvent | string {
   return 'no valid signature could be made; check that the secret is written as its scheme needs it';
 }
 
-function signed(source: Source, way: AuthScheme | null, { id, origin, nowMs }: Asked): Webhook {
+function signed(source: Source, way: AuthScheme | null, asked: Asked): Webhook {
+  const { id, origin, nowMs } = asked;
+  const added = DEMANDED[source.senderName ?? '']?.(asked) ?? {};
   const signature = way !== null && isSignature(way) ? way : null;
   const [address = ''] = (signature?.url ?? `${origin}/v1/sources/${source.name}`).split('?', 1);
-  const request = new Outgoing({ method: 'POST', query: '', headers: {}, body: sampleOf(id, nowMs) }, address);
+  const sample = sampleOf(id, nowMs, added.fields);
+  const request = new Outgoing({ method: 'POST', query: '', headers: { ...added.headers }, body: sample }, address);
   // Without its key, a second test would be a duplicate, or would count as a webhook that lacks it.
   const places = [...(source.key ?? []), ...(signature?.each === undefined ? (signature?.signs ?? []) : [])];
   const fields = places.filter((at): at is FieldSelector => ['header', 'query', 'body'].includes(at.place));
@@ -74,11 +105,11 @@ function signed(source: Source, way: AuthScheme | null, { id, origin, nowMs }: A
 }
 
 /** It has the members that a handler of Stripe reads of every event. */
-function sampleOf(id: string, nowMs: number): Buffer {
+function sampleOf(id: string, nowMs: number, fields = {}): Buffer {
   const object = { id, object: 'test', description: 'A test event of Item integration', metadata: {} };
   const created = Math.floor(nowMs / 1_000);
   return Buffer.from(
-    JSON.stringify({ id, object: 'event', type: TEST_TYPE, created, livemode: false, data: { object } }),
+    JSON.stringify({ id, object: 'event', type: TEST_TYPE, created, livemode: false, ...fields, data: { object } }),
   );
 }
 

@@ -1,8 +1,11 @@
 // POST /v1/setup/sources/{name}/test: saves a signed test event. That forges one, so it needs the right to set up.
 import { hash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, RouteShorthandOptions } from 'fastify';
+import { inSpace } from '../../items/space.ts';
+import type { Source } from '../../sources/source.ts';
 import { TEST_TYPE, testEventFor } from '../../sources/test-event.ts';
 import { itemsOf } from '../../sources/webhook-items.ts';
+import { waitAtMost } from '../../timeout.ts';
 import { audit } from '../access/audit.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { sendFresh } from '../evidence/responses.ts';
@@ -15,6 +18,17 @@ import { noteTestEvent } from '../webhooks/webhook-records.ts';
 import { saveWebhook } from '../webhooks/webhook-save.ts';
 import { lookAgain } from './look-again.ts';
 
+const API_VERSION = /"api_version"\s*:\s*"([\w.-]{1,50})"/;
+/** A test event does not wait longer for the last one. */
+const LOOKUP_MS = 2_000;
+
+/** Undefined if the source has no recent event, or if Redis is down. */
+async function lastApiVersion({ space = '', name }: Source, { store }: AppDeps): Promise<string | undefined> {
+  const listing = store.list('desc', 1, { space, source: inSpace(space, name) }).catch(() => undefined);
+  const [last] = (await waitAtMost(listing, LOOKUP_MS))?.items ?? [];
+  return API_VERSION.exec(last?.content.text ?? '')?.[1];
+}
+
 /** `options` has the guard of the set-up. */
 export function testEventRoute(app: FastifyInstance, options: RouteShorthandOptions, deps: AppDeps): void {
   app.post('/v1/setup/sources/:name/test', options, async (request, reply) => {
@@ -25,7 +39,8 @@ export function testEventRoute(app: FastifyInstance, options: RouteShorthandOpti
     // A retry of the client or the proxy then has the same deduplication key.
     const attempt = idempotencyKeyOf(request.headers) ?? proxyAttemptOf(request, deps) ?? randomUUID();
     const id = `test_${hash('sha256', attempt).slice(0, 24)}`;
-    const event = testEventFor(source, { id, origin: 'https://localhost', nowMs: Date.now() });
+    const apiVersion = source.senderName === 'stripe' ? await lastApiVersion(source, deps) : undefined;
+    const event = testEventFor(source, { id, origin: 'https://localhost', nowMs: Date.now(), apiVersion });
     if (typeof event === 'string') throw new ProblemError('cannot-sign', event);
     audit(deps.auditLog, request, { event: 'setup', outcome: 'test', source: source.name });
     noteTestEvent(request);

@@ -54,6 +54,26 @@ test('a retry with the same Idempotency-Key makes no second event', async () => 
   expect(second.json()).toEqual({ id: first.json<{ id: string }>().id, type: 'item_integration.test' });
 });
 
+test('that of Shopify has the headers that its library demands', async () => {
+  await send('shopify');
+  const { headers } = requestOf(service.items.saves[0]!.item);
+  for (const name of ['topic', 'shop-domain', 'api-version', 'webhook-id']) expect(headers).toHaveProperty(`x-shopify-${name}`);
+});
+
+test('that of Stripe has the API version of the last event, without which its libraries reject it', async () => {
+  const sent = async (): Promise<unknown> => {
+    await send('stripe');
+    return JSON.parse(service.items.saves.at(-1)!.item.content.text);
+  };
+  expect(await sent()).toMatchObject({ api_version: expect.stringMatching(/^[\d-]{10}\.\w+$/), request: { id: null } });
+  const body = Buffer.from('{"id":"evt_1","api_version":"2025-03-31.basil"}');
+  const request = { ...requestOf(service.items.saves[0]!.item), body };
+  const signed = signAnew(request, sources.get('stripe')!.signer, { url: 'https://localhost', nowMs: Date.now() });
+  await service.post(signed.body, signed.headers, '/v1/sources/stripe');
+  await send('github');
+  expect(await sent()).toMatchObject({ api_version: '2025-03-31.basil' });
+});
+
 test('an unknown source has none', async () => {
   expect((await send('nobody')).statusCode).toBe(404);
 });
