@@ -57,7 +57,8 @@ test('a retry with the same Idempotency-Key makes no second event', async () => 
 test('that of Shopify has the headers that its library demands', async () => {
   await send('shopify');
   const { headers } = requestOf(service.items.saves[0]!.item);
-  for (const name of ['topic', 'shop-domain', 'api-version', 'webhook-id']) expect(headers).toHaveProperty(`x-shopify-${name}`);
+  for (const name of ['topic', 'shop-domain', 'api-version', 'webhook-id'])
+    expect(headers).toHaveProperty(`x-shopify-${name}`);
 });
 
 test('that of Stripe has the API version of the last event, without which its libraries reject it', async () => {
