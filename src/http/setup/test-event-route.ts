@@ -24,9 +24,9 @@ const LOOKUP_MS = 2_000;
 
 /** Undefined if the source has no recent event, or if Redis is down. */
 async function lastApiVersion({ space = '', name }: Source, { store }: AppDeps): Promise<string | undefined> {
-  const listing = store.list('desc', 1, { space, source: inSpace(space, name) }).catch(() => undefined);
-  const [last] = (await waitAtMost(listing, LOOKUP_MS))?.items ?? [];
-  return API_VERSION.exec(last?.content.text ?? '')?.[1];
+  const listing = store.list('desc', 10, { space, source: inSpace(space, name) }).catch(() => undefined);
+  const { items = [] } = (await waitAtMost(listing, LOOKUP_MS)) ?? {};
+  return items.map(({ content }) => API_VERSION.exec(content.text)?.[1]).find(Boolean);
 }
 
 /** `options` has the guard of the set-up. */

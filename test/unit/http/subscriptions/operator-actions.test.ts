@@ -335,14 +335,14 @@ test('an action has the time before it began, so that it comes before the attemp
   ]);
 });
 
-describe('the pause after a 410', () => {
-  async function paused(problem: string): Promise<string> {
-    const id = await failed('retry');
-    await deliveries.reportReceiver('shop', problem, true);
-    await deliveries.pause('shop', 3_600_000);
-    return id;
-  }
+async function paused(problem: string): Promise<string> {
+  const id = await failed('retry');
+  await deliveries.reportReceiver('shop', problem, true);
+  await deliveries.pause('shop', 3_600_000);
+  return id;
+}
 
+describe('the pause after a 410', () => {
   test.each<[string, (id: string) => object]>([
     ['resend', (id) => ({ ids: [id] })],
     ['resend', () => ({ all: true })],
