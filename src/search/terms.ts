@@ -68,7 +68,11 @@ export const groupedTermOf = (numberTerm: number): number => numberTerm ^ 1;
 const SEPARATORS = String.raw` ./()'’${DASHES}\u00a0\u00ad\u2009\u200b-\u200f\u202a-\u202f\u2060-`;
 /** What can stand between two groups of digits, for a regular expression. */
 export const GAP = String.raw`(?:,|(?:\(0\)|[${SEPARATORS}]){1,3})`;
-const GAP_AND_DIGITS = new RegExp(String.raw`${GAP}(?!(?<=\()0\))(\d+)`, 'y');
+const GAP_TO_GROUP = String.raw`${GAP}(?!(?<=\()0\))`;
+const GAP_AND_DIGITS = new RegExp(String.raw`${GAP_TO_GROUP}(\d+)`, 'y');
+/** A digit that another group follows. Most digits are in ids, and the engine passes over them without a match. */
+const END_OF_GROUP = new RegExp(String.raw`\d(?=${GAP_TO_GROUP}\d)`);
+const isDigit = (char: number): boolean => char >= ZERO && char <= NINE;
 /** A longer run of groups is a list of numbers, and would have too many terms. */
 export const MAX_RUN_LENGTH = 80;
 const MAX_GROUPS = 12;
@@ -79,31 +83,46 @@ export const MANY_GROUPS = termOf('many groups');
 /** The filters of release 0.4.0 lack these terms. */
 export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text.length / 10): void {
   let room = most;
-  const digits = /\d+/g;
-  for (let first; (first = digits.exec(text)) !== null;) {
-    GAP_AND_DIGITS.lastIndex = digits.lastIndex;
-    if (!GAP_AND_DIGITS.test(text) || (first.index > 0 && text.startsWith('(0)', first.index - 1))) continue;
-    const groups = [first[0]];
-    const ends = [digits.lastIndex];
-    GAP_AND_DIGITS.lastIndex = digits.lastIndex;
+  const firstEnd = new RegExp(END_OF_GROUP, 'g');
+  while (firstEnd.test(text)) {
+    let start = firstEnd.lastIndex - 1;
+    while (isDigit(text.charCodeAt(start - 1))) start--;
+    if (start > 0 && text.startsWith('(0)', start - 1)) continue;
+    const starts = [start];
+    const ends = [firstEnd.lastIndex];
+    GAP_AND_DIGITS.lastIndex = firstEnd.lastIndex;
     for (let next; (next = GAP_AND_DIGITS.exec(text)) !== null;) {
-      digits.lastIndex = GAP_AND_DIGITS.lastIndex;
-      if (groups.length > MAX_GROUPS) continue;
-      groups.push(next[1] as string);
-      ends.push(digits.lastIndex);
+      firstEnd.lastIndex = GAP_AND_DIGITS.lastIndex;
+      if (starts.length > MAX_GROUPS) continue;
+      starts.push(firstEnd.lastIndex - (next[1] as string).length);
+      ends.push(firstEnd.lastIndex);
     }
-    if (groups.length > MAX_GROUPS || digits.lastIndex - first.index > MAX_RUN_LENGTH) continue;
-    if (room < 0) return sink(MANY_GROUPS, 'grouped', first.index, text.length);
-    for (const [i, group] of groups.entries()) {
-      let number = group;
-      for (let j = i + 1; j < groups.length; j++) {
-        number = (number + groups[j]).replace(/^0+/, '');
-        if (number.length < MIN_NUMBER_DIGITS) continue;
-        room--;
-        sink(groupedTermOf(termOfNumber(number)), 'grouped', (ends[i] as number) - group.length, ends[j] as number);
+    if (starts.length > MAX_GROUPS || firstEnd.lastIndex - start > MAX_RUN_LENGTH) continue;
+    if (room < 0) return sink(MANY_GROUPS, 'grouped', start, text.length);
+    room -= findInGroups(text, starts, ends, sink);
+  }
+}
+
+/** Finds the number of each two or more groups in a row, as `termOfNumber` would hash it. Returns how many. */
+function findInGroups(text: string, starts: readonly number[], ends: readonly number[], sink: TermSink): number {
+  let found = 0;
+  for (let first = 0; first < starts.length - 1; first++) {
+    let hash = FNV_OFFSET;
+    let digits = 0;
+    for (let last = first; last < starts.length; last++) {
+      const end = ends[last] as number;
+      for (let at = starts[last] as number; at < end; at++) {
+        const char = text.charCodeAt(at);
+        if (digits === 0 && char === ZERO) continue;
+        hash = Math.imul(hash ^ char, FNV_PRIME);
+        digits++;
       }
+      if (last === first || digits < MIN_NUMBER_DIGITS) continue;
+      sink(groupedTermOf(mixed(hash)), 'grouped', starts[first] as number, end);
+      found++;
     }
   }
+  return found;
 }
 
 export function findTerms(text: string, sink: TermSink): void {
