@@ -2,13 +2,8 @@
 import type { Redis } from 'ioredis';
 import { parseClusterNodes } from '../redis/masters/cluster-nodes.ts';
 import { connectOnly, leave, repliesOf } from '../redis/connection/connect.ts';
-import {
-  addressOf,
-  newClient,
-  nodeIn,
-  QUERY_OPTIONS,
-  type StoreAccess,
-} from '../redis/connection/connection-options.ts';
+import { addressOf, newClient, nodeIn, type StoreAccess } from '../redis/connection/connection-options.ts';
+import { QUERY_OPTIONS } from '../redis/connection/query-options.ts';
 
 export type NodeState = {
   /** The master that it follows, as `host:port`; null if it is a master. */

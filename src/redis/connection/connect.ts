@@ -1,14 +1,8 @@
 // Opens and closes Redis connections, and keeps them connected to the master.
 import type { ChainableCommander, Redis } from 'ioredis';
 import { waitAtMost } from '../../timeout.ts';
-import {
-  clientOptions,
-  type ConnectionName,
-  newClient,
-  nodeIn,
-  QUERY_OPTIONS,
-  type StoreAccess,
-} from './connection-options.ts';
+import { clientOptions, type ConnectionName, newClient, nodeIn, type StoreAccess } from './connection-options.ts';
+import { QUERY_OPTIONS } from './query-options.ts';
 import { GatedRedis } from './gated-redis.ts';
 import { peerOf } from './peers.ts';
 

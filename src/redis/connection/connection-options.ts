@@ -75,12 +75,6 @@ export function clientOptions(name: ClientName, access: StoreAccess, silenceMs: 
   };
 }
 
-/**
- * For a client that queries one node or Sentinel each second: a later reply is useless.
- * A node that loads its data rejects the queries.
- */
-export const QUERY_OPTIONS = { commandTimeout: 400, connectTimeout: 500, enableReadyCheck: false };
-
 /** Access to one node with the same user. */
 export const nodeIn = (access: Omit<StoreAccess, 'target'>, address: string | (() => string | null)): StoreAccess => ({
   ...access,

@@ -1,6 +1,6 @@
 // Times that must fit each other: how late a replica can be, who waits for it, and who may promote it. The keeper marks
 // which replicas can be promoted, instances require them, and both decide here what is too late.
-import { QUERY_OPTIONS } from '../connection/connection-options.ts';
+import { QUERY_OPTIONS } from '../connection/query-options.ts';
 
 /** How often instances and keepers query the Sentinels or the cluster, and the Sentinels the nodes. */
 export const POLL_INTERVAL_MS = 300;
