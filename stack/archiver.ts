@@ -1,7 +1,7 @@
 // One archiver: src/archiver/main.ts as its own process, as in production.
 import type { Launcher } from './launcher.ts';
 import { Part } from './part.ts';
-import { programAt, ROOT } from './root.ts';
+import { COLLECTOR_FLAGS, programAt, ROOT } from './root.ts';
 import { loginSettings } from './secrets.ts';
 
 export type ArchiverOptions = {
@@ -37,7 +37,7 @@ export class ArchiverPart extends Part {
       launcher,
       command: {
         name,
-        argv: [process.execPath, '--max-semi-space-size=16', main, ...(rebuilds ? ['--rebuild'] : [])],
+        argv: [process.execPath, ...COLLECTOR_FLAGS, main, ...(rebuilds ? ['--rebuild'] : [])],
         env: { ...settings, HOST: host, PORT: `${port}` },
         dir: ROOT,
       },

@@ -1,7 +1,7 @@
 // One keeper: src/keeper/main.ts as its own process, as in production.
 import type { Launcher } from './launcher.ts';
 import { Part } from './part.ts';
-import { programAt, ROOT } from './root.ts';
+import { COLLECTOR_FLAGS, programAt, ROOT } from './root.ts';
 import { loginSettings } from './secrets.ts';
 
 export type KeeperOptions = {
@@ -28,7 +28,7 @@ export class Keeper extends Part {
       command: {
         name,
         // The Node that runs the stack, not the one in PATH.
-        argv: [process.execPath, programAt('src/keeper/main')],
+        argv: [process.execPath, ...COLLECTOR_FLAGS, programAt('src/keeper/main')],
         env: {
           HOST: host,
           PORT: `${port}`,

@@ -7,7 +7,7 @@ export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** The path of a program from `ROOT`, such as that of `src/main`. */
 export const programAt = (path: string): string => path + extname(import.meta.url);
 
-/** For the garbage collector of instances and push workers, see docs/decisions.md. */
+/** For the garbage collector of every process of the default deployment, see docs/decisions.md. */
 export const COLLECTOR_FLAGS = [
   '--max-semi-space-size=16',
   '--heap-growing-percent=100',
