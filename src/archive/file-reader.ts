@@ -58,7 +58,13 @@ export class FileReader<About = unknown> {
 
   /** In the order of the lines, after those of items without a line. */
   async keys(): Promise<ItemKey[]> {
-    return keysIn((await this.#frame(this.table.sections.keys)).toString());
+    return keysIn((await this.section('keys')).toString());
+  }
+
+  async section(name: string): Promise<Buffer> {
+    const frame = this.table.sections[name];
+    if (frame === undefined) throw damaged(this.#name);
+    return this.#frame(frame);
   }
 
   async #frame(frame: Frame): Promise<Buffer> {

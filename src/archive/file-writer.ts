@@ -25,6 +25,7 @@ export class FileWriter {
   #length = 0;
   readonly #blocks: Block[] = [];
   readonly #keys: string[] = [];
+  readonly #sections: { readonly name: string; readonly frame: Buffer; readonly size: number }[] = [];
   readonly #filter: FilterWriter | null;
   /** The block that is being filled. */
   #open = { lines: [] as Buffer[], bytes: 0, last: '' };
@@ -56,12 +57,18 @@ export class FileWriter {
     this.#keys.push(keyText(key));
   }
 
+  addSection(name: string, text: Buffer): void {
+    this.#sections.push({ name, frame: compress(text), size: text.length });
+  }
+
   finish(about: unknown): Buffer {
     if (this.#open.bytes > 0) this.#closeBlock();
     // Some readers reject a file that begins with a skippable frame.
     if (this.#blocks.length === 0) this.#append(compress(Buffer.alloc(0)));
     const keys = this.#addSkipped(Buffer.from(this.#keys.join('')));
-    const table: Table = { format: FORMAT, about, blocks: this.#blocks, sections: { keys }, ...this.#addFilter() };
+    const others = this.#sections.map(({ name, frame, size }) => [name, this.#addSkippedFrame(frame, size)] as const);
+    const sections = { keys, ...Object.fromEntries(others) };
+    const table: Table = { format: FORMAT, about, blocks: this.#blocks, sections, ...this.#addFilter() };
     const { length, size, crc } = this.#addSkipped(Buffer.from(JSON.stringify(table)));
     const footer = Buffer.alloc(FOOTER_BYTES);
     [length, size, crc].forEach((number, i) => footer.writeUInt32LE(number, 4 * i));
@@ -101,9 +108,12 @@ export class FileWriter {
   }
 
   #addSkipped(text: Buffer): Frame {
-    const frame = compress(text);
+    return this.#addSkippedFrame(compress(text), text.length);
+  }
+
+  #addSkippedFrame(frame: Buffer, size: number): Frame {
     this.#append(skippableHeader(frame.length));
-    return this.#addFrame(frame, text.length);
+    return this.#addFrame(frame, size);
   }
 
   #addFrame(frame: Buffer, size: number): Frame {

@@ -5,6 +5,7 @@ import { type FileStore, type StoredFile, writeVerified } from '../files/file-st
 import type { FileWriter } from './file-writer.ts';
 import type { IdRange } from '../items/log-id.ts';
 import { JOURNAL, listOursBackwards, newJournalName } from './names.ts';
+import type { KeptVersions, VersionPage } from './version-pages.ts';
 
 /** One key of a subscription: its fields and values, or its members and scores, in turns. */
 export type SavedKey = { readonly type: 'hash' | 'zset' | 'set'; readonly values: readonly string[] };
@@ -36,9 +37,11 @@ export type JournalPart = IdRange & {
   readonly subscriptions: SavedSubscriptions;
   /** Only in partition 0: the stamp of the stored set-up, see setup-file.ts. */
   readonly setup?: string;
+  /** Only in partition 0, and not from release 0.5.0. `archive` is the id that the archive had then; a takeover changes it. */
+  readonly versions?: { readonly archive: string; readonly kept: KeptVersions };
 };
 
-export type AboutJournal = { readonly parts: readonly JournalPart[] };
+export type AboutJournal = { readonly parts: readonly JournalPart[]; readonly versionPages?: readonly VersionPage[] };
 
 export async function storeJournal(files: FileStore, writer: FileWriter, about: AboutJournal): Promise<void> {
   const bytes = writer.finish(about);

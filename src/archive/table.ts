@@ -28,7 +28,7 @@ export type Table<About = unknown> = {
   readonly about: About;
   readonly blocks: readonly Block[];
   /** Readers ignore sections that they do not know, so that more can be added within a format. */
-  readonly sections: { readonly keys: Frame };
+  readonly sections: { readonly keys: Frame; readonly [name: string]: Frame };
   readonly filter?: Filter;
 };
 

@@ -12,7 +12,8 @@ import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { rebuiltNote } from '../redis/data/data-loss.ts';
+import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
+import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { recount } from './losses.ts';
 import { restoreSetup } from './stored-setup.ts';
@@ -117,6 +118,8 @@ class PartitionCatchUp {
   #expired: string;
   /** How many items were in files that are lost. They count as deleted. */
   #lost = 0;
+  /** Whether Redis has all confirmed versions that it had at the newest journal file. */
+  #hasVersions = false;
 
   constructor(context: Context, found: Found) {
     const { state, journaled } = found;
@@ -145,6 +148,8 @@ class PartitionCatchUp {
     if (this.#lost > 0)
       this.#context.observer.noticed('warn', `lost: ${this.#lost} items of partition ${state.partition}`);
     await this.#restoreSubscriptions((counted ?? newest).subscriptions);
+    if (this.#isOlder && state.partition === 0)
+      this.#hasVersions = await restoreVersions(this.#context, state, this.#round, newest);
     if (setup !== null) await restoreSetup(this.#context, state, setup, this.#round);
     return added;
   }
@@ -155,8 +160,10 @@ class PartitionCatchUp {
     const { meta, counts: known } = journaled.newest;
     const counts = { ...known, deleted: known.deleted + this.#lost };
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
-    const note = isUnexpected && this.#isOlder && state.partition === 0 && rebuiltNote();
-    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...note, version: versionOf(state.meta, meta) };
+    const hasAllVersions = this.#hasVersions && !isUnexpected && isLastBefore(archive, journaled.newest);
+    const notes = this.#isOlder &&
+      state.partition === 0 && { ...(isUnexpected && rebuiltNote()), ...(!hasAllVersions && lostVersionsNote()) };
+    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...notes, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
     await this.#context.store.catchUp(state, this.#round, 'finish', args);

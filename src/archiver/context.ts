@@ -14,6 +14,8 @@ export type Limits = {
   readonly erasureDelayMs: number;
   /** Above this share of `maxmemory`, contents leave Redis. */
   readonly memoryShare: number;
+  /** Further confirmed versions go into the next journal file. */
+  readonly versionsPerFile: number;
 };
 
 export const LIMITS: Limits = {
@@ -24,6 +26,7 @@ export const LIMITS: Limits = {
   sweepMs: 3_600_000,
   erasureDelayMs: 20_000,
   memoryShare: 0.5,
+  versionsPerFile: 1_000_000,
 };
 
 /** Points between two steps where a test can pause or end the archiver. */

@@ -6,6 +6,7 @@ import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { VersionJournal } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { ItemSize } from './seal.ts';
@@ -19,8 +20,9 @@ const MAX_FILE_BYTES = 32 * 1024 * 1024;
 export type Journaling = {
   /** As they were before the file was written. */
   readonly states: readonly PartitionState[];
-  /** Whether the archive has all items of these states. */
+  /** Whether the archive has all items and versions of these states. */
   readonly isComplete: boolean;
+  readonly hasVersions: boolean;
 };
 
 /** Without what changes even while the service is idle. The push workers renew the field `receiver` every few seconds. */
@@ -54,10 +56,12 @@ export class Journal {
   readonly #context: Context;
   readonly #reconciler: ArchiveReconciler;
   readonly #itemSize: ItemSize;
+  readonly #versions: VersionJournal;
   readonly #turns = pLimit(1);
 
   constructor(context: Context, reconciler: ArchiveReconciler, itemSize: ItemSize) {
     this.setup = new SetupFiles(context);
+    this.#versions = new VersionJournal(context);
     this.#context = context;
     this.#reconciler = reconciler;
     this.#itemSize = itemSize;
@@ -67,9 +71,18 @@ export class Journal {
     return this.#turns(async () => this.#write(await this.#reconciler.states(true), false));
   }
 
-  /** Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. */
+  /**
+   * Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. It also
+   * writes all confirmed versions again, so that no earlier file is needed for them.
+   */
   checkpoint(): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#reconciler.allStates(true), true));
+    return this.#turns(async () => {
+      this.#versions.beginAnew();
+      for (;;) {
+        const written = await this.#write(await this.#reconciler.allStates(true), true);
+        if (written.hasVersions) return written;
+      }
+    });
   }
 
   async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling> {
@@ -81,13 +94,21 @@ export class Journal {
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
     for (const state of states) parts.push(await this.#addPart(writer, state));
-    const isComplete = states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
+    const versions = await this.#versions.add(
+      writer,
+      states.find(({ partition }) => partition === 0),
+    );
+    const hasVersions = !versions.isCutShort;
+    const isComplete = hasVersions && states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
+    const result = { states, isComplete, hasVersions };
     // An archive without items and set-up demands nothing of the next Redis.
     const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
-    if (!isWanted || !(isForced || parts.some((part) => this.#isNew(part)))) return { states, isComplete };
+    if (versions.pages.length === 0 && !(isWanted && (isForced || parts.some((part) => this.#isNew(part)))))
+      return result;
 
-    await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)] });
+    await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)], versionPages: versions.pages });
+    versions.stored();
     this.#reconciler.remember(parts);
     this.lacksSinceMs = lackOf(states, (_, i) => parts[i]?.last ?? NO_ID);
     await probe?.('journal-written');
@@ -98,7 +119,7 @@ export class Journal {
     await Promise.all(marks);
     this.#itemSize.measured(writer);
     observer.journaled(writer.items);
-    return { states, isComplete };
+    return result;
   }
 
   /** Before the items: one that was erased and saved again must not meet its former self in a rebuild. */
@@ -114,7 +135,7 @@ export class Journal {
   }
 
   async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
-    const { partition, round, sealed, expired, meta, subscriptions, setup, tail } = state;
+    const { partition, round, sealed, expired, meta, subscriptions, setup, tail, archive, versions } = state;
     let after = archivedUpTo(state);
     let last = after;
     if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
@@ -139,6 +160,7 @@ export class Journal {
       meta,
       subscriptions,
       ...(setup?.stamp ? { setup: setup.stamp } : {}),
+      ...(partition === 0 && archive !== null && { versions: { archive, kept: versions } }),
     };
   }
 

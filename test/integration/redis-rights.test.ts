@@ -44,7 +44,7 @@ const AT_NODES: Partial<Record<Role, string>> = {
     'zscan(sub) zscore(sub)',
   archiver:
     'client|setinfo client|setname cluster|nodes del(sub) eval(index) evalsha(index) exists(items,lock,meta) hdel(index,counts) ' +
-    'hget(index,counts,meta) hgetall(index,meta,sub) hincrby(counts) hmget(counts) hset(counts,meta,sub) hsetnx(index,counts) info ' +
+    'hget(index,counts,meta) hgetall(index,meta,sub) hincrby(counts) hmget(counts,sub) hset(counts,meta,sub) hsetnx(index,counts) info ' +
     'mget(lock) ping role sadd(sub,archive) scard(archive) script|load smembers(sub) smove(archive) srandmember(archive) ' +
     'srem(archive) time type(sub) wait waitaof xadd(items) xdel(items) xinfo|stream(items) xlen(items) xrange(items) xtrim(items) ' +
     'zadd(sub,archive) zrange(sub,archive) zrangebylex(archive) zrem(archive) zscore(archive)',

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import type { SavedSetup } from '../../archive/setup-file.ts';
+import type { SavedVersion } from '../../archive/version-pages.ts';
 import { countOfEntries, restoredSetup } from '../../setup/restored.ts';
 import { type AckObserver, ConfirmedScript } from '../confirm/confirmed-script.ts';
 import { isRefusal } from '../connection/faults.ts';
@@ -47,6 +48,7 @@ type Steps = {
   swept: { ids: readonly string[]; cleared: string };
   lose: { items: readonly IndexEntry[] };
   note: { ids: readonly string[]; unnoted: number };
+  addToMeta: { meta: object };
 };
 
 /** The arguments of catch-up.lua. */
@@ -55,6 +57,8 @@ type CatchUpSteps = {
   erase: { items: readonly IndexEntry[] };
   index: { items: readonly IndexEntry[]; last: string };
   subscription: { name: string; saved: SavedSubscriptions[string] };
+  forgetVersions: { name: string; first?: string };
+  versions: { name: string; versions: readonly SavedVersion[] };
   finish: {
     archive: string;
     last: string;
@@ -120,6 +124,13 @@ export class ArchiverStore {
   /** Returns false if another archiver was faster. */
   async step<S extends keyof Steps>(state: PartitionState, step: S, args: Steps[S]): Promise<boolean> {
     return (await this.#runFor(state, step, { ...args, round: state.round })) === 1;
+  }
+
+  /** The next confirmed versions of a subscription by their scores. Null if the Redis user may not read them. */
+  async versionsAfter(state: PartitionState, name: string, after: number): Promise<SavedVersion[] | null> {
+    const args = { name, after: String(after), round: state.round };
+    const reply = (await this.#runFor(state, 'versionsAfter', args)) as SavedVersion[] | 0;
+    return reply === 0 ? null : reply;
   }
 
   /** `round` is the one that the partition has when it has caught up. */

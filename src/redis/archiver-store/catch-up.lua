@@ -64,6 +64,23 @@ function catchUp.subscription(keys, call)
   return 1
 end
 
+-- Removes the versions of a backup if some were forgotten since. Not always, because another archiver may be restoring them.
+function catchUp.forgetVersions(keys, call)
+  local stored, confirmed = versionKeysOf(keys, call.name)
+  local first = scoreAt(confirmed, 0)
+  if first and tonumber(first) < (tonumber(call.first) or math.huge) then redis.call('DEL', stored, confirmed) end
+  return 1
+end
+
+-- Each is object, score and what is stored. Of two for one object, the later confirmation stays.
+function catchUp.versions(keys, call)
+  local stored, confirmed = versionKeysOf(keys, call.name)
+  for _, one in ipairs(call.versions) do
+    if redis.call('ZADD', confirmed, 'GT', 'CH', one[2], one[1]) == 1 then redis.call('HSET', stored, one[1], one[3]) end
+  end
+  return 1
+end
+
 catchUp.setup = writeSetup
 
 local function finishCounts(keys, counts)
@@ -92,7 +109,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
   redis.call('HDEL', keys.counts, 'catchingUp')
   setCount(keys, 'round', call.round)
-  for name, value in pairs(call.meta) do redis.call('HSET', keys.meta, name, value) end
+  steps.addToMeta(keys, call)
   if markOf(keys, 'trimmed') ~= NO_ID then steps.raiseVersion(keys) end
   return 1
 end

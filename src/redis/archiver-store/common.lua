@@ -62,6 +62,19 @@ local function removeUpTo(keys, id)
   return redis.call('XTRIM', keys.items, 'MINID', kept[1])
 end
 
+-- A server without this function cannot tell.
+local function may(...)
+  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
+  return not isKnown or isAllowed
+end
+
+-- The hash and the sorted set of deliver/versions.lua.
+local function versionKeysOf(keys, name)
+  return keys.subscriptions .. name .. ':versions', keys.subscriptions .. name .. ':confirmed'
+end
+
+local function scoreAt(key, index) return redis.call('ZRANGE', key, index, index, 'WITHSCORES')[2] end
+
 local function setupStampOf(keys) return redis.call('HGETALL', keys.setup.stamp)[2] or '' end
 
 -- Replaces the stored sources and subscriptions, unless they have changed since the stamp `call.base`.

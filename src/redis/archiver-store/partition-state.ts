@@ -4,6 +4,7 @@ import { latest, NO_ID } from '../../items/log-id.ts';
 import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SavedSetup } from '../../archive/setup-file.ts';
+import type { KeptVersions } from '../../archive/version-pages.ts';
 import { segmentOf } from '../read-through/catalog.ts';
 
 /**
@@ -49,9 +50,10 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly erasures: number;
   readonly counts: Counts;
   readonly meta: Readonly<Record<string, string>>;
-  /** This and the next are empty unless the state is for the journal. */
+  /** This and the next two are empty unless the state is for the journal. */
   readonly unlistedErasures: readonly string[];
   readonly subscriptions: SavedSubscriptions;
+  readonly versions: KeptVersions;
   /** Only in partition 0, if the state is for the journal or is not current. */
   readonly setup: SavedSetup | null;
 };
@@ -69,6 +71,7 @@ export type StateReply = [
     unlistedErasures: string[],
     subscriptions: [name: string, kind: string, type: SavedKey['type'], values: string[]][],
     setup: [stamp: string, records: string[]] | null,
+    versions?: [name: string, first: string, last: string][],
   ],
 ];
 
@@ -78,6 +81,7 @@ export function stateIn(
 ): PartitionState {
   const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions, setup] =
     description;
+  const versions = (description[10] ?? []).toSorted(([a], [b]) => (a < b ? -1 : 1));
   const valueOf = (name: (typeof STATE_FIELDS)[number]): string | null => values[STATE_FIELDS.indexOf(name)] ?? null;
   const marks = Object.fromEntries(MARKS.map((name) => [name, valueOf(name) ?? NO_ID])) as AllWatermarks;
   const numbers = Object.fromEntries(NUMBERS.map((name) => [name, Number(valueOf(name))])) as Numbers;
@@ -97,6 +101,9 @@ export function stateIn(
     meta: hashIn(meta),
     unlistedErasures,
     subscriptions: subscriptionsIn(subscriptions),
+    versions: Object.fromEntries(
+      versions.map(([name, first, last]) => [name, { first: Number(first), last: Number(last) }]),
+    ),
     setup: setup && { stamp: setup[0], records: hashIn(setup[1]) },
   };
 }

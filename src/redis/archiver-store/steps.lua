@@ -9,6 +9,7 @@
 -- An instance of release 0.3.0 would skip trimmed items. It checks the data version every second, and ends at a newer one.
 local OLD_INSTANCES_END_MS = 2500
 local MAX_ERASED = 10000
+local VERSIONS_AT_ONCE = 1000
 local READ_BY_TYPE = {
   hash = function(key) return redis.call('HGETALL', key) end,
   set = function(key) return redis.call('SMEMBERS', key) end,
@@ -24,6 +25,17 @@ local function subscriptionsIn(keys)
       local keyType = redis.call('TYPE', key).ok
       if READ_BY_TYPE[keyType] then found[#found + 1] = { name, kind, keyType, READ_BY_TYPE[keyType](key) } end
     end
+  end
+  return found
+end
+
+-- Name, lowest and highest score of each subscription that has confirmed versions.
+local function keptVersionsIn(keys)
+  local found = {}
+  for _, name in ipairs(redis.call('SMEMBERS', keys.subscriptions)) do
+    local _, confirmed = versionKeysOf(keys, name)
+    local first = scoreAt(confirmed, 0)
+    if first then found[#found + 1] = { name, first, scoreAt(confirmed, -1) } end
   end
   return found
 end
@@ -44,6 +56,7 @@ local function describe(keys, call, status)
     call.isForJournal and redis.call('SRANDMEMBER', keys.erased, MAX_ERASED) or {},
     call.isForJournal and subscriptionsIn(keys) or {},
     needsSetup and { setupStampOf(keys), redis.call('HGETALL', keys.setup.entries) } or false,
+    keys.setup and call.isForJournal and keptVersionsIn(keys) or {},
   }
 end
 
@@ -72,6 +85,25 @@ end
 
 function steps.journaled(keys, call)
   advance(keys, 'journaled', call.last)
+  return 1
+end
+
+-- It only reads. As a step, it returns nothing that a failover can take back. 0 with the users.acl of release 0.5.0.
+function steps.versionsAfter(keys, call)
+  local stored, confirmed = versionKeysOf(keys, call.name)
+  if not may('HMGET', stored, 'any') then return 0 end
+  local after, found = '(' .. call.after, {}
+  -- Release 0.5.0 has given several objects the same score, and a page must end between two scores.
+  local last = redis.call('ZRANGE', confirmed, after, '+inf', 'BYSCORE', 'LIMIT', VERSIONS_AT_ONCE - 1, 1, 'WITHSCORES')[2]
+  local scored = redis.call('ZRANGE', confirmed, after, last or '+inf', 'BYSCORE', 'WITHSCORES')
+  for i = 1, #scored, 2 do
+    found[#found + 1] = { scored[i], scored[i + 1], redis.call('HMGET', stored, scored[i])[1] or '' }
+  end
+  return found
+end
+
+function steps.addToMeta(keys, call)
+  for name, value in pairs(call.meta) do redis.call('HSET', keys.meta, name, value) end
   return 1
 end
 

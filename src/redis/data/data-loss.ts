@@ -22,6 +22,9 @@ const lostField = (): string => `${LOST}${new Date().toISOString().slice(0, 16)}
 /** For the meta hash of a Redis that has lost data under a running archiver. */
 export const rebuiltNote = (): Meta => ({ [lostField()]: REBUILT });
 
+/** For the first meta hash: consumers may have confirmed versions that Redis lacks. deliver/versions.lua reads it. */
+export const lostVersionsNote = (): Meta => ({ [`versions lost ${Date.now()}`]: '1' });
+
 type LossObserver = {
   /** This instance has found a loss. */
   noticed(text: string): void;
@@ -64,7 +67,7 @@ export class DataLoss {
     if (hasSeenData && !this.#dataIds.has(found['id'])) loss = REPLACED;
     else if (newest !== null && isBefore(positionOf(clock ?? '0-0', 0), newest)) loss = OLDER;
 
-    const fields = { id: randomUUID(), ...(loss !== null && { [lostField()]: loss }) };
+    const fields = { id: randomUUID(), ...(loss !== null && { [lostField()]: loss, ...lostVersionsNote() }) };
     // The write fails at a replica, which may only be behind.
     const meta = loss === null && 'id' in found ? found : await addToMeta(redis, key, fields);
     this.#dataIds.add(meta['id']);

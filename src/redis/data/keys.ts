@@ -193,7 +193,7 @@ export const keptKeys = (keyspace: Keyspace) => {
 
 /**
  * The keys of a subscription in a partition that the archive keeps, and that move with it. `orderQueues` exists only in partition
- * 0 of a Sentinel set. Those of `deliver/versions.lua` are left out.
+ * 0 of a Sentinel set. Those of `deliver/versions.lua` are left out, because each journal file would have all of them.
  */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;

@@ -40,7 +40,7 @@ do
     if rateMs then setField(home, 'rate', string.format('%.3f', rateMs - 1000 / perSecond)) end
   end
 
-  local function compareOne(home, one, call)
+  local function compareOne(home, one, call, lostMs)
     local part = partOf(logAt(one.partition), call.name)
     local item = part.pos and not isReplayed(part, one) and openAt(part, one.id, one.key)
     local tries = item and hasLease(item) and triesOf(part, one.id)
@@ -52,7 +52,8 @@ do
     if by and call.skips and not tries.isResent then
       skip(home, item, tries, call.perSecond)
     elseif by or freshness == 'unknown' or reserve(home, item, one) then
-      return { freshness, by }
+      local mayBeOutdated = freshness == 'newest' and lostMs and not versions.isAfterLoss(one, lostMs)
+      return { mayBeOutdated and 'unknown' or freshness, by }
     else
       release(item, tries, now + WAIT_MS)
     end
@@ -63,7 +64,8 @@ do
   function run.compare(call)
     local home, replies = partOf(logAt(0), call.name), {}
     tidy(home, #call.attempts)
-    for i, one in ipairs(call.attempts) do replies[i] = compareOne(home, one, call) end
+    local lostMs = versions.lostMsOf(home, call.meta)
+    for i, one in ipairs(call.attempts) do replies[i] = compareOne(home, one, call, lostMs) end
     return replies
   end
 end

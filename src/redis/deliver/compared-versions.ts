@@ -25,7 +25,8 @@ export async function withFreshness(
       const versioned = versionedOf(orderKey, outdated, item);
       return { delivery, asked: { ...parseAttempt(attempt), ...versioned, orderKey: orderKeyOf(orderKey, item) } };
     });
-    const call = { name, skips: outdated.then === 'skip', perSecond, attempts: some.map(({ asked }) => asked) };
+    const attempts = some.map(({ asked }) => asked);
+    const call = { name, meta: masters.metaKey, skips: outdated.then === 'skip', perSecond, attempts };
     const replies = await masters.at(0, 'compare', call, deadlineMs);
     for (const [i, { delivery, asked }] of some.entries()) {
       const [freshness, outdatedBy] = replies[i] ?? [];

@@ -23,7 +23,7 @@ import {
 } from '../../subscriptions/deliveries.ts';
 import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
-import { metaKey, subscriptionsKey } from '../data/keys.ts';
+import { subscriptionsKey } from '../data/keys.ts';
 import { type LogReader, redisLogReader } from '../data/log-reader.ts';
 import type { Shard, Shards } from '../data/shards.ts';
 import { parseAttempt } from './attempt.ts';
@@ -148,7 +148,7 @@ export class RedisDeliveries implements Deliveries {
   }
 
   receiptSecret(): Promise<Buffer> {
-    const meta = metaKey(this.#deps.shards.keyspace, 0);
+    const meta = this.#masters.metaKey;
     this.#secret ??= this.#masters
       .at(0, 'secret', { meta, secret: randomBytes(32).toString('hex') })
       .then((hex) => Buffer.from(hex, 'hex'));

@@ -86,6 +86,7 @@ export type DeliveryCalls = {
   compare: {
     args: {
       name: string;
+      meta: string;
       skips: boolean;
       perSecond: number | undefined;
       attempts: readonly (Attempt & { orderKey: string })[];

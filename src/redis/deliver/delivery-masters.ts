@@ -4,6 +4,7 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { retryDelayMs } from '../../items/retry.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
+import { metaKey } from '../data/keys.ts';
 import type { LogReader } from '../data/log-reader.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
@@ -43,6 +44,11 @@ export class DeliveryMasters {
 
   deadlineMs(): number {
     return performance.now() + this.#deps.deadlineMs;
+  }
+
+  /** That of partition 0. */
+  get metaKey(): string {
+    return metaKey(this.#deps.shards.keyspace, 0);
   }
 
   get partitions(): readonly number[] {

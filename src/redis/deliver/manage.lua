@@ -42,6 +42,7 @@ function run.create(call)
     placeAt(part, call)
     setField(part, 'replay', 0)
     setField(part, 'space', call.space)
+    if part.log.number == 0 then versions.begin(part) end
     local expired = countsOf(part.log).expired
     setMark(part, '0-0', call.from == '0-0' and expired ~= '0-0' and 'expired' or 'skipped')
     command('SADD', part.log.subs, call.name)

@@ -10,7 +10,10 @@ local COUNT_OF_FRESHNESS = { outdated = 'marked', tied = 'tied', unknown = 'unve
 
 local function finishDone(item, one)
   finish(item, 'done')
-  if COUNT_OF_FRESHNESS[one.freshness] then count(item.part, COUNT_OF_FRESHNESS[one.freshness], 1) end
+  -- After a loss of versions, an item can be unknown although it has one.
+  local hasVersion = one.freshness == 'unknown' and one.object and hasQueues()
+    and versions.freshnessOf(partOf(logOf[0], item.part.name), one) ~= 'unknown'
+  if COUNT_OF_FRESHNESS[one.freshness] and not hasVersion then count(item.part, COUNT_OF_FRESHNESS[one.freshness], 1) end
 end
 
 function verdicts.done(item, tries, one)

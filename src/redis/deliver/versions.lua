@@ -1,13 +1,14 @@
 -- The highest version of each object that the consumer has confirmed. Only subscriptions with `outdated` have these keys:
 --   versions   hash        only in partition 0: OBJECT -> "VERSION ITEM", and " tied" if another item had that version, too
---   confirmed  sorted set  only in partition 0: OBJECT, by the time of its last confirmation
+--   confirmed  sorted set  only in partition 0: OBJECT, by the time of its last confirmation. No two get the same score
 --   overtaken  sorted set  "PLACE ITEM": an outdated item, and the item with the higher version. Keeps only the newest
--- OBJECT and VERSION come from subscriptions/versions.ts. The archiver does not copy these keys: they can be large, and without
--- them more is delivered, never less.
+-- OBJECT and VERSION come from subscriptions/versions.ts. The archiver copies the first two by their scores, see
+-- archive/version-pages.ts. The field `versionsSince` of the state says from when on a loss of versions concerns the subscription.
 --
 -- `freshnessOf` returns newest or outdated, and in doubt:
 --   'tied'     another item had the same version
 --   'unknown'  the item has no version, or one of another kind than the stored one
+-- compare.lua also says unknown in place of newest while a higher version may be lost.
 
 local versions = {}
 
@@ -16,6 +17,12 @@ do
   local KEPT_MS = 30 * 86400000
   local MAX_OBJECTS = 20 * maxWaiting
   local EXPIRED_AT_ONCE = 4
+  -- No version that is a time can be further ahead of its item, see MAX_AHEAD_MS in subscriptions/versions.ts.
+  local AHEAD_MS = 3600000
+  -- A double holds it exactly beside a time.
+  local SCORE_STEP = 1 / 1024
+  -- Milliseconds for each unit of a version that can be a time: microseconds, or a Unix time in seconds or milliseconds.
+  local UNITS_MS = { t = { 0.001 }, n = { 1000, 1 }, s = {} }
 
   -- 1 if `a` is higher, -1 if lower, 0 for a tie. Nil if one is a number and the other a time.
   local function orderOf(a, b)
@@ -44,6 +51,29 @@ do
     return order < 0 and 'outdated' or 'newest', stored
   end
 
+  -- When Redis last lost confirmations of this subscription, see data-loss.ts. Nil once they would be forgotten anyway.
+  function versions.lostMsOf(home, meta)
+    local lostMs = 0
+    for _, text in ipairs(list('HGETALL', meta)) do
+      lostMs = math.max(lostMs, tonumber(text:match('^versions lost (%d+)$') or 0))
+    end
+    if now - lostMs >= KEPT_MS then return nil end
+    return lostMs >= tonumber(command('HGET', home.state, 'versionsSince') or 0) and lostMs or nil
+  end
+
+  -- Whether the version of an attempt is a time that no item from before the loss can have had.
+  function versions.isAfterLoss(one, lostMs)
+    local kind, number = one.version:match('^(%a)%d?%d?(%d*)')
+    for _, unitMs in ipairs(UNITS_MS[kind]) do
+      local ms = tonumber(number) * unitMs
+      if ms > lostMs + AHEAD_MS and ms <= numbersOf(one.id) + AHEAD_MS then return true end
+    end
+    return false
+  end
+
+  -- A subscription that is created soon after a loss may be one that was lost with its versions.
+  function versions.begin(home) command('HSET', home.state, 'versionsSince', digits(now - AHEAD_MS)) end
+
   local function remove(home, objects)
     if #objects == 0 then return end
     command('HDEL', home.versions, unpack(objects))
@@ -71,7 +101,9 @@ do
       local kept = #one.version > #stored.version and { version = one.version, itemId = itemIdOf(one) } or stored
       command('HSET', home.versions, one.object, kept.version .. ' ' .. kept.itemId .. ' tied')
     end
-    command('ZADD', home.confirmed, now, one.object)
+    -- The archiver continues after the highest score, also if the clock has gone back.
+    local highest = tonumber(command('ZRANGE', home.confirmed, -1, -1, 'WITHSCORES')[2] or 0)
+    command('ZADD', home.confirmed, string.format('%.4f', math.max(now, highest + SCORE_STEP)), one.object)
   end
 
   -- Without `by`, the item is no longer outdated.
@@ -94,5 +126,6 @@ end
 function run.forgetVersions(call)
   local home = partOf(logAt(0), call.name)
   command('DEL', home.versions, home.confirmed)
+  if home.pos then command('HSET', home.state, 'versionsSince', digits(now)) end
   return 1
 end
