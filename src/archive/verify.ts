@@ -1,5 +1,6 @@
 // Checks a whole archive, and copies one.
 import { isMissing, isLost } from '../files/errors.ts';
+import { DIGESTS } from './digest-file.ts';
 import { openFile, readWhole } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { listGathered } from './gathered-filter.ts';
@@ -144,7 +145,8 @@ async function listAll(files: FileStore): Promise<StoredFile[]> {
     for await (const segment of listSegments(files, partition)) segments.push(segment);
   }
   // The set-up is copied first, because the next sweep can delete its files.
-  return [...(await listOurs(files, SETUP)), ...segments, ...(await listOurs(files, ERASED)), ...journal];
+  const [setup, digests] = [await listOurs(files, SETUP), await listOurs(files, DIGESTS)];
+  return [...setup, ...digests, ...segments, ...(await listOurs(files, ERASED)), ...journal];
 }
 
 /** The service has at most so many. */

@@ -1,4 +1,5 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
+import type { ErasedDigest } from '../archive/digest-file.ts';
 import { readErased } from '../archive/erased-file.ts';
 import { FileError, unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
@@ -15,6 +16,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
 import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
+import { readAllDigests, restoreDigests } from './erased-digests.ts';
 import { recount } from './losses.ts';
 import { restoreSetup } from './stored-setup.ts';
 import { ChainPlan } from './whole-chain.ts';
@@ -45,6 +47,7 @@ export async function catchUp(
   const journal = await readJournal(files);
   for (const name of journal.unreadable) observer.noticed('warn', `${name} is damaged`);
   const { erased, losses } = await readAllErased(context);
+  const allDigests = await readAllDigests(context);
   const partitions: PartitionCatchUp[] = [];
   for (const state of states) {
     const journaled = journal.partitions.get(state.partition);
@@ -56,7 +59,8 @@ export async function catchUp(
     const setup = state.partition === 0 ? await findSetup(context, journaled) : null;
     const { setup: stamp } = journaled.newest;
     if (stamp !== undefined && stamp !== setup?.stamp && stamp !== state.setup?.stamp) losses.push(LOST_SETUP);
-    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased, setup }));
+    const digests = allDigests.get(state.partition) ?? [];
+    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased, digests, setup }));
   }
   if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
   for (const loss of losses) observer.noticed('warn', `lost: ${loss}`);
@@ -104,6 +108,7 @@ type Found = {
   readonly plan: ChainPlan;
   /** Item ids. */
   readonly erased: ReadonlySet<string>;
+  readonly digests: readonly ErasedDigest[];
   readonly setup: SavedSetup | null;
 };
 
@@ -132,11 +137,12 @@ class PartitionCatchUp {
 
   /** Returns how many items Redis lacked. */
   async restore(): Promise<number> {
-    const { state, plan, erased, setup } = this.#found;
+    const { state, plan, erased, digests, setup } = this.#found;
     // First, because an erased item may have been saved again.
     if (erased.size > 0 && state.tail !== NO_ID) {
       for await (const keys of this.#reader.index()) await this.#erase(keys);
     }
+    await restoreDigests(this.#context, state, this.#round, digests);
     const chain = await plan.complete();
     this.last = chain.at(-1)?.last ?? NO_ID;
     await this.#writeCatalog(chain);

@@ -8,6 +8,7 @@ import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { VersionJournal } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
+import { listDigests } from './erased-digests.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { ItemSize } from './seal.ts';
 import { SetupFiles } from './stored-setup.ts';
@@ -89,6 +90,7 @@ export class Journal {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
     await this.#reconciler.checkLabel();
+    await listDigests(this.#context, states);
     await this.#listErasures(states);
     await this.setup.keep(states);
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });

@@ -14,6 +14,7 @@ import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
+import { deleteExpiredDigests } from './erased-digests.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
@@ -144,6 +145,7 @@ export class Sweeper {
       for (const { name } of needlessOf(states)) await files.remove(name);
     }
     for (const { name } of unfinished) await files.remove(name);
+    await deleteExpiredDigests(this.#context);
     await this.#gatherer.tidy(this.#catalogued(cleaned.map(({ state }) => state)));
     // In an empty folder, all removals succeed.
     await requireLabel(files);

@@ -1,13 +1,16 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { DIGESTS, storeDigests } from '../../src/archive/digest-file.ts';
+import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { formatItemId } from '../../src/items/log-id.ts';
 import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
+  backUp,
   damage,
   finalVerdicts,
   listAll,
@@ -19,6 +22,7 @@ import {
   webhook,
   webhooks,
 } from '../support/archive.ts';
+import { numberedPartition } from '../support/numbered-partition.ts';
 import { command, expire, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
@@ -68,6 +72,45 @@ test('an erased item is gone at once, and leaves segments and journal with the n
     journaledItems: 0,
   });
   expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
+});
+
+test('a held copy brings no erased webhook back after a rebuild from a copy, or a restore', async () => {
+  const { place, store, journal } = await opened();
+  const receivedMs = Date.now();
+  const held = (n: number) => {
+    const { item, ...rest } = webhook(n);
+    return { ...rest, item: { ...item, original: { ...item.original!, receivedMs } } };
+  };
+  const positions = await saved(store, ...webhooks(0, 6));
+  await journal();
+  const backup = await backUp(redis, place);
+  for (const position of positions) await store.erasure.erase(position);
+  await journal();
+  await journal();
+  expect(pathsIn(place.files, DIGESTS)).toHaveLength(1);
+  const { partition } = positions[0]!;
+  expect(await redis.exists(archiveKeys(place.keyspace, partition).digests)).toBe(0);
+  const copy = newArchivePlace();
+  await copyArchive(place.files, copy.files, () => {});
+
+  for (const next of [copy, backup]) {
+    await (await openArchiver(next, { rebuilds: true })).states();
+    const verdicts = await finalVerdicts(await openStoreAt(next), [0, 1, 2, 3, 4, 5, 6].map(held));
+    expect(verdicts).toMatchObject([...positions.map((position) => ({ kind: 'erased', position })), { kind: 'saved' }]);
+    const ttlMs = await redis.pttl(erasedKeyStart(next.keyspace, partition) + webhook(0).identity.hex);
+    expect(Math.round(ttlMs / DAY_MS)).toBe(8);
+  }
+});
+
+test('a sweep deletes the digests of erased webhooks when their time is over, and no others', async () => {
+  const { archiver, files } = await numberedPartition(redis);
+  const lasting = (...days: number[]) =>
+    days.map((one) => ({ partition: 0, digest: 'ab', note: '', untilMs: Date.now() + one * DAY_MS }));
+  await storeDigests(files, lasting(-2, -1));
+  await storeDigests(files, lasting(1, -1));
+  const [, later] = await Array.fromAsync(files.list(DIGESTS));
+  await archiver.sweeper.sweep();
+  expect(await Array.fromAsync(files.list(DIGESTS))).toEqual([later]);
 });
 
 test('an item that is erased while its segment is damaged leaves the files when the segment is back', async () => {

@@ -1,12 +1,14 @@
 // The users.acl of earlier releases allows neither the keys of subscriptions nor those of the archive. Scripts do without them.
 import { Redis } from 'ioredis';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { countsKey, itemsKey } from '../../src/redis/data/keys.ts';
+import { storeDigests } from '../../src/archive/digest-file.ts';
+import { countsKey, itemsKey, subscriptionsKey } from '../../src/redis/data/keys.ts';
 import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
 import { RedisItemErasure } from '../../src/redis/save/item-erasure.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
 import { webhook } from '../support/archive.ts';
 import { atEnd } from '../support/ending.ts';
+import { numberedPartition } from '../support/numbered-partition.ts';
 import { decided, expire, onlyShard, recordingObservers, sameData, saveAged, saved } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
 
@@ -20,7 +22,7 @@ const counts = countsKey(keyspace, 0);
 const observer = recordingObservers([]);
 
 beforeEach(async () => {
-  await redis.call('ACL', 'SETUSER', 'default', 'allkeys');
+  await redis.call('ACL', 'SETUSER', 'default', 'allkeys', 'allcommands', 'clearselectors');
   await redis.flushall();
 });
 
@@ -59,4 +61,21 @@ test('an item is erased, and does not count as one that the archiver was told ab
   const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
   expect(await erasure.erase(position)).toBe('erased');
   expect(await redis.hmget(counts, 'deleted', 'noted')).toEqual(['1', null]);
+});
+
+test('an archiver with the rights of release 0.5.0 archives and rebuilds, and says what it leaves out', async () => {
+  const { archiver, files, keys, keyspace: own, save, reports } = await numberedPartition(redis);
+  await save(1);
+  await redis.sadd(subscriptionsKey(own, 0), 'mirror');
+  await redis.zadd(`${subscriptionsKey(own, 0)}mirror:confirmed`, 1, 'object');
+  await storeDigests(files, [{ partition: 0, digest: 'ab', note: '', untilMs: Date.now() + 600_000 }]);
+  await redis.call('ACL', 'SETUSER', 'default', '-set', '-hmget', '(~*counts:* +hmget)');
+  expect([await archiver.journal.write(), await archiver.journal.write()]).toMatchObject([{}, { isComplete: true }]);
+  await redis.flushall();
+  await archiver.reconciler.allStates();
+  expect(await redis.hlen(keys.index)).toBe(1);
+  expect(reports.filter((line) => line.includes('users.acl'))).toEqual([
+    expect.stringContaining('the versions of subscriptions with "outdated" are not archived'),
+    expect.stringContaining('held copies of erased webhooks can return'),
+  ]);
 });

@@ -15,6 +15,7 @@ const KINDS = {
   counts: 'test-counts:{0}',
   lock: 'test-lock:{0}:a',
   record: 'test-key:{0}:a',
+  note: 'test-key:{0}:erased.a',
   mark: 'test-feed-mark:{0}',
   meta: 'test-meta:{0}',
   new: 'test-new-keys:{0}',
@@ -26,7 +27,7 @@ const KINDS = {
   other: 'other',
   hello: '__sentinel__:hello',
 } as const;
-const OF_SCRIPTS = 'items,index,counts,lock,record,mark,meta,new,formerMark,formerMeta';
+const OF_SCRIPTS = 'items,index,counts,lock,record,note,mark,meta,new,formerMark,formerMeta';
 
 /** redis-cli sends different subcommands in each version. */
 const COMMAND =
@@ -36,16 +37,16 @@ const COMMAND =
 const AT_NODES: Partial<Record<Role, string>> = {
   service:
     `client|setinfo client|setname cluster|nodes del(lock,sub) eval(${OF_SCRIPTS}) evalsha(${OF_SCRIPTS}) exists(lock) ` +
-    'get(lock,record,sub) hdel(index,sub) hget(index,counts,sub) hgetall(meta,formerMeta) hincrby(counts,sub) hkeys(index,sub) ' +
+    'get(lock,record,note,sub) hdel(index,sub) hget(index,counts,sub) hgetall(meta,formerMeta) hincrby(counts,sub) hkeys(index,sub) ' +
     'hmget(counts,sub) hset(index,counts,sub) hsetnx(meta,formerMeta) hvals(index) info mget(lock) ping publish(status) role rpushx(new) ' +
-    'sadd(sub,archive) script|load set(lock,record,mark,sub,formerMark) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
+    'sadd(sub,archive) script|load set(lock,record,note,mark,sub,formerMark) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
     'xdel(items,sub) xlen(items) xrange(items,sub) xread(items) xrevrange(items,sub) xtrim(items) zadd(sub) zcard(sub) ' +
     'zcount(sub) zrange(sub) zrangebylex(sub,archive) zrangebyscore(sub) zrem(sub) zremrangebylex(sub) zrevrangebyscore(sub) ' +
     'zscan(sub) zscore(sub)',
   archiver:
     'client|setinfo client|setname cluster|nodes del(sub) eval(index) evalsha(index) exists(items,lock,meta) hdel(index,counts) ' +
     'hget(index,counts,meta) hgetall(index,meta,sub) hincrby(counts) hmget(counts,sub) hset(counts,meta,sub) hsetnx(index,counts) info ' +
-    'mget(lock) ping role sadd(sub,archive) scard(archive) script|load smembers(sub) smove(archive) srandmember(archive) ' +
+    'mget(lock) ping role sadd(sub,archive) scard(archive) script|load set(note) smembers(sub) smove(archive) srandmember(archive) ' +
     'srem(archive) time type(sub) wait waitaof xadd(items) xdel(items) xinfo|stream(items) xlen(items) xrange(items) xtrim(items) ' +
     'zadd(sub,archive) zrange(sub,archive) zrangebylex(archive) zrem(archive) zscore(archive)',
   keeper:

@@ -21,6 +21,7 @@ import {
 } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
 import { bucketOf } from '../read-through/index-entries.ts';
+import { erasedKeyStart } from '../save/erased-note.ts';
 import { type PartitionState, STATE_FIELDS, stateIn, type StateReply } from './partition-state.ts';
 
 const SOURCE = withIds(
@@ -45,6 +46,7 @@ type Steps = {
   raiseVersion: object;
   trim: { member: string; last: string };
   listed: { ids: readonly string[] };
+  listedDigests: { members: readonly string[] };
   swept: { ids: readonly string[]; cleared: string };
   lose: { items: readonly IndexEntry[] };
   note: { ids: readonly string[]; unnoted: number };
@@ -57,6 +59,7 @@ type CatchUpSteps = {
   erase: { items: readonly IndexEntry[] };
   index: { items: readonly IndexEntry[]; last: string };
   subscription: { name: string; saved: SavedSubscriptions[string] };
+  erasedNotes: { notes: readonly (readonly [digest: string, note: string, untilMs: string])[] };
   forgetVersions: { name: string; first?: string };
   versions: { name: string; versions: readonly SavedVersion[] };
   finish: {
@@ -233,6 +236,7 @@ function keysOf(keyspace: Keyspace, partition: number) {
     lock: partitionLockKey(keyspace, partition),
     meta: metaKey(keyspace, partition),
     ...archiveKeys(keyspace, partition),
+    erasedNotes: erasedKeyStart(keyspace, partition),
     ...(partition === 0 && { setup: setupKeys(keyspace) }),
     subscriptions,
     subscriptionEndings: Object.fromEntries(endings) as Record<string, string>,

@@ -50,8 +50,9 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly erasures: number;
   readonly counts: Counts;
   readonly meta: Readonly<Record<string, string>>;
-  /** This and the next two are empty unless the state is for the journal. */
+  /** This and the next three are empty unless the state is for the journal. */
   readonly unlistedErasures: readonly string[];
+  readonly unlistedDigests: readonly string[];
   readonly subscriptions: SavedSubscriptions;
   readonly versions: KeptVersions;
   /** Only in partition 0, if the state is for the journal or is not current. */
@@ -72,6 +73,7 @@ export type StateReply = [
     subscriptions: [name: string, kind: string, type: SavedKey['type'], values: string[]][],
     setup: [stamp: string, records: string[]] | null,
     versions?: [name: string, first: string, last: string][],
+    unlistedDigests?: string[],
   ],
 ];
 
@@ -100,6 +102,7 @@ export function stateIn(
     counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },
     meta: hashIn(meta),
     unlistedErasures,
+    unlistedDigests: description[11] ?? [],
     subscriptions: subscriptionsIn(subscriptions),
     versions: Object.fromEntries(
       versions.map(([name, first, last]) => [name, { first: Number(first), last: Number(last) }]),

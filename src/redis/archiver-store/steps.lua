@@ -57,6 +57,7 @@ local function describe(keys, call, status)
     call.isForJournal and subscriptionsIn(keys) or {},
     needsSetup and { setupStampOf(keys), redis.call('HGETALL', keys.setup.entries) } or false,
     keys.setup and call.isForJournal and keptVersionsIn(keys) or {},
+    call.isForJournal and redis.call('SRANDMEMBER', keys.digests, MAX_ERASED) or {},
   }
 end
 
@@ -150,6 +151,11 @@ steps.restoreSetup = writeSetup
 
 function steps.listed(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SMOVE', keys.erased, keys.sweep, id) end
+  return 1
+end
+
+function steps.listedDigests(keys, call)
+  for _, member in ipairs(call.members) do redis.call('SREM', keys.digests, member) end
   return 1
 end
 

@@ -219,4 +219,5 @@ export const archiveKeys = ({ prefix }: Keyspace, partition: number) => ({
   catalog: `${prefix}archive:{${partition}}:catalog`,
   erased: `${prefix}archive:{${partition}}:erased`,
   sweep: `${prefix}archive:{${partition}}:sweep`,
+  digests: `${prefix}archive:{${partition}}:digests`,
 });

@@ -21,6 +21,7 @@
 --   6 noteText        the time of the erasure, the id, and the token and source of the item where they are known
 --   7 noteTtlMs
 --   8 newRecords  list  see keys.ts
+--   9 digests     set   the notes that the archiver has yet to list
 --
 -- Returns one of:
 --   'erased'    the item is erased
@@ -29,14 +30,16 @@
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
-local note, noteText, noteTtlMs, newRecords = ARGV[5], ARGV[6], ARGV[7], ARGV[8]
+local note, noteText, noteTtlMs, newRecords, digests = ARGV[5], ARGV[6], ARGV[7], ARGV[8], ARGV[9]
 
 -- See archive/common.lua for these fields.
 local function tellArchiver(wasInLog)
   local archive, expired = unpack(redis.call('HMGET', counts, 'archive', 'expired'))
   if not archive then return end
   if not wasInLog and isAfter(id, expired) then redis.call('HINCRBY', counts, 'archived', -1) end
-  if type(redis.pcall('SADD', erased, id)) == 'number' then redis.call('HINCRBY', counts, 'noted', 1) end
+  if type(redis.pcall('SADD', erased, id)) ~= 'number' then return end
+  redis.call('HINCRBY', counts, 'noted', 1)
+  if note ~= '' then redis.call('SADD', digests, note:match('%.(%x+)$') .. ' ' .. noteText) end
 end
 
 -- Before its first note, notes.lua assumes that all erased items are older than now. After a failover, an id can be newer.

@@ -114,6 +114,7 @@ export class RedisItemErasure {
       `${Date.now()} ${idOf(position)} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
       String(NOTE_TTL_MS),
       newRecordsKey(keyspace, partition),
+      archiveKeys(keyspace, partition).digests,
     ];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {

@@ -1,0 +1,59 @@
+// Keeps the notes of erased webhooks in the archive for as long as Redis has them, and gives them back.
+import { DIGESTS, type ErasedDigest, hasExpired, readDigests, storeDigests } from '../archive/digest-file.ts';
+import { listOurs } from '../archive/names.ts';
+import { unlessLost } from '../files/errors.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { NOTE_TTL_MS } from '../redis/save/erased-note.ts';
+import { chunksOf, type Context } from './context.ts';
+
+const NOTES_PER_STEP = 1_000;
+
+/** `states` must be those for the journal. */
+export async function listDigests({ files, store }: Context, states: readonly PartitionState[]): Promise<void> {
+  const erasing = states.filter(({ unlistedDigests }) => unlistedDigests.length > 0);
+  if (erasing.length === 0) return;
+  const digests = erasing.flatMap(({ partition, unlistedDigests }) =>
+    unlistedDigests.map((member): ErasedDigest => {
+      const [digest = '', ...note] = member.split(' ');
+      return { partition, digest, untilMs: Number(note[0]) + NOTE_TTL_MS, note: note.join(' ') };
+    }),
+  );
+  await storeDigests(files, digests);
+  for (const state of erasing) await store.step(state, 'listedDigests', { members: state.unlistedDigests });
+}
+
+export async function deleteExpiredDigests({ files }: Context): Promise<void> {
+  for (const file of await listOurs(files, DIGESTS)) if (hasExpired(file, Date.now())) await files.remove(file.name);
+}
+
+/** By partition, with the latest erasure last. A lost file costs no item, so it does not stop a rebuild. */
+export async function readAllDigests({ files, observer }: Context): Promise<ReadonlyMap<number, ErasedDigest[]>> {
+  const all: (readonly ErasedDigest[])[] = [];
+  for (const file of await listOurs(files, DIGESTS)) {
+    const digests = await unlessLost(readDigests(files, file));
+    if (digests === null)
+      observer.noticed('warn', `${file.name} is damaged, so held copies of some erased webhooks can return`);
+    all.push(digests ?? []);
+  }
+  return Map.groupBy(
+    all.flat().toSorted((a, b) => a.untilMs - b.untilMs),
+    ({ partition }) => partition,
+  );
+}
+
+/** `round` is that of the catch-up. */
+export async function restoreDigests(
+  { store, observer }: Context,
+  state: PartitionState,
+  round: number,
+  digests: readonly ErasedDigest[],
+): Promise<void> {
+  for (const some of chunksOf(digests, NOTES_PER_STEP)) {
+    const notes = some.map(({ digest, note, untilMs }) => [digest, note, String(untilMs)] as const);
+    if ((await store.catchUp(state, round, 'erasedNotes', { notes })) === 1) continue;
+    return observer.noticed(
+      'warn',
+      `held copies of erased webhooks can return in partition ${state.partition}, because the Redis user may not restore their digests: Redis needs the users.acl of this version`,
+    );
+  }
+}
