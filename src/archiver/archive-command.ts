@@ -14,6 +14,7 @@ import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import { lostVersionsNote } from '../redis/data/data-loss.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
 import { connectToRedis } from './connect-archiver.ts';
@@ -135,6 +136,14 @@ function stepsInRedis(files: FileStore, options: Options, undo: AsyncDisposableS
     async look() {
       const { store } = await open();
       return patiently(() => store.states({ archive: null, roundOf: () => 0 }));
+    },
+    async noteLostVersions() {
+      const { store } = await open();
+      return patiently(async () => {
+        const [first] = await store.states({ archive: null, roundOf: () => 0 });
+        if (first?.partition !== 0) throw new Interrupted('partition 0 is not available');
+        return store.step(first, 'addToMeta', { meta: lostVersionsNote() });
+      });
     },
     async rebuild() {
       const context = { ...(await open()), isOfSite: true };

@@ -23,7 +23,6 @@ export type Journaling = {
   readonly states: readonly PartitionState[];
   /** Whether the archive has all items and versions of these states. */
   readonly isComplete: boolean;
-  readonly hasVersions: boolean;
 };
 
 /** Without what changes even while the service is idle. The push workers renew the field `receiver` every few seconds. */
@@ -86,7 +85,7 @@ export class Journal {
     });
   }
 
-  async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling> {
+  async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling & { hasVersions: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
     await this.#reconciler.checkLabel();

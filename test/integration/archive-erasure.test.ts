@@ -31,6 +31,8 @@ const MAX_OVERTAKINGS = 20;
 const redis = await redisAtMaster();
 /** The same body without a key. */
 const from = (source: string) => webhook(1, { hasKey: false, source });
+const lasting = (...days: number[]) =>
+  days.map((one) => ({ partition: 0, digest: 'ab', note: '', untilMs: Date.now() + one * DAY_MS }));
 
 async function opened() {
   const place = newArchivePlace();
@@ -104,8 +106,6 @@ test('a held copy brings no erased webhook back after a rebuild from a copy, or 
 
 test('a sweep deletes the digests of erased webhooks when their time is over, and no others', async () => {
   const { archiver, files } = await numberedPartition(redis);
-  const lasting = (...days: number[]) =>
-    days.map((one) => ({ partition: 0, digest: 'ab', note: '', untilMs: Date.now() + one * DAY_MS }));
   await storeDigests(files, lasting(-2, -1));
   await storeDigests(files, lasting(1, -1));
   const [, later] = await Array.fromAsync(files.list(DIGESTS));

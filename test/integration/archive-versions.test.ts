@@ -139,11 +139,8 @@ async function handOver(site: Site, meanwhile: () => unknown = ignore): Promise<
 
 /** Adds the newest journal file again as release 0.5.0 writes it. */
 async function journalAsBefore({ place: { files } }: Site): Promise<void> {
-  const parts = (await readNewestParts(files)).map(({ versions: _, ...part }) => ({
-    ...part,
-    after: part.last,
-    round: part.round + 1,
-  }));
+  const parts = (await readNewestParts(files)).map((part) => ({ ...part, after: part.last, round: part.round + 1 }));
+  for (const part of parts) delete part.versions;
   await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
 }
 
@@ -308,19 +305,19 @@ describe('a planned takeover marks nothing as newest', () => {
   });
 });
 
-describe('after a loss, items are the newest again', () => {
-  async function lostAgo(ms: number): Promise<Site> {
-    const site = await rebuild(await withVersion6());
-    const notes = (await redis.hkeys(site.meta)).filter((field) => field.startsWith('versions lost '));
-    await redis
-      .multi()
-      .hdel(site.meta, ...notes)
-      .hset(site.meta, `versions lost ${Date.now() - ms}`, 1)
-      .exec();
-    await redis.hdel(site.keyOf('state'), 'versionsSince');
-    return site;
-  }
+async function lostAgo(ms: number): Promise<Site> {
+  const site = await rebuild(await withVersion6());
+  const notes = (await redis.hkeys(site.meta)).filter((field) => field.startsWith('versions lost '));
+  await redis
+    .multi()
+    .hdel(site.meta, ...notes)
+    .hset(site.meta, `versions lost ${Date.now() - ms}`, 1)
+    .exec();
+  await redis.hdel(site.keyOf('state'), 'versionsSince');
+  return site;
+}
 
+describe('after a loss, items are the newest again', () => {
   test('once the lost versions would be forgotten', async () => {
     expect(await (await lostAgo(29 * DAY_MS)).marks('a', 7)).toEqual(['unknown']);
     expect(await (await lostAgo(30 * DAY_MS)).marks('a', 7)).toEqual(['newest']);

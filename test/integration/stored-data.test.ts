@@ -30,7 +30,7 @@ await waitFor(() => ask('PING'), { what: 'Redis did not start' });
 beforeEach(async () => void (await ask('FLUSHALL')));
 
 const write = (key: string, fields: object): Promise<unknown> => ask('HSET', key, ...Object.entries(fields).flat());
-const isLayout = (name: string, i: number): boolean => i % 2 === 0 && !/^(id$|lost:)/.test(name);
+const isLayout = (name: string, i: number): boolean => i % 2 === 0 && !/^(id$|lost:|versions lost )/.test(name);
 /** Without the random id of the data, and the record of a loss. */
 const metaAt = async (key: string): Promise<unknown> => {
   const reply = (await ask('HGETALL', key)) as string[];

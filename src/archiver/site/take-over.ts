@@ -48,6 +48,8 @@ export type TakeOverDeps = SitePlaces & {
   readonly look: () => Promise<readonly PartitionState[]>;
   /** Gives Redis all that the archive has. */
   readonly rebuild: () => Promise<unknown>;
+  /** Tells Redis that consumers may have confirmed versions which it lacks. A rebuild does that by itself. */
+  readonly noteLostVersions: () => Promise<unknown>;
   readonly say: (line: string) => void;
   readonly onProgress: (progress: Progress) => void;
   readonly isConfirmed: boolean;
@@ -274,6 +276,8 @@ async function goOnWithOwnData(deps: TakeOverDeps, takeovers: Takeovers, label: 
     `All that the site ${newest.site} has acknowledged will be missing, until "archive recover" can read its archive.`,
   );
   if (!deps.isConfirmed) return unconfirmed(deps);
+  // Before the claim, because the instances go on as soon as they see it.
+  await deps.noteLostVersions();
   const claim = nextClaim(newest, site.name, label, true);
   if (!isUnfinished(newest, listing))
     await writeMark(holding, { number: claim.number, archive: newest.archive, state: 'due' });

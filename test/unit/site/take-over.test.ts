@@ -34,7 +34,7 @@ const standby = (name: string) => ({ name, isStandby: true });
 async function takingOver(places: SitePlaces, options: Partial<TakeOverDeps> = {}): Promise<string> {
   const lines: string[] = [];
   const flags = { isConfirmed: true, acceptsLoss: false, keepsData: false, handOverMs: 20_000 };
-  const redis = { look: async () => [], rebuild: async () => {} };
+  const redis = { look: async () => [], rebuild: async () => {}, noteLostVersions: async () => {} };
   const say = (line: string): void => void lines.push(line);
   await untilEnded(takeOver({ ...places, ...flags, ...redis, say, onProgress() {}, ...options }));
   return lines.join('\n');
@@ -220,4 +220,12 @@ describe('the recovery', () => {
     await writeClaim(holding, nextClaim(null, 'b', FIRST));
     expect([dueRecoveries(await listSites(holding)), await stateOf(b)]).toEqual([[], null]);
   });
+});
+
+test('a site that goes on with its own data learns before its claim that it lacks confirmed versions', async () => {
+  const { a, ofA } = await afterTakeover();
+  const claimsThen: number[] = [];
+  const noteLostVersions = async () => claimsThen.push((await listSites(a.holding)).claims.length);
+  await takingOver({ ...a, own: ofA }, { keepsData: true, look: lookAtOwnData, noteLostVersions });
+  expect([claimsThen, (await listSites(a.holding)).claims.length]).toEqual([[1], 2]);
 });
