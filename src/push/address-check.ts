@@ -1,27 +1,33 @@
 // Checks the addresses of a receiver when a connection is opened.
 import type { LookupFunction } from 'node:net';
+import { addTarget, NO_TARGET, targetFor } from '../setup/push-targets.ts';
 import type { AddressRules } from '../subscriptions/receiver-address.ts';
 import { NotConnected } from './failure-reasons.ts';
 
-export const refusal = ({ stored }: Pick<AddressRules, 'stored'> = {}): NotConnected =>
-  new NotConnected(
-    stored === undefined
-      ? 'the address of the receiver is not allowed: list private networks in "allow", and use https:// for others'
-      : 'the address of the receiver is not allowed: the operator lists hosts and private networks in PUSH_TARGETS',
+export function refusal(address: string, target: AddressRules & { readonly url: URL }): NotConnected {
+  const refused = `the address of the receiver is not allowed: ${address}.`;
+  const entry = targetFor(target.url, address, target.allowsLoopback);
+  if (entry === null) return new NotConnected(`${refused} The reason: ${NO_TARGET}`);
+  return new NotConnected(
+    target.stored === undefined
+      ? `${refused} To allow it, add this to the push in the subscriptions file: "allow": ["${address}"]`
+      : `${refused} To allow it, the operator ${addTarget(entry)}`,
   );
+}
 
 /**
  * Resolves a name for a connection, and rejects it if any of its addresses is forbidden. So the connection uses exactly
  * the checked addresses, although DNS can return others a second later.
  */
 export const checkedLookup =
-  (lookup: LookupFunction, isAllowed: (address: string) => boolean, rules?: AddressRules): LookupFunction =>
+  (lookup: LookupFunction, refusalOf: (address: string) => Error | null): LookupFunction =>
   (hostname, options, callback) => {
     lookup(hostname, { ...options, all: true }, (error, found) => {
       const addresses = Array.isArray(found) ? found : [];
       const [first] = addresses;
       if (error !== null || first === undefined) return callback(error, '');
-      if (!addresses.every(({ address }) => isAllowed(address))) return callback(refusal(rules), '');
+      const refused = addresses.map(({ address }) => refusalOf(address)).find((one) => one !== null);
+      if (refused !== undefined) return callback(refused, '');
       if (options.all === true) callback(null, addresses);
       else callback(null, first.address, first.family);
     });

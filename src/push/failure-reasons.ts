@@ -1,6 +1,6 @@
 // Says why a request got no response. The texts are ours, because those of errors can name addresses or quote a response.
 
-/** No connection was tried, or the proxy made none. The message is shown, so it names no address. */
+/** No connection was tried, or the proxy made none. The message is shown, so it names no URL. */
 export class NotConnected extends Error {}
 
 const UNTRUSTED = 'the certificate of the receiver is not signed by a trusted CA; name a private CA in "caFile"';

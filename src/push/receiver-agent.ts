@@ -23,8 +23,8 @@ export type Network = { readonly lookup: LookupFunction; readonly proxy: Proxy |
 export function agentFor(target: Target, network: Network): HttpAgent {
   const { url, certificates, timeoutSeconds } = target;
   const host = hostOf(url);
-  const isAllowed = (address: string): boolean => mayConnect(address, url, target);
-  const options = { ...AGENT_OPTIONS, lookup: checkedLookup(network.lookup, isAllowed, target) };
+  const refusalOf = (address: string) => (mayConnect(address, url, target) ? null : refusal(address, target));
+  const options = { ...AGENT_OPTIONS, lookup: checkedLookup(network.lookup, refusalOf) };
   const agent =
     url.protocol === 'https:'
       ? new HttpsAgent({ ...options, secureContext: createSecureContext(certificates) })
@@ -35,7 +35,8 @@ export function agentFor(target: Target, network: Network): HttpAgent {
 
   async function connect(asked: ClientRequestArgs): Promise<Duplex> {
     // Node does not look up literal addresses.
-    if (isIP(host) !== 0 && !isAllowed(host)) throw refusal(target);
+    const refused = isIP(host) === 0 ? null : refusalOf(host);
+    if (refused !== null) throw refused;
     if (proxy === null) return connectWith(asked) as Duplex;
     if (isIP(host) === 0) await checkIfKnown(host, options.lookup);
     const socket = await openTunnel(proxy, url, timeoutSeconds);

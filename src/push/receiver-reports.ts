@@ -1,6 +1,9 @@
 // Tells the instances what is wrong with each receiver. Their reports end with this process, so silence is a problem, too.
 import { PollLoop } from '../poll-loop.ts';
 
+/** The instances reject a longer report. */
+const MAX_PROBLEM_LENGTH = 500;
+
 /** See `statusOf`, which expects a report a minute. */
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
@@ -26,10 +29,11 @@ export class ReceiverReports {
   }
 
   /**
-   * Replaces the last report of a subscription. `problem` is empty if there is none. `isNews` is true if a request has just
+   * Replaces the last report of a subscription. `text` is empty if there is none. `isNews` is true if a request has just
    * shown that, false for a worker that has made none yet, and undefined for an error in the configuration.
    */
-  set(name: string, problem: string, isNews?: boolean): void {
+  set(name: string, text: string, isNews?: boolean): void {
+    const problem = text.slice(0, MAX_PROBLEM_LENGTH).toWellFormed();
     const isKnown = this.#reports.get(name)?.problem === problem && (isNews !== true || this.#tried.has(name));
     const report = { problem, isNews };
     this.#reports.set(name, report);

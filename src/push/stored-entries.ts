@@ -5,7 +5,7 @@ import { inSpace } from '../items/space.ts';
 import type { Logger } from '../observability/logger.ts';
 import { addressOf, filesOf } from '../setup/definition.ts';
 import type { OpenEntry } from '../setup/open-entry.ts';
-import { rulesFor, whyNotAllowed } from '../setup/push-targets.ts';
+import { addTarget, rulesFor, whyNotAllowed } from '../setup/push-targets.ts';
 import type { StoredEntry } from '../setup/stored-entry.ts';
 import { type Mistake, type Receiver, receiverOf } from './read-receivers.ts';
 import type { ServiceChannels } from './service-channel.ts';
@@ -60,7 +60,7 @@ function storedReceiver({ record, consumer, secrets, problem }: OpenEntry, rules
   const address = secrets && addressOf(record.entry, secrets);
   if (!consumer?.push || !address) return { mistake: problem?.detail ?? 'It has no receiver.' };
   const { signers, targets, allowsLoopback } = rules;
-  const refusal = whyNotAllowed(address, targets);
+  const refusal = whyNotAllowed(address, targets, addTarget);
   if (refusal !== null) return { mistake: `Its address ${refusal}.` };
   try {
     const files = { subscriptions: '', sources: undefined, signers, allowsLoopback };

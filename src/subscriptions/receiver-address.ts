@@ -22,6 +22,15 @@ const METADATA: ReadonlySet<string> = new Set([
 /** NAT64 (RFC 6052) embeds an IPv4 address in the last two parts. */
 const NAT64 = 'rfc6052';
 
+/** Where containers and the machines of a LAN or VPN are: RFC 1918, RFC 6598 and RFC 4193. */
+export const PRIVATE_RANGES: PushTarget['allow'] = [
+  ['10.0.0.0', 8],
+  ['172.16.0.0', 12],
+  ['192.168.0.0', 16],
+  ['100.64.0.0', 10],
+  ['fc00::', 7],
+];
+
 type Address = ipaddr.IPv4 | ipaddr.IPv6;
 
 export type AddressRules = Pick<PushTarget, 'allow'> & {

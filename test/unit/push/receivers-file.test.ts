@@ -49,13 +49,15 @@ describe('an address', () => {
     },
   );
 
+  const REFUSED = new Error('not allowed');
+
   test.each(['allowed other', 'other allowed'])('is refused if its name has another one: %s', async (found) => {
     const lookup: LookupFunction = (_name, _options, callback) =>
       callback(
         null,
         found.split(' ').map((address) => ({ address, family: 4 })),
       );
-    const checked = promisify(checkedLookup(lookup, (address) => address === 'allowed'));
+    const checked = promisify(checkedLookup(lookup, (address) => (address === 'allowed' ? null : REFUSED)));
     await expect(checked('a.example', { all: true })).rejects.toThrow('not allowed');
   });
 
@@ -64,7 +66,7 @@ describe('an address', () => {
     const lookup: LookupFunction = (_name, { all }, callback) =>
       all ? callback(null, found) : callback(null, 'first', 4);
     const allowing = (...allowed: string[]) =>
-      promisify(checkedLookup(lookup, (address) => allowed.includes(address)))('a.example', {});
+      promisify(checkedLookup(lookup, (address) => (allowed.includes(address) ? null : REFUSED)))('a.example', {});
     expect(await allowing('first', 'second')).toBe('first');
     await expect(allowing('first')).rejects.toThrow('not allowed');
   });

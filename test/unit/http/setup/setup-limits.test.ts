@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
 import { Keyring } from '../../../../src/access/keyring.ts';
 import { storedReceivers } from '../../../../src/push/stored-entries.ts';
+import { refusal as refusalOfPush } from '../../../../src/push/address-check.ts';
 import { rulesFor } from '../../../../src/setup/push-targets.ts';
 import { mayConnect } from '../../../../src/subscriptions/receiver-address.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
@@ -109,6 +110,10 @@ test('a stored entry names no file and no network', async () => {
     expect((await put(`/${kind}/one`, entry)).body['errors'], pointer).toMatchObject([{ pointer }]);
 });
 
+/** Those of the addresses that `private:n8n` allows for this URL. */
+const allowed = (text: string, addresses: string): string[] =>
+  addresses.split(' ').filter((one) => mayConnect(one, new URL(text), rulesFor(new URL(text), ['private:n8n'], true)));
+
 describe('PUSH_TARGETS', () => {
   test.each([
     ['', 'https://shop.example/', true],
@@ -124,6 +129,12 @@ describe('PUSH_TARGETS', () => {
     ['hooks.example,*.shop.example', 'https://eu.shop.example/', true],
     ['hooks.example,*.shop.example', 'https://myshop.example/', false],
     ['hooks.example', 'https://hooks.example.other.example/', false],
+    ['handler', 'http://handler:3000/', false],
+    ['private:handler', 'http://Handler:3000/', true],
+    ['private:handler', 'http://other:3000/', false],
+    ['private:handler', 'http://10.2.0.5/', false],
+    ['private:handler', 'https://shop.example/', true],
+    ['private:localhost', 'http://localhost:3000/', false],
   ])('%j and %s, in the entry or as a secret: %s', async (PUSH_TARGETS, url, isAllowed) => {
     const { put } = await openSetupApp({ env: { PUSH_TARGETS } });
     await put('/subscriptions/secret', { push: {} });
@@ -133,6 +144,46 @@ describe('PUSH_TARGETS', () => {
     ];
     const refusal = { status: 422, body: { detail: expect.stringContaining('PUSH_TARGETS') } };
     expect(answers).toMatchObject(isAllowed ? [{ status: 201 }, { status: 200 }] : [refusal, refusal]);
+  });
+
+  test.each([
+    ['', 'http://n8n:5678/', 'private:n8n'],
+    ['n8n', 'http://n8n:5678/', 'private:n8n'],
+    ['hooks.example,private:other', 'https://n8n/', 'hooks.example,private:other,private:n8n'],
+    ['hooks.example', 'https://shop.example/', 'hooks.example,shop.example'],
+    ['hooks.example', 'https://8.8.8.8/', 'hooks.example,8.8.8.8'],
+    ['', 'http://10.2.0.5/', '10.2.0.5'],
+    ['', 'http://[fd12::5]/', 'fd12::5'],
+    ['', 'http://localhost:3000/', 'loopback'],
+    ['', 'http://169.254.0.1/', undefined],
+    ['', 'http://8.8.8.8/', undefined],
+  ])('with %j, the refusal of %s names the host and prints a line that works: %s', async (targets, url, line) => {
+    const answerWith = async (PUSH_TARGETS: string) =>
+      (await openSetupApp({ env: { PUSH_TARGETS } })).put('/subscriptions/plain', pushTo(url));
+    const detail = String((await answerWith(targets)).body['detail']);
+    expect(detail).toContain(new URL(url).hostname);
+    expect(/PUSH_TARGETS=(\S+)/.exec(detail)?.[1]).toBe(line);
+    expect((await answerWith(line ?? targets)).status).toBe(line === undefined ? 422 : 201);
+  });
+
+  test('private:NAME allows that name at any private address, and at no other one without TLS', () => {
+    const inside = '10.2.0.5 172.27.0.3 192.168.64.2 100.64.0.7 fd12::5 ::ffff:10.2.0.5';
+    expect(allowed('http://n8n', inside)).toEqual(inside.split(' '));
+    expect(allowed('http://n8n', '127.0.0.1 ::1 169.254.0.1 fe80::1 100.100.100.200 fd00:ec2::254 8.8.8.8')).toEqual(
+      [],
+    );
+    expect(allowed('https://n8n.example', `${inside} 8.8.8.8`)).toEqual(['8.8.8.8']);
+  });
+
+  test.each([
+    ['http://n8n', '172.27.0.3', /: 172\.27\.0\.3\. .* PUSH_TARGETS=private:n8n /],
+    ['https://n8n', '169.254.0.1', /: 169\.254\.0\.1\. .*no setting/],
+    ['http://n8n', '127.0.0.1', /: 127\.0\.0\.1\. .*no setting/],
+  ])('the error of a push to %s at %s names the address and the fix, and no other entry', (text, address, said) => {
+    const url = new URL(text);
+    const { message } = refusalOfPush(address, { url, ...rulesFor(url, ['private:secret'], false) });
+    expect(message).toMatch(said);
+    expect(message).not.toContain('secret');
   });
 
   test('a name that is not listed may resolve only into a listed range', () => {
