@@ -11,6 +11,11 @@
 
 name: item-integration
 
+# The network "outside" has a fixed range. A second deployment that sets only DATA_NETWORK would collide with the first one
+# there, so it gets any free range.
+include:
+  - ops/compose/outside${DATA_NETWORK:+-any}${OUTSIDE_NETWORK:+/../outside}.yml
+
 # --- what several services have in common ---
 
 x-service: &service
@@ -117,7 +122,8 @@ services:
     <<: *service
     image: nginx:1.30.7
     user: '101:101'
-    command: [sh, /ops/nginx/start.sh]
+    # Not in "environment": a further variable there would replace nginx at the next update, also without a proxy.
+    command: ${TRUST_PROXY:+env "TRUST_PROXY=${TRUST_PROXY:-}" "PUBLISH=${PUBLISH:-127.0.0.1}"} sh /ops/nginx/start.sh
     environment: { TLS_PORT: '${TLS_PORT:-8443}' }
     ports:
       # PUBLISH is this machine only, unless .env says otherwise. The status page needs no API key, so it is never for others.
@@ -161,8 +167,8 @@ services:
       REDIS_PASSWORD_FILE: /run/secrets/password
       SENTINEL_USERNAME: service
       SENTINEL_PASSWORD_FILE: /run/secrets/password
-      # Only nginx and Prometheus can reach the instances.
-      TRUST_PROXY: private
+      # Only nginx and Prometheus can reach the instances. They get the rest to reject an error before nginx does.
+      TRUST_PROXY: private${TRUST_PROXY:+,}${TRUST_PROXY:-}
       # Requests need a key as soon as this file exists. It must exist if other machines can connect (PUBLISH), unless
       # AUTH is off.
       API_KEYS_FILE: /keys/api-keys.json
@@ -175,6 +181,7 @@ services:
       PUBLISH: ${PUBLISH:-127.0.0.1}
       # From .env as they are; empty is unset.
       AUTH: ${AUTH:-}
+      PUBLIC_URL: ${PUBLIC_URL:-}
       ALLOWED_HOSTS: ${ALLOWED_HOSTS:-}
       CORS_ORIGINS: ${CORS_ORIGINS:-}
       PUSH_TARGETS: ${PUSH_TARGETS:-}
@@ -546,14 +553,12 @@ services:
 
 # "internal" networks have no connection to the outside.
 networks:
-  # nginx alone, for its ports.
+  # nginx, for its ports, and a proxy of yours.
   public:
   # From nginx to the instances.
   edge: { internal: true }
   # From the push workers to the instances.
   push: { internal: true }
-  # From the push workers to receivers.
-  outside:
   # Instances and archiver have a way out only for a bucket. The last one is for those that have two.
   archive: { internal: true }
   archive-outside:

@@ -6,6 +6,8 @@ import type { EventDelivery } from './events.ts';
 export type Access = {
   /** False if the service has no API keys: everybody may do everything. */
   readonly needsKey: boolean;
+  /** The setting PUBLIC_URL: where senders reach the service. Releases up to 0.5.0 lack it. */
+  readonly publicUrl?: string | null;
   /** The client of the key, without its space. Null without keys. */
   readonly client: string | null;
   readonly keyId: string | null;

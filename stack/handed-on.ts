@@ -6,7 +6,6 @@ const OWN = new Set([
   'PORT',
   'METRICS_PORT',
   'STREAM_PORT',
-  'TRUST_PROXY',
   'REDIS_URL',
   'REDIS_SENTINELS',
   'REDIS_MASTER_NAME',

@@ -51,10 +51,11 @@ export class Instance extends Part {
           METRICS_PORT: `${metricsPort ?? ''}`,
           ...loginSettings(secrets, 'service'),
           PUSH_KEY_FILE: pushKeyOf(secrets),
-          TRUST_PROXY: 'loopback',
           // In network namespaces and containers it is not on a loopback address.
           AUTH: host !== '127.0.0.1' && env['API_KEYS_FILE'] === undefined ? 'off' : '',
           ...env,
+          // Our nginx, and the proxies in front of it.
+          TRUST_PROXY: ['loopback', env['TRUST_PROXY']].filter(Boolean).join(),
         },
         dir: ROOT,
       },

@@ -1,6 +1,9 @@
 // nginx in front of local instances, with the configuration of production.
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { PATH } from './engine.ts';
 import type { Instance } from './instance.ts';
 import type { Launcher } from './launcher.ts';
 import { type NginxPorts, renderNginxConfig } from './nginx-config.ts';
@@ -18,8 +21,15 @@ export type NginxOptions = {
   /** The directory of the certificates. Turns TLS on. */
   readonly tls?: string | undefined;
   readonly isSmall?: boolean;
+  /** The setting TRUST_PROXY. */
+  readonly trustProxy?: string | undefined;
   readonly instances: readonly (Pick<Instance, 'host' | 'port' | 'streamPort'> & { readonly metricsPort?: number })[];
 };
+
+function trustedProxiesConfig(TRUST_PROXY = ''): string {
+  const script = fileURLToPath(new URL('../ops/nginx/trusted-proxies.sh', import.meta.url));
+  return TRUST_PROXY === '' ? '' : execFileSync('sh', [script], { env: { PATH, TRUST_PROXY }, encoding: 'utf8' });
+}
 
 const writeConfig = (dir: string, ports: NginxPorts): void =>
   writeFileSync(join(dir, 'nginx.conf'), renderNginxConfig(read('nginx.conf'), ports));
@@ -96,6 +106,7 @@ export class Nginx extends Part {
           }),
     };
     writeConfig(dir, all);
+    writeFileSync(join(dir, 'trusted-proxies.conf'), trustedProxiesConfig(options.trustProxy));
     return new Nginx(launcher, dir, all);
   }
 }

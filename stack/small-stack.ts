@@ -87,7 +87,10 @@ export async function startSmallStack(options: StackOptions): Promise<Stack<Sing
   await untilReady([service], archivers > 0 ? archiver : undefined, { dir, say, signal });
 
   const instances = [service];
-  const nginx = cleanup.use(await Nginx.create({ launcher, dir, ports, port: options.port, isSmall: true, instances }));
+  const trustProxy = options.env?.['TRUST_PROXY'];
+  const nginx = cleanup.use(
+    await Nginx.create({ launcher, dir, ports, port: options.port, isSmall: true, instances, trustProxy }),
+  );
   if (options.restart === true) supervise(nginx, say);
   await nginx.start();
   await nginx.ready(LONGEST_MS, signal);

@@ -24,6 +24,7 @@ Saves each item exactly once and keeps every acknowledged item.
 type OpenApiDocument = ReturnType<typeof createDocument>;
 
 const KEY = 'apiKey';
+const KEY_HEADER = 'apiKeyHeader';
 
 /** Adds the API key and its problems to all paths below /v1, and to pages with items. */
 function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
@@ -35,7 +36,11 @@ function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
         ? Object.fromEntries(
             Object.entries(operations).map(([method, operation]) => [
               method,
-              { ...operation, security: [{ [KEY]: [] }, {}], responses: { ...rejections, ...operation.responses } },
+              {
+                ...operation,
+                security: [{ [KEY]: [] }, { [KEY_HEADER]: [] }, {}],
+                responses: { ...rejections, ...operation.responses },
+              },
             ]),
           )
         : operations,
@@ -77,6 +82,12 @@ export function openApiDocument(version: string): OpenApiDocument {
     components: {
       securitySchemes: {
         [KEY]: { type: 'http', scheme: 'bearer', description: 'An API key, if the operators require one.' },
+        [KEY_HEADER]: {
+          type: 'apiKey',
+          in: 'header',
+          name: 'X-API-Key',
+          description: 'The same API key, for a proxy that uses Authorization for a password of its own.',
+        },
       },
       schemas: { BatchResult: batchResult, BatchTotals: batchTotals },
       // Responses to unknown paths and methods, which belong to no operation.

@@ -280,6 +280,9 @@ const may = z.boolean();
 const access = z
   .strictObject({
     needsKey: z.boolean().meta({ description: 'False if the service has no API keys.' }),
+    publicUrl: text('The setting PUBLIC_URL: where senders reach the service. Releases up to 0.5.0 lack it.')
+      .nullable()
+      .optional(),
     client: z.string().nullable(),
     keyId: z.string().nullable(),
     space: z.string().nullable(),
@@ -290,6 +293,7 @@ const access = z
   .meta({ id: 'Access' });
 const ACCESS = {
   needsKey: true,
+  publicUrl: 'https://hooks.example.com',
   client: 'support',
   keyId: 'k3x9a1b7c2d4',
   space: null,

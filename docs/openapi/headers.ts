@@ -14,7 +14,10 @@ export const HEADERS = {
     'The trace of the request (W3C Trace Context), if tracing is on. It continues a traceparent that the client sent. Probes and the feed have none.',
     /^00-[0-9a-f]{32}-[0-9a-f]{16}-0[01]$/,
   ),
-  Location: header('The path of the item.', /^\/v1\/items\/[0-9-]+$/),
+  Location: header(
+    'The path of the item, after the path that a proxy removes, if any.',
+    /^(\/[\w.~%-]+)*\/v1\/items\/[0-9-]+$/,
+  ),
   ETag: header(
     'The version of the response (RFC 9110, section 8.8.3). It is strong, or weak if a proxy compressed the response. If-None-Match accepts both.',
     /^(W\/)?"[^"]+"$/,

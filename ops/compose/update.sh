@@ -135,6 +135,7 @@ replace_others() {
 }
 
 update() {
+  sh "$scripts/keep-outside.sh" || fail 'the network "outside" could not be checked; nothing was changed'
   check_settings
   check_redis
   get_image

@@ -19,6 +19,7 @@ subscriptions: {}
 # The files that they name, such as { stripe.secret: whsec_… }.
 secretFiles: {}
 # Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
+# Behind a gateway, set PUBLIC_URL and TRUST_PROXY: see docs/proxy.md.
 # With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
 # With a bucket in HOLD_URL, webhooks are held while Redis is away: see docs/holding.md.
 # With both, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
@@ -56,7 +57,7 @@ nginx:
   serviceType: ClusterIP
   # Who may connect, as peers of a NetworkPolicy. Empty: all.
   from: []
-  # Networks of proxies whose X-Forwarded-For is true, such as 10.0.0.0/8. Then "from" must allow only these proxies.
+  # Networks of the proxies in front, as in settings.TRUST_PROXY. With either, "from" must allow only these proxies.
   trustedProxies: []
 
 # An HTTPRoute of the Gateway API.

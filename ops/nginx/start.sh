@@ -2,7 +2,8 @@
 # Starts nginx in compose, with TLS where there are certificates (TLS is set). nginx cannot read the environment in its
 # configuration, so this script writes the parts that depend on it.
 #
-#   TLS_PORT   the port of HTTPS for clients; plain HTTP redirects there
+#   TLS_PORT      the port of HTTPS for clients; plain HTTP redirects there
+#   TRUST_PROXY   the proxies in front, and PUBLISH: see trusted-proxies.sh
 #
 # Passes its arguments to nginx: -t only checks the configuration.
 set -eu
@@ -17,6 +18,8 @@ ln -sfn "/ops/nginx/$entry" "$run/conf/entry"
 case ${TLS_PORT:-443} in 443) port='' ;; *) port=:$TLS_PORT ;; esac
 # shellcheck disable=SC2016 # a variable of nginx
 printf 'map "" $https_port { default "%s"; }\n' "$port" >"$run/https-port.conf"
+
+sh /ops/nginx/trusted-proxies.sh >"$run/conf/trusted-proxies.conf"
 
 # For reload.sh.
 cat "$run/conf/nginx.conf" "$run"/conf/entry/* | cksum >"$run/loaded"

@@ -25,6 +25,7 @@ import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 import type { StatusAggregator } from '../status/aggregator.ts';
 import type { Snapshot } from '../status/report.ts';
+import type { ProxyWatch } from './access/proxy-watch.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
 import type { ENDLESS_TIMES } from './limits/limits.ts';
 import type { RateLimit } from './limits/rate-limit.ts';
@@ -73,6 +74,9 @@ export type SetupDeps = Pick<Surroundings, 'known' | 'inFile'> & {
 export type AppDeps = OpsDeps &
   StatusDeps & {
     readonly metrics: Metrics;
+    /** PUBLIC_URL, without a slash at the end. */
+    readonly publicUrl: string | null;
+    readonly proxyWatch: ProxyWatch;
     readonly submit: Submit;
     /** Null without a holding place. */
     readonly hold: Hold | null;

@@ -29,6 +29,7 @@ import { limitBodyTime } from './limits/body-timeout.ts';
 import { type Check, installChecks } from './server/checks.ts';
 import { installCors } from './access/cors.ts';
 import { checkUrl, installErrorHandler, renderError } from './response/error-handler.ts';
+import { keepPathInHeaders } from './access/forwarded.ts';
 import { checkHost } from './access/known-hosts.ts';
 import * as limits from './limits/limits.ts';
 import { installResponseShare, limitBodies } from './limits/memory-share.ts';
@@ -50,8 +51,10 @@ import { webhookRoutes } from './webhooks/webhook-routes.ts';
 /** Every application for clients. */
 async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<() => void> {
   installResponseShare(app);
+  keepPathInHeaders(app, deps);
   return prepare(app, deps, { ...deps, onUnreadable: unreadableWebhooks(app, deps) }, () => [
     leaveToNextInstance(deps),
+    (request) => deps.proxyWatch.see(request, deps),
     checkHost(deps.allowedHosts, () => deps.keys?.areRequired() !== true),
     authenticate(app, deps),
     limitRate(app, deps.rateLimit),

@@ -47,7 +47,9 @@ export type ReporterDeps = {
   /** Whether another site is the active one. That it saves nothing is then no outage. */
   readonly isPassive?: () => boolean;
   readonly save: (request: Omit<SaveRequest, 'deadlineMs'>) => Promise<StoredOutcome>;
-  /** From the settings. */
+  /** PUBLIC_URL. If it is set, all links begin with it. */
+  readonly publicUrl?: string | undefined;
+  /** From ALLOWED_HOSTS. */
   readonly consoleOrigin: string | null;
   readonly onFailure: (error: Error) => void;
   readonly intervalMs: number;
@@ -115,7 +117,8 @@ export class Reporter {
   }
 
   get #consoleOrigin(): string | null {
-    return bestOrigin(this.#operatorOrigin, this.#ledger.consoleOrigin, this.#deps.consoleOrigin, this.#localOrigin);
+    const { publicUrl, consoleOrigin } = this.#deps;
+    return publicUrl ?? bestOrigin(this.#operatorOrigin, this.#ledger.consoleOrigin, consoleOrigin, this.#localOrigin);
   }
 
   #subscribedTo(source: string): Consumer[] {

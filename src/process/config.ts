@@ -123,6 +123,10 @@ function findContradiction(config: Config): string | null {
   return null;
 }
 
+/** The host names that work without an API key. */
+export const allowedHostsOf = ({ ALLOWED_HOSTS = [], PUBLIC_URL }: Config): string[] =>
+  PUBLIC_URL === undefined ? ALLOWED_HOSTS : [...ALLOWED_HOSTS, new URL(PUBLIC_URL).hostname.replace(/\.$/, '')];
+
 /** Null without SITE. */
 export const siteOf = ({ SITE, STANDBY_OF }: Config): Site | null =>
   SITE === undefined ? null : { name: SITE, isStandby: STANDBY_OF !== undefined };

@@ -17,7 +17,8 @@ type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'problems'> &
     readonly heldWebhooks: () => number;
   };
 
-export function openNotices({ ALLOWED_HOSTS: hosts = [], SAVE_DEADLINE_MS }: Config, needs: Needs): Reporter {
+export function openNotices(config: Config, needs: Needs): Reporter {
+  const { ALLOWED_HOSTS: hosts = [], PUBLIC_URL, SAVE_DEADLINE_MS } = config;
   const { readiness, logger, submit, sourceWatch, counts, heldWebhooks } = needs;
   const host = hosts.find((name) => name !== '*');
   return new Reporter({
@@ -32,6 +33,7 @@ export function openNotices({ ALLOWED_HOSTS: hosts = [], SAVE_DEADLINE_MS }: Con
         .flatMap(problemsOfSubscription)
         .filter(({ kind }) => kind === 'items-parked'),
     ],
+    publicUrl: PUBLIC_URL,
     consoleOrigin: host === undefined ? null : originAt(host, false),
     onFailure: ({ message }) => logger.warn({ reason: message }, 'notices cannot be saved now'),
     intervalMs: ROUND_MS,

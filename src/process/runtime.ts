@@ -17,7 +17,7 @@ import type { StoreHooks } from '../redis/save/save-store.ts';
 import { CONNECTIONS } from '../redis/store.ts';
 import { EventFinder } from '../search/event-finder.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
-import { type Config, ConfigError } from './config.ts';
+import { allowedHostsOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { shutDown } from './shutdown.ts';
 import { type Start, type StartedFiles, startFiles } from './start-files.ts';
@@ -98,7 +98,20 @@ export async function start(
 function appDepsOf(
   { config, logger, readiness }: Start,
   { keys, sourceWatch }: StartedFiles,
-  { store, site, subscriptions, senders, setup, kept, queue, saving, holding, status, notices }: StartedStore,
+  {
+    store,
+    site,
+    subscriptions,
+    senders,
+    setup,
+    kept,
+    queue,
+    saving,
+    holding,
+    status,
+    notices,
+    proxyWatch,
+  }: StartedStore,
 ): Omit<AppDeps, 'isTrustedProxy' | 'tracer'> {
   return {
     ...saving,
@@ -121,7 +134,9 @@ function appDepsOf(
     hasLegacyLabels: config.FORMER_METRICS === 'on',
     servesMetrics: config.METRICS_PORT === undefined,
     corsOrigins: config.CORS_ORIGINS ?? null,
-    allowedHosts: config.ALLOWED_HOSTS ?? [],
+    allowedHosts: allowedHostsOf(config),
+    publicUrl: config.PUBLIC_URL ?? null,
+    proxyWatch,
     keys: keys.check,
     subscriptions: {
       consumers: subscriptions.entries,

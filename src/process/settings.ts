@@ -52,6 +52,15 @@ const list = <T extends z.ZodType<unknown, string>>(entry: T) =>
 const ORIGINS = 'must be * or up to 64 origins as browsers send them (https://app.example, no path, no / at the end)';
 const origin = z.string().refine((text) => /^https?:/.test(text) && URL.parse(text)?.origin === text, ORIGINS);
 
+const PUBLIC_FORM = 'must be like https://hooks.example.com or https://example.com/hooks, without user, query or #';
+/** The value has no slash at its end. */
+const publicUrl = z
+  .string()
+  .max(200, 'must have at most 200 characters')
+  .regex(/^https?:\/\/[^\s/\\?#@*]+(\/[\w.~%-]+)*\/?$/i, { error: PUBLIC_FORM, abort: true })
+  .refine((text) => URL.canParse(text), PUBLIC_FORM)
+  .transform((text) => new URL(text).href.replace(/\/$/, ''));
+
 const redisUrl = z
   .url({ protocol: /^rediss?$/, error: 'must be a redis:// or rediss:// URL', abort: true })
   .refine(isOneNode, 'must have the form redis://user:password@host:port/database, encoded like any URL');
@@ -202,7 +211,12 @@ export const settingsSchema = z.object({
   TRUST_PROXY: list(nonEmpty.max(64))
     .optional()
     .describe(
-      'Proxies whose headers X-Forwarded-* and X-Attempt-Id count: addresses, CIDR ranges, `loopback` or `private`.',
+      'Proxies in front of the service, whose X-Forwarded-* headers count: IP addresses, CIDR ranges, `loopback` or `private`. See docs/proxy.md.',
+    ),
+  PUBLIC_URL: publicUrl
+    .optional()
+    .describe(
+      'Where senders and people reach the service, such as `https://hooks.example.com` or `https://example.com/hooks`. See docs/proxy.md.',
     ),
   CORS_ORIGINS: z
     .string()
@@ -230,11 +244,11 @@ export const settingsSchema = z.object({
     z
       .string()
       .toLowerCase()
-      .refine(isPushTarget, 'must be like hooks.slack.com, *.shop.example, 10.2.0.0/16 or loopback'),
+      .refine(isPushTarget, 'must be like hooks.slack.com, *.shop.example, private:handler, 10.2.0.0/16 or loopback'),
   )
     .optional()
     .describe(
-      'Where a stored push may go: host names replace "all public HTTPS addresses", and ranges or `loopback` are added. Set it for the push workers, too.',
+      'Where a stored push may go: host names replace "all public HTTPS addresses", and `private:NAME` (one host at any private address), ranges or `loopback` are added. Set it for the push workers, too.',
     ),
   PUSH_KEY: z
     .string()

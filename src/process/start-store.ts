@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { hostname } from 'node:os';
 import { ANONYMOUS } from '../access/key-file.ts';
+import { ProxyWatch } from '../http/access/proxy-watch.ts';
 import { SourceHealth } from '../http/evidence/source-health.ts';
 import { BatchAdmission } from '../http/save/batch-admission.ts';
 import type { LateSaveDeps } from '../http/webhooks/late-save.ts';
@@ -117,6 +118,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   findings.add(() => findingsOf('setup', setup.problems()));
   findings.add(() => site?.problems() ?? []);
   findings.addUnlogged(() => sourceWatch.problems);
+  const proxyWatch = new ProxyWatch(() => performance.now());
+  findings.addUnlogged(() => proxyWatch.problems);
 
   // The host name identifies containers, the port identifies processes on one machine.
   const self = {
@@ -125,7 +128,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     version: withCommit(version),
     startedAt: Date.now(),
   };
-  const sourceHealth = new SourceHealth({ evidence, kept, metrics, maxContentBytes: config.MAX_CONTENT_BYTES });
+  const { PUBLIC_URL: publicUrl = null, MAX_CONTENT_BYTES: maxContentBytes } = config;
+  const sourceHealth = new SourceHealth({ evidence, kept, metrics, publicUrl, maxContentBytes });
   const status = new StatusAggregator({
     ...store.reports,
     measure: async () => ({
@@ -171,5 +175,6 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     findings,
     status,
     notices,
+    proxyWatch,
   };
 }

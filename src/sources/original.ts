@@ -21,6 +21,7 @@ const NOT_OF_SENDER = new Set([
   'transfer-encoding',
   'upgrade',
   'x-attempt-id',
+  'x-forwarded-by',
   'x-forwarded-for',
   'x-forwarded-proto',
   'x-last-attempt',

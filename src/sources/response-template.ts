@@ -40,7 +40,6 @@ export type Filling = { readonly webhook: Webhook; readonly secret: string; read
 
 const MAX_VALUE_LENGTH = 4_096;
 const HEADER_VALUE = /^[\x20-\x7e]+$/;
-const LOOPBACK = /^https:\/\/(?:localhost|127\.[\d.]+|\[::1\])[:/]/;
 
 export const placeholdersOf = ({ headers, body, hash, hmac }: ResponseTemplate): Placeholder[] =>
   [...Object.values(headers).flat(), ...body, ...(hash?.of ?? []), ...(hmac?.of ?? [])].filter(
@@ -87,13 +86,13 @@ function valueAt(at: Placeholder, template: ResponseTemplate, filling: Filling):
   return createHmac(digest.algorithm, secret).update(text).digest(digest.encoding);
 }
 
-/** The address that the sender was given: without the parameters that it adds, and with HTTPS, which a proxy may have ended. */
+/** The URL that the sender was given, without the parameters that it adds. */
 function addressOf(webhook: Webhook, template: ResponseTemplate): string | undefined {
-  const [secure = '', plain] = webhook.urls();
-  if (plain === undefined) return undefined;
+  const [url] = webhook.urls();
+  if (url === undefined) return undefined;
   const added = placeholdersOf(template).flatMap((at) => (at.place === 'query' ? at.name : []));
   const query = filteredQuery(webhook.query, (name) => !added.includes(name));
-  return (LOOPBACK.test(secure) ? plain : secure) + (query && `?${query}`);
+  return url + (query && `?${query}`);
 }
 
 /** A value of the request stays a value, whatever characters it has. */

@@ -70,6 +70,7 @@ export const PROBLEM_KINDS = [
   'site',
   'standby-lag',
   'setup',
+  'proxy-untrusted',
   'instance-silent',
   'source-rejected',
   'source-partly-rejected',

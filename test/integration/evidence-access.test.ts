@@ -104,6 +104,7 @@ test('a flood is counted in few entries, keeps its true reason after 429, and le
 test('a key learns what it is and may do', async () => {
   expect(await as('stranger').access()).toEqual({
     needsKey: true,
+    publicUrl: null,
     client: 'stranger',
     keyId: idOf('stranger'),
     space: 'acme',

@@ -101,6 +101,7 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
     'docker-compose.yml': '',
     'nginx.conf': '',
     'ops/nginx/reload.sh': '',
+    'ops/compose/keep-outside.sh': '',
     'ops/compose/restart-redis.sh': restartOf('Redis'),
     'ops/compose/restart-instances.sh': restartOf('instances'),
     services: `${services.join('\n')}\n`,

@@ -6,6 +6,7 @@ import type { KeyCheck } from '../../src/access/keyring.ts';
 import { KeptQueue } from '../../src/evidence/kept-queue.ts';
 import { Recorder } from '../../src/evidence/recorder.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
+import { ProxyWatch } from '../../src/http/access/proxy-watch.ts';
 import { buildApp } from '../../src/http/app.ts';
 import { contentDiffers } from '../../src/items/content.ts';
 import { BatchAdmission } from '../../src/http/save/batch-admission.ts';
@@ -192,6 +193,8 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
   let log = '';
   const app = await build({
     allowedHosts: [],
+    publicUrl: null,
+    proxyWatch: new ProxyWatch(() => performance.now()),
     keys: null,
     sources: new Map(),
     auditLog: null,

@@ -48,7 +48,8 @@ spec:
               "SUBSCRIPTIONS_FILE" "/run/secrets/files/subscriptions.json"
               "PUSH_KEY_FILE" "/run/secrets/push/key"
               "SETUP_KEY_FILE" "/run/secrets/setup/key"
-            ) (omit .Values.settings "REDIS_URL") (include "redis-settings" (list . "service") | fromJson) (dict "TRUST_PROXY" "private")) | trim | nindent 12 }}
+              "TRUST_PROXY" (list "private" .Values.settings.TRUST_PROXY | compact | join ",")
+            ) (omit .Values.settings "REDIS_URL") (include "redis-settings" (list . "service") | fromJson)) | trim | nindent 12 }}
           ports:
             - { name: http, containerPort: 3000 }
             - { name: streams, containerPort: 3001 }

@@ -4,9 +4,26 @@
 {{- (.Files.Glob "files/{nginx.conf,entry/server.conf}").AsConfig }}
 http.conf: |
   real_ip_header X-Forwarded-For;
-  {{- range .Values.nginx.trustedProxies }}
+  {{- $words := dict "loopback" (list "127.0.0.0/8" "::1/128") "private" (list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "fc00::/7") }}
+  {{- $ranges := list }}
+  {{- with .Values.settings.TRUST_PROXY }}
+  real_ip_recursive on;
+  {{- end }}
+  {{- range concat .Values.nginx.trustedProxies (.Values.settings.TRUST_PROXY | default "" | nospace | splitList "," | compact) }}
+  {{- $ranges = concat $ranges (get $words . | default (list .)) }}
+  {{- end }}
+  {{- range uniq $ranges }}
+  {{- if not (regexMatch "^[0-9A-Fa-f.:/]+$" .) }}
+  {{- fail (printf "settings.TRUST_PROXY and nginx.trustedProxies: %s is not an address, a CIDR range, loopback or private" .) }}
+  {{- end }}
   set_real_ip_from {{ . }};
   {{- end }}
+  geo $realip_remote_addr $peer_trust {
+    default untrusted;
+    {{- range uniq $ranges }}
+    {{ . }} trusted;
+    {{- end }}
+  }
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

@@ -76,7 +76,11 @@ export function authenticate(
         throw new ServiceFailure('store-unavailable', 'it is not known yet whether keys are required');
       return;
     }
-    request.caller = keys.callerOf(isPage ? bearerIn(authorization) : authorization);
+    const apiKey = request.headers['x-api-key'];
+    // A proxy or gateway may use either header for its own login.
+    request.caller =
+      keys.callerOf(isPage ? bearerIn(authorization) : authorization) ??
+      (apiKey === undefined ? null : keys.callerOf(`Bearer ${String(apiKey)}`));
     if (request.caller === null) {
       httpAuthentications.inc({ outcome: 'rejected' });
       throw app.failedLogin(request, isPage ? PASSWORD_NEEDED : unauthorized());

@@ -9,13 +9,14 @@ const RANGE = /^([^/%]+)(?:\/(\d{1,3}))?$/;
 /** Cache results, because every request needs one and most come from the same few addresses. */
 const MAX_ANSWERS = 1_000;
 
+/** The entries of TRUST_PROXY, with ranges in place of the words. ops/nginx/trusted-proxies.sh and the Helm chart have the same. */
+const rangesOf = (entries: readonly string[]): string[] =>
+  entries.flatMap((entry) => (entry === 'loopback' ? LOOPBACK : entry === 'private' ? PRIVATE : [entry]));
+
 /** Returns a test for addresses. Entries are addresses, CIDR ranges, `loopback` or `private`. Throws for others. */
 export function trustedProxies(entries: readonly string[]): (address: string | undefined) => boolean {
   const list = new BlockList();
-  for (const entry of entries) {
-    const ranges = entry === 'loopback' ? LOOPBACK : entry === 'private' ? PRIVATE : [entry];
-    for (const range of ranges) addRange(list, range);
-  }
+  for (const range of rangesOf(entries)) addRange(list, range);
   const isInList = (address: string): boolean => {
     const version = isIP(address);
     return version !== 0 && list.check(address, version === 6 ? 'ipv6' : 'ipv4');

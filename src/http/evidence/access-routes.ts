@@ -4,6 +4,7 @@ import { ALL_SCOPES, type Scope, SETUP_SCOPE } from '../../access/key-file.ts';
 import { nameIn } from '../../items/space.ts';
 import { originAt } from '../../notices/console-origin.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
+import { type ProxyDeps, reachedAt } from '../access/forwarded.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { whyNotSetup } from '../setup/setup-access.ts';
@@ -22,18 +23,29 @@ export function rejectUnlessOperator(request: FastifyRequest): void {
   throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
 }
 
-/** Where the client has reached the service. */
-export const originOf = ({ headers, protocol }: FastifyRequest): string | null =>
-  originAt(headers.host ?? '', protocol === 'https' || headers.origin?.startsWith('https:') === true);
+/** Where the client has reached the service, with the path that a proxy removes. */
+export function originOf(request: FastifyRequest, deps: ProxyDeps): string | null {
+  const { host, prefix } = reachedAt(request, deps);
+  const { origin, referer } = request.headers;
+  // The browser knows about TLS even if the proxy does not say.
+  const isSecure =
+    request.protocol === 'https' ||
+    origin?.startsWith('https:') === true ||
+    referer?.startsWith(`https://${host}/`) === true;
+  const found = originAt(host, isSecure);
+  return found && found + prefix;
+}
 
-export function accessRoutes(app: FastifyInstance, { keys, setup, snapshot, notices }: AppDeps): void {
+export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { keys, setup, snapshot, notices, publicUrl } = deps;
   app.get('/v1/access', { config: { ...config, scope: ALL_SCOPES } }, async (request, reply) => {
     const { caller } = request;
     // The console asks this first.
-    if (isOperator(request)) notices?.reachedAt(originOf(request), 'operator');
+    if (isOperator(request)) notices?.reachedAt(originOf(request, deps), 'operator');
     const has = (scope: Scope): boolean => hasScope(request, scope);
     return sendFresh(reply, {
       needsKey: keys?.areRequired() === true,
+      publicUrl,
       client: caller && nameIn(caller.client),
       keyId: caller?.keyId ?? null,
       space: spaceIn(request) || null,

@@ -29,7 +29,7 @@ const NOT_OF_SOURCE: ReadonlySet<string> = new Set([
 
 export const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
 
-type Deps = Pick<AppDeps, 'evidence' | 'kept' | 'maxContentBytes' | 'metrics'>;
+type Deps = Pick<AppDeps, 'evidence' | 'kept' | 'maxContentBytes' | 'publicUrl' | 'metrics'>;
 
 export class SourceHealth {
   readonly #deps: Deps;
@@ -119,7 +119,7 @@ const sumAt = (i: number, points: readonly { readonly counts: Counts }[]): numbe
 function isOfSender({ reason, method, headerNames }: Rejection, { signer }: Source): boolean {
   if (reason === 'signature-wrong' || reason === 'signature-stale') return true;
   if (NOT_OF_SOURCE.has(reason) || !['POST', 'PUT', 'PATCH'].includes(method)) return false;
-  if (reason === 'unauthorized') return headerNames.includes('authorization');
+  if (reason === 'unauthorized') return headerNames.some((name) => name === 'authorization' || name === 'x-api-key');
   const fields = signer?.ways.map(fieldOf) ?? [];
   const isSent = (at: (typeof fields)[number]): boolean =>
     at.place !== 'header' || spellingsOf(at.name).some((name) => headerNames.includes(name));

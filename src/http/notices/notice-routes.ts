@@ -11,12 +11,13 @@ import { sendFresh } from '../evidence/responses.ts';
 
 const NOBODY = 'no subscription would get it: add one with "space": "_service" and "sources": ["notices"]';
 
-export function noticeRoutes(app: FastifyInstance, { notices, keys, corsOrigins, setup }: AppDeps): void {
+export function noticeRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { notices, keys, corsOrigins, setup } = deps;
   const statusCodes = [201, 400, 401, 403, 404, 413, 415, 429, 500, 503];
   app.post('/v1/notices/test', { config: { scope: 'subscriptions:manage', statusCodes } }, async (request, reply) => {
     rejectOtherWebsites(request, corsOrigins);
     rejectUnlessOperator(request);
-    notices?.reachedAt(originOf(request), 'operator');
+    notices?.reachedAt(originOf(request, deps), 'operator');
     // Another instance may have stored the subscription just now.
     if (setup.isOn()) await lookAgain(setup);
     const saved = (await notices?.test()) ?? null;
@@ -27,7 +28,7 @@ export function noticeRoutes(app: FastifyInstance, { notices, keys, corsOrigins,
   const scope = unlessPush(keys, 'subscriptions:manage');
   const config = { scope, statusCodes: [200, 401, 403, 429, 500, 503], worksWithoutStore: true };
   app.get('/v1/notices/outage', { config }, async (request, reply) => {
-    if (request.caller === PUSH_CALLER) notices?.reachedAt(originOf(request), 'push');
+    if (request.caller === PUSH_CALLER) notices?.reachedAt(originOf(request, deps), 'push');
     else rejectUnlessOperator(request);
     return sendFresh(reply, notices?.outage() ?? { problems: [], consoleOrigin: null });
   });

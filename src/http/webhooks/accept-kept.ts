@@ -10,6 +10,7 @@ import { verify } from '../../sources/signing/verify.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { itemsOf, type WebhookItem } from '../../sources/webhook-items.ts';
+import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { saveLater } from './late-save.ts';
@@ -23,18 +24,32 @@ const HOUR_MS = 3_600_000;
 /** `items` is empty for a sender's check of the address. */
 type Valid = KeptWebhook & { readonly items: () => readonly WebhookItem[] };
 
+export type KeptDeps = Pick<AppDeps, 'maxContentBytes' | 'publicUrl'>;
+
+/** A missing or wrong PUBLIC_URL may be why it was rejected. Its last URL is the one without the path of a proxy. */
+function withPublicUrl(webhook: Webhook, publicUrl: string | null): Webhook {
+  const urls = webhook.urls();
+  const path = urls.at(-1)?.replace(/^https?:\/\/[^/]*/, '');
+  return publicUrl === null || path === undefined ? webhook : { ...webhook, urls: () => [publicUrl + path, ...urls] };
+}
+
 /** As of its arrival, because a signed time is old by now. */
-export function verifyKept({ record }: Kept, source: Source, maxItemBytes: number): Valid | 'invalid' | 'tooLarge' {
+export function verifyKept(
+  { record }: Kept,
+  source: Source,
+  { maxContentBytes, publicUrl }: KeptDeps,
+): Valid | 'invalid' | 'tooLarge' {
   const kept = record && unpackWebhook(record);
   if (kept === null || source.signer === null) return 'invalid';
-  const { webhook, receivedMs } = kept;
+  const { receivedMs } = kept;
+  const webhook = withPublicUrl(kept.webhook, publicUrl);
   const proof = verify({ ...source.signer, ways: source.signer.ways.filter(isSignature) }, webhook, receivedMs);
   if (typeof proof === 'string') return 'invalid';
   const isCheck = answerToCheck(source, webhook, source.signer.secrets[proof.secret ?? 0] ?? '') !== undefined;
   if (isCheck) return { ...kept, items: () => [] };
   const event = withEventInQuery(webhook, source);
   try {
-    const elements = checkedElements(source, event, maxItemBytes);
+    const elements = checkedElements(source, event, maxContentBytes);
     return { ...kept, items: () => itemsOf(source, event, proof, elements) };
   } catch (error) {
     if (error instanceof ProblemError) return 'tooLarge';
@@ -56,7 +71,7 @@ export async function acceptKept(source: Source, { after, isDryRun, by }: Wanted
     const { webhooks, newest } = await deps.kept.store.read(inSpace(source.space, source.name), last);
     for (const kept of webhooks) {
       if (last !== after && deps.nowMs() > endMs) return { ...counts, next: last };
-      const verified = verifyKept(kept, source, deps.maxContentBytes);
+      const verified = verifyKept(kept, source, deps);
       counts[typeof verified === 'string' ? verified : 'valid']++;
       if (typeof verified !== 'string' && !isDryRun) counts[await acceptOne(verified, kept, source, by, deps)]++;
       last = kept.position;

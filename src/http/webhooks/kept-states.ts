@@ -4,7 +4,7 @@ import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { waitAtMost } from '../../timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { verifyKept } from './accept-kept.ts';
+import { type KeptDeps, verifyKept } from './accept-kept.ts';
 
 /** A response does not wait longer. The verifying goes on, for a later one. */
 const WAIT_MS = 1_000;
@@ -19,11 +19,11 @@ type Progress = {
 };
 
 export class KeptStates {
-  readonly #deps: Pick<AppDeps, 'kept' | 'maxContentBytes'>;
+  readonly #deps: Pick<AppDeps, 'kept'> & KeptDeps;
   /** A change of a secret or of the sources file makes a new `Source`. */
   readonly #progress = new WeakMap<Source, Progress>();
 
-  constructor(deps: Pick<AppDeps, 'kept' | 'maxContentBytes'>) {
+  constructor(deps: Pick<AppDeps, 'kept'> & KeptDeps) {
     this.#deps = deps;
   }
 
@@ -37,7 +37,7 @@ export class KeptStates {
   }
 
   async #verifyNew(source: Source, progress: Progress): Promise<VerifiedState> {
-    const { kept, maxContentBytes } = this.#deps;
+    const { kept } = this.#deps;
     progress.state = null;
     let isWhole = progress.verified.length === 0;
     for (;;) {
@@ -45,7 +45,7 @@ export class KeptStates {
       const { webhooks, ...state } = await kept.store.read(inSpace(source.space, source.name), after);
       progress.state = state;
       for (const one of webhooks) {
-        const isValid = typeof verifyKept(one, source, maxContentBytes) !== 'string';
+        const isValid = typeof verifyKept(one, source, this.#deps) !== 'string';
         progress.verified.push({ position: one.position, isValid });
       }
       if ((state.newest ?? 0) > (webhooks.at(-1)?.position ?? after)) continue;

@@ -7,6 +7,7 @@ import { LOST_KEY } from '../../setup/open-entry.ts';
 import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
 import { isSignature, timesOf, type AuthScheme } from '../../sources/signing/auth-scheme.ts';
+import { hasSlot } from '../../sources/signing/template.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -16,7 +17,7 @@ import { PROBLEMS } from '../response/problems.ts';
 const MAX_HEADER_NAMES = 30;
 const MAX_NAME_LENGTH = 40;
 const MAX_VALUE_LENGTH = 120;
-const MAX_DETAIL_LENGTH = 300;
+const MAX_DETAIL_LENGTH = 400;
 /** Each costs another check of the signature. */
 const MAX_CORRECTIONS = 4;
 
@@ -59,12 +60,15 @@ export function recordRejection(error: Error, source: Source, request: Described
   }));
 }
 
+const withoutSecrets = (text: string, length: number, { signer }: Source): string =>
+  signer?.secrets.some((secret) => text.toLowerCase().includes(secret.toLowerCase())) === true
+    ? '(withheld)'
+    : cut(text, length);
+
 /** Without the body, the query and credentials. */
 export function describeRequest(request: Described, source: Source) {
   const { headers } = request;
-  const secrets = source.signer?.secrets.map((secret) => secret.toLowerCase()) ?? [];
-  const shown = (text: string, length: number): string =>
-    secrets.some((secret) => text.toLowerCase().includes(secret)) ? '(withheld)' : cut(text, length);
+  const shown = (text: string, length: number): string => withoutSecrets(text, length, source);
   const valueOf = (name: string): string | null => {
     const value = source.secretPlaces.has(`header:${name}`) ? undefined : headers[name];
     return value === undefined ? null : shown(String(value), MAX_VALUE_LENGTH);
@@ -91,8 +95,18 @@ function reasonFor(refusal: Refusal, ways: readonly AuthScheme[], webhook: Webho
     : 'the sender has another secret';
   return {
     reason: 'signature-wrong',
-    detail: (source) => `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}`}`,
+    detail: (source) =>
+      `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}${urlCause(present, webhook, source)}`}`,
   };
+}
+
+/** Without the query and the sub-path, which can have secrets. */
+function urlCause(way: AuthScheme, { urls, path = '' }: Webhook, source: Source): string {
+  if (!isSignature(way) || !hasSlot(way.signs, 'url')) return '';
+  const [url = ''] = (way.url ?? urls()[0] ?? '').split('?', 1);
+  const shown = path !== '' && url.endsWith(path) ? `${url.slice(0, -path.length)}/…` : url;
+  const setting = way.url === undefined ? 'set PUBLIC_URL' : 'correct "url" in "verify"';
+  return `. The signature also covers the URL, and was checked for ${withoutSecrets(shown, MAX_VALUE_LENGTH, source)} (if the sender uses another URL, ${setting})`;
 }
 
 const isOutdated = (way: AuthScheme): boolean => isSignature(way) && way.isOutdated === true;

@@ -6,6 +6,7 @@ import { isPresent } from '../../sources/signing/signed-text.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { bodyOf, filteredQuery, type Webhook } from '../../sources/webhook.ts';
+import { firstOf, reachedAt } from '../access/forwarded.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { proxyAttemptOf } from '../save/save-request.ts';
@@ -21,7 +22,7 @@ export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
     headerNames: request.raw.rawHeaders.filter((_, i) => i % 2 === 0),
     path: checkedSubPath(request),
     query: queryOf(request),
-    urls: () => addressesOf(request),
+    urls: () => urlsOf(request, deps),
     bytes: sent,
     unpacked,
     body: bodyOf(unpacked, request.headers),
@@ -82,13 +83,20 @@ function headersAsSent({ headers, raw: { rawHeaders } }: FastifyRequest): Webhoo
   return type === headers['content-type'] ? headers : { ...headers, 'content-type': type };
 }
 
-function addressesOf(request: FastifyRequest): string[] {
+const LOOPBACK = /^(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
+
+/** The likeliest one first. A proxy may have ended TLS, or changed the host, without saying so or being trusted. */
+function urlsOf(request: FastifyRequest, deps: AppDeps): string[] {
   const { headers } = request;
-  const [path] = sentUrlOf(request).split('?', 1);
-  const hosts = [headers['x-forwarded-host'], headers.host].map((host) =>
-    String(host ?? '')
-      .split(',')[0]
-      ?.trim(),
-  );
-  return hosts.flatMap((host) => (host ? [`https://${host}${path}`, `http://${host}${path}`] : []));
+  const [path = ''] = sentUrlOf(request).split('?', 1);
+  const { host, prefix } = reachedAt(request, deps);
+  const others = [firstOf(headers['x-forwarded-host']), firstOf(headers.host)];
+  const bases = [...(prefix !== '' || !others.includes(host) ? [host + prefix] : []), ...others].flatMap((base) => {
+    const schemes =
+      LOOPBACK.test(base.split('/', 1)[0] ?? '') && request.protocol !== 'https'
+        ? ['http', 'https']
+        : ['https', 'http'];
+    return base === '' ? [] : schemes.map((scheme) => `${scheme}://${base}`);
+  });
+  return [...new Set(deps.publicUrl === null ? bases : [deps.publicUrl, ...bases])].map((base) => base + path);
 }

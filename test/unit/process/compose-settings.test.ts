@@ -8,14 +8,17 @@ import { UNLISTED } from '../../support/settings-table.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 const COMPOSE = read('docker-compose.yml') + read('docker-compose.override.yml');
-const { services } = parse(COMPOSE, { merge: true }) as { services: { api: { environment: Record<string, string> } } };
+const INCLUDED = ['shards-1-managed', 'shards-1-small', 'outside'];
+const { services } = parse(read('docker-compose.yml'), { merge: true }) as {
+  services: { api: { environment: Record<string, string> } };
+};
 
 /** Variables that a service gets as they are, by a name without a value. */
 const passedOn = [...COMPOSE.matchAll(/^ +([A-Z_]+):$/gm)].map(([, name = '']) => [name, ''] as const);
 /** Name and default of all variables in the file, except those that people need not know. */
 const taken = new Map(
   [
-    ...(COMPOSE + read('ops/compose/shards-1-managed.yml') + read('ops/compose/shards-1-small.yml')).matchAll(
+    ...(COMPOSE + INCLUDED.map((name) => read(`ops/compose/${name}.yml`)).join('')).matchAll(
       /(?<!\$)\$\{(\w+):-([^}]*)\}/g,
     ),
   ]

@@ -46,7 +46,7 @@ async function start() {
   const service = await createTestApp({ sources, sourceWatch, evidence, kept });
   onTestFinished(async () => service[Symbol.asyncDispose]());
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
-  const health = new SourceHealth({ evidence, kept, metrics, maxContentBytes: MAX_CONTENT_BYTES });
+  const health = new SourceHealth({ evidence, kept, metrics, publicUrl: null, maxContentBytes: MAX_CONTENT_BYTES });
   const problems = () => health.problemsOf(sources.values());
   return {
     service,

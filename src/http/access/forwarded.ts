@@ -1,0 +1,65 @@
+// Where a client has reached the service, according to PUBLIC_URL and trusted proxies.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+
+export type ProxyDeps = {
+  readonly isTrustedProxy: (address: string | undefined) => boolean;
+  readonly publicUrl: string | null;
+};
+
+/** It goes into links and headers, and two slashes would lead to another host. */
+const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~%-]{1,100}){1,10}$/;
+
+/** Who has sent the X-Forwarded-* headers of a request. */
+export type Forwarder = { readonly address: string; readonly isTrusted: boolean };
+
+/** Null if that is our own nginx. If it got such headers itself, it says from whom in X-Forwarded-By. */
+export function forwarderOf(
+  { socket, headers }: FastifyRequest,
+  { isTrustedProxy }: Pick<ProxyDeps, 'isTrustedProxy'>,
+): Forwarder | null {
+  if (!isTrustedProxy(socket.remoteAddress)) return { address: socket.remoteAddress ?? '', isTrusted: false };
+  const by = headers['x-forwarded-by'];
+  if (by === undefined) return null;
+  const [trust, address = ''] = String(by).split('=');
+  return { address, isTrusted: trust === 'trusted' };
+}
+
+/** In a chain of proxies, the first entry is from the one that the client has reached. */
+export const firstOf = (header: string | string[] | undefined): string =>
+  String(header ?? '')
+    .split(',')[0]
+    ?.trim() ?? '';
+
+/** The host with its port, and the path that a proxy has removed. */
+export function reachedAt(request: FastifyRequest, deps: ProxyDeps): { host: string; prefix: string } {
+  const { headers } = request;
+  const isTrusted = forwarderOf(request, deps)?.isTrusted !== false;
+  const forwarded = (name: string): string => (isTrusted ? firstOf(headers[`x-forwarded-${name}`]) : '');
+  const name = forwarded('host') || (headers.host ?? String(headers[':authority'] ?? ''));
+  const port = forwarded('port');
+  const host = /^(?!80$|443$)\d{1,5}$/.test(port) && !/:\d+$/.test(name) ? `${name}:${port}` : name;
+  const prefix = forwarded('prefix').replace(/\/$/, '');
+  return { host, prefix: PREFIX.test(prefix) ? prefix : publicPathAt(host, deps.publicUrl) };
+}
+
+/** Clients that use another host, as inside a VPN, do not pass the proxy that removes the path. */
+function publicPathAt(host: string, publicUrl: string | null): string {
+  if (publicUrl === null) return '';
+  const url = new URL(publicUrl);
+  // A proxy can drop the port.
+  return [url.host, url.hostname].includes(host.toLowerCase()) ? url.pathname.replace(/\/$/, '') : '';
+}
+
+/** Puts the path that a proxy removes before the paths in Location and Link, so that clients can follow them. */
+export function keepPathInHeaders(app: FastifyInstance, deps: ProxyDeps): void {
+  const hasPath = deps.publicUrl !== null && new URL(deps.publicUrl).pathname !== '/';
+  app.addHook('onSend', (request, reply, _payload, done) => {
+    if (!hasPath && request.headers['x-forwarded-prefix'] === undefined) return done();
+    for (const name of ['location', 'link']) {
+      const value = reply.getHeader(name);
+      if (typeof value === 'string')
+        void reply.header(name, value.replace(/^<?(?=\/)/, `$&${reachedAt(request, deps).prefix}`));
+    }
+    done();
+  });
+}
