@@ -83,23 +83,29 @@ const namesAt = async (url: string): Promise<string[]> =>
 const roleAt = async (url: string): Promise<unknown> =>
   ((await (await fetch(`${url}/readyz`)).json()) as { site?: { role: string } }).site?.role;
 
+async function siteProblemsAt(url: string): Promise<string> {
+  const response = await fetch(`${url}/v1/status`);
+  const { openProblems } = (await response.json()) as { openProblems: { kind: string; text: string }[] };
+  return openProblems.flatMap(({ kind, text }) => (['site', 'standby-lag'].includes(kind) ? text : [])).join('\n');
+}
+
 async function startBoth({ a, b, follow, terminal, ledger }: Awaited<ReturnType<typeof openDrill>>) {
   await follow('Prepare');
   const first = await terminal('Start the first site');
-  await terminal('Start the standby');
+  const second = await terminal('Start the standby');
   const output = await follow('Send events');
   expect(output).toMatch(/\{"isHeld":true\}.*"role":"standby"/);
   for (const name of ['first', 'second']) ledger.add(name);
   await expect.poll(() => namesAt(a)).toEqual(['first', 'second']);
   const refused = await fetch(`${b}/v1/items`);
   expect([refused.status, await refused.text()]).toEqual([503, expect.stringContaining('this site is a standby')]);
-  return first;
+  return { first, second };
 }
 
 test.skipIf(!HAS_GARAGE)('with a bucket: the first site is killed, recovered, and active again', SLOW, async () => {
   const drill = await openDrill((await openGarage()).settingsFor('drill'));
   const { a, b, follow, terminal, ledger, send } = drill;
-  const first = await startBoth(drill);
+  const { first, second } = await startBoth(drill);
   await send(a, 'last webhook');
   await send(a, 'last item', '/v1/items');
   await first.end('SIGKILL');
@@ -107,19 +113,31 @@ test.skipIf(!HAS_GARAGE)('with a bucket: the first site is killed, recovered, an
 
   expect(await follow('Take over')).toMatch(/will be missing[^]*Nothing was changed[^]*5\. The site b is active/);
   await send(b, 'at the new site', '/v1/items');
+  await expect.poll(() => siteProblemsAt(b)).toContain('run "archive recover" at b');
   const returned = await terminal('Start the first site');
   expect(await roleAt(a)).toBe('stepped-down');
   await send(a, 'at the old site');
   expect(await follow('Recover', 1)).toContain('This site has all that the old site has acknowledged.');
   await expect.poll(() => namesAt(b)).toEqual([...ledger].toSorted());
+  await expect.poll(() => siteProblemsAt(b)).toBe('');
+  await expect.poll(() => siteProblemsAt(a)).toContain('It can be emptied');
 
   await returned.end('SIGINT');
   await terminal('Go back');
   await send(b, 'before going back', '/v1/items');
   const before = await itemsAt(b);
-  expect(await follow('Go back', 1)).toMatch(/2\. The old site has stepped down[^]*Recovered items: 0\./);
+  expect(await follow('Go back', 1)).toMatch(
+    /2\. The old site has stepped down[^]*nothing to recover[^]*Recovered items: 0\./,
+  );
   await expect.poll(() => itemsAt(a)).toEqual(before);
   expect([await roleAt(a), await roleAt(b)]).toEqual(['active', 'stepped-down']);
+
+  await second.end('SIGINT');
+  await terminal('Make the second site the standby again');
+  await send(b, 'at the standby again');
+  await expect.poll(() => namesAt(a)).toEqual([...ledger].toSorted());
+  expect(await roleAt(b)).toBe('standby');
+  for (const url of [a, b]) await expect.poll(() => siteProblemsAt(url)).toBe('');
 });
 
 test('with folders: the first site is only cut off, and goes on acknowledging', SLOW, async () => {
@@ -135,6 +153,8 @@ test('with folders: the first site is only cut off, and goes on acknowledging', 
   await expect.poll(async () => (await fetch(`${a}/v1/items/${erased}`, { method: 'DELETE' })).status).toBe(204);
   ledger.delete('erased later');
   expect([await roleAt(a), await roleAt(b)]).toEqual(['active', 'active']);
+  await expect.poll(() => siteProblemsAt(a)).toContain('would not notice a takeover');
+  expect(await (await fetch(`${a}/readyz`)).json()).toMatchObject({ site: { seesClaims: false } });
 
   await follow('Recover');
   expect(await follow('Recover', 1)).toContain('Recovered items: 2.');
