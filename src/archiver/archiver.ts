@@ -1,4 +1,4 @@
-// Runs the four jobs of the archiver, which README.md explains. They are as independent as two archivers are.
+// Runs the four jobs of the archiver, which README.md explains. A round seals and then writes the journal; the others run beside it.
 import { explain } from '../files/errors.ts';
 import { inTime } from '../files/in-time.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
@@ -23,6 +23,12 @@ const RETRY_MS = 1_000;
 const SWEEP_RETRY_MS = 30_000;
 /** In `sweepMs`. A sweep for an erasure seals small segments, and each of them makes searches and rebuilds slower. */
 const MAX_EARLY_SWEEPS = 5;
+
+type Attempt = <T>(job: Job, run: () => Promise<T>) => Promise<T | null>;
+
+/** The partitions whose items go into segments in this round, and whether some of these items are left for the next one. */
+type Sealing = { readonly partitions: ReadonlySet<number>; readonly hasMore: boolean };
+const NO_SEALING: Sealing = { partitions: new Set(), hasMore: false };
 
 export class Archiver {
   readonly reconciler: ArchiveReconciler;
@@ -78,32 +84,35 @@ export class Archiver {
 
   /** Runs until closed. `onResult` gets the outcome of each run; `error` is null if it ended well. */
   start(onResult: (job: Job, error: Error | null) => void): void {
-    const repeat = (job: Job, run: () => Promise<number>): void => {
+    /** Null if it has failed. */
+    const attempt: Attempt = async (job, run) => {
+      try {
+        const result = await run();
+        this.#failures.delete(job);
+        onResult(job, null);
+        return result;
+      } catch (error) {
+        const sinceMs = this.#failures.get(job)?.sinceMs ?? Date.now();
+        this.#failures.set(job, { job, reason: explain(error as Error), sinceMs });
+        onResult(job, error as Error);
+        return null;
+      }
+    };
+    const repeat = (retryMs: number, run: () => Promise<number | null>): void => {
       const poll = async (): Promise<number> => {
         const running = run();
         this.#running.add(running);
-        try {
-          const pauseMs = await running;
-          this.#failures.delete(job);
-          onResult(job, null);
-          return pauseMs;
-        } catch (error) {
-          const sinceMs = this.#failures.get(job)?.sinceMs ?? Date.now();
-          this.#failures.set(job, { job, reason: explain(error as Error), sinceMs });
-          onResult(job, error as Error);
-          return Math.min(this.#context.limits.journalMs * 3, job === 'sweep' ? SWEEP_RETRY_MS : RETRY_MS);
-        } finally {
-          this.#running.delete(running);
-        }
+        const pauseMs = await running;
+        this.#running.delete(running);
+        return pauseMs ?? Math.min(this.#context.limits.journalMs * 3, retryMs);
       };
       this.#loops.push(new PollLoop(poll, RETRY_MS));
     };
-    repeat('journal', () => this.#journalOnce());
-    repeat('seal', () => this.#sealOnce());
-    repeat('trim', async () =>
-      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.hasRoom ? 'roomy' : 'tight'],
-    );
-    repeat('sweep', () => this.#sweepIfDue());
+    const trim = async (): Promise<number> =>
+      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.hasRoom ? 'roomy' : 'tight'];
+    repeat(RETRY_MS, () => this.#round(attempt));
+    repeat(RETRY_MS, () => attempt('trim', trim));
+    repeat(SWEEP_RETRY_MS, () => attempt('sweep', () => this.#sweepIfDue()));
     // If it fails, the jobs fail too, and log why.
     this.#loops.push(new PollLoop(() => this.report(Date.now()).catch(() => {}), this.#context.limits.journalMs));
   }
@@ -147,11 +156,24 @@ export class Archiver {
     return this.#isFinished ? null : Math.min(this.completeAtMs, this.journal.lacksSinceMs ?? Infinity);
   }
 
-  async #journalOnce(): Promise<number> {
+  /** Seals first, so that under load an item is read and written once. If that fails, the journal takes all items. */
+  async #round(attempt: Attempt): Promise<number | null> {
+    const startedAtMs = Date.now();
+    const hadFailed = this.#failures.has('seal');
+    const sealing = await attempt('seal', () => this.#sealOnce());
+    if (this.#isClosed) return null;
+    const pauseMs = await attempt('journal', () => this.#journalOnce(sealing ?? NO_SEALING, startedAtMs));
+    // Only one quick retry, because each round writes a journal file.
+    return pauseMs !== null && sealing === null && !hadFailed ? Math.min(pauseMs, RETRY_MS) : pauseMs;
+  }
+
+  async #journalOnce(sealing = NO_SEALING, startedAtMs = Date.now()): Promise<number> {
     const { store, limits } = this.#context;
-    const [startedAtMs, startedMs] = [Date.now(), performance.now()];
-    const { states, isComplete } = await this.journal.write();
+    const startedMs = performance.now();
+    const { states, ...written } = await this.journal.write(sealing.partitions);
+    const isComplete = written.isComplete && !sealing.hasMore;
     this.states = states;
+    if (written.isComplete) this.sealer.journaled(states.filter(({ partition }) => !sealing.partitions.has(partition)));
     const hasAll = states.length === store.keyspace.partitions;
     if (isComplete && hasAll) this.completeAtMs = startedAtMs;
     if (states.some(hasErasures) && startedMs >= this.#sweepEndedMs) this.#sweepEarly();
@@ -168,12 +190,21 @@ export class Archiver {
     this.#sweepDueMs = nowMs + erasureDelayMs;
   }
 
-  async #sealOnce(): Promise<number> {
+  /** One segment for each partition that is due. A backlog delays the journal by one interval at most, so the largest go first. */
+  async #sealOnce(): Promise<Sealing> {
+    const endMs = performance.now() + this.#context.limits.journalMs;
     const states = await this.reconciler.states();
     await this.damage.checkLost(states);
-    const due = states.filter((state) => this.sealer.isDue(state));
-    for (const state of due) await this.sealer.seal(state);
-    return due.length > 0 ? 0 : this.#context.limits.journalMs;
+    const due = states
+      .filter((state) => this.sealer.isDue(state))
+      .toSorted((a, b) => this.sealer.unsealedBytes(b) - this.sealer.unsealedBytes(a));
+    let hasMore = false;
+    for (const [i, state] of due.entries()) {
+      const hasTime = !this.#isClosed && (i === 0 || performance.now() < endMs);
+      const segment = hasTime ? await this.sealer.seal(state) : null;
+      hasMore ||= segment?.last !== state.tail;
+    }
+    return { partitions: new Set(due.map(({ partition }) => partition)), hasMore };
   }
 
   async #sweepIfDue(): Promise<number> {

@@ -21,7 +21,7 @@ const MAX_FILE_BYTES = 32 * 1024 * 1024;
 export type Journaling = {
   /** As they were before the file was written. */
   readonly states: readonly PartitionState[];
-  /** Whether the archive has all items and versions of these states. */
+  /** Whether the archive has all items and versions of these states, but for the items that were left out. */
   readonly isComplete: boolean;
 };
 
@@ -67,8 +67,9 @@ export class Journal {
     this.#itemSize = itemSize;
   }
 
-  write(): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false));
+  /** The items of the partitions in `leftOut` go into segments instead, and the file has only their counts and subscriptions. */
+  write(leftOut: ReadonlySet<number> = new Set()): Promise<Journaling> {
+    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false, leftOut));
   }
 
   /**
@@ -85,7 +86,11 @@ export class Journal {
     });
   }
 
-  async #write(states: readonly PartitionState[], isForced: boolean): Promise<Journaling & { hasVersions: boolean }> {
+  async #write(
+    states: readonly PartitionState[],
+    isForced: boolean,
+    leftOut?: ReadonlySet<number>,
+  ): Promise<Journaling & { hasVersions: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
     await this.#reconciler.checkLabel();
@@ -94,13 +99,15 @@ export class Journal {
     await this.setup.keep(states);
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
-    for (const state of states) parts.push(await this.#addPart(writer, state));
+    const isLeftOut = ({ partition }: PartitionState): boolean => leftOut?.has(partition) === true;
+    for (const state of states) parts.push(await this.#addPart(writer, state, isLeftOut(state)));
     const versions = await this.#versions.add(
       writer,
       states.find(({ partition }) => partition === 0),
     );
     const hasVersions = !versions.isCutShort;
-    const isComplete = hasVersions && states.every(({ tail }, i) => !isAfter(tail, parts[i]?.last ?? NO_ID));
+    const isComplete =
+      hasVersions && states.every((state, i) => isLeftOut(state) || !isAfter(state.tail, parts[i]?.last ?? NO_ID));
     const result = { states, isComplete, hasVersions };
     // An archive without items and set-up demands nothing of the next Redis.
     const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
@@ -135,11 +142,11 @@ export class Journal {
     for (const state of erasing) await store.step(state, 'listed', { ids: state.unlistedErasures });
   }
 
-  async #addPart(writer: FileWriter, state: PartitionState): Promise<JournalPart> {
+  async #addPart(writer: FileWriter, state: PartitionState, isLeftOut: boolean): Promise<JournalPart> {
     const { partition, round, sealed, expired, meta, subscriptions, setup, tail, archive, versions } = state;
     let after = archivedUpTo(state);
     let last = after;
-    if (isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
+    if (!isLeftOut && isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
       const reader = new PartitionReader(this.#context.store.keyspace, state);
       for await (const read of reader.items({ after, last: tail })) {
         for (const item of read.items) writer.add(item);
@@ -149,7 +156,9 @@ export class Journal {
       // Entries may have left the log meanwhile. The file must not claim to have them.
       after = earliest(last, latest(after, await reader.left()));
     }
-    const counts = isAfter(tail, last) ? state.counts : { ...state.counts, saved: state.saved };
+    // Redis counts the items up to the tail, and up to the last segment.
+    const saved = isAfter(tail, last) ? (isLeftOut && last === sealed ? state.sealedItems : null) : state.saved;
+    const counts = saved === null ? state.counts : { ...state.counts, saved };
     return {
       partition,
       round,

@@ -1,4 +1,4 @@
-// Writes segments. Their items are read from Redis again, so journal files are never merged, only deleted.
+// Writes segments. Their items are read from Redis, so journal files are never merged, only deleted.
 import pLimit from 'p-limit';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../items/log-id.ts';
@@ -12,6 +12,11 @@ import type { Context } from './context.ts';
 
 /** Of items whose content expired before they were archived, in one segment. */
 const MAX_KEYS = 100_000;
+/**
+ * Of a full segment. A partition that gets so much between two journal files is sealed at once, and the journal leaves its
+ * items out. Its growth counts and not its size, so that a quiet service keeps its large segments.
+ */
+const BUSY_SHARE = 1 / 4;
 /** Of a typical webhook. */
 const FIRST_ITEM_BYTES = 8_192;
 /** So many items outweigh what was measured before. */
@@ -33,6 +38,8 @@ export class Sealer {
   readonly #context: Context;
   readonly #itemSize: ItemSize;
   readonly #turns = pLimit(1);
+  /** How many items each partition had saved when the journal last took all of them. */
+  readonly #journaled = new Map<number, number>();
 
   constructor(context: Context, itemSize: ItemSize) {
     this.#context = context;
@@ -43,11 +50,18 @@ export class Sealer {
     return oldestUnsealed === null ? 0 : Math.max(1, saved - sealedItems) * this.#itemSize.bytes;
   }
 
+  /** The journal has all items of these states. */
+  journaled(states: readonly PartitionState[]): void {
+    for (const { partition, saved } of states) this.#journaled.set(partition, saved);
+  }
+
   isDue(state: PartitionState): boolean {
     const { segmentBytes, sealAfterMs } = this.#context.limits;
     // Only the index knows items that have expired before they were sealed.
     if (isAfter(state.left, state.sealed)) return true;
     if (state.oldestUnsealed === null) return false;
+    const newItems = state.saved - Math.max(state.sealedItems, this.#journaled.get(state.partition) ?? state.saved);
+    if (newItems * this.#itemSize.bytes >= BUSY_SHARE * segmentBytes) return true;
     return this.unsealedBytes(state) >= segmentBytes || Date.now() - msOf(state.oldestUnsealed) >= sealAfterMs;
   }
 

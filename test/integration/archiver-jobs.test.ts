@@ -22,6 +22,7 @@ import {
   openArchiver,
   openStoreAt,
   pathsIn,
+  patiently,
   textOfFiles,
   webhooks,
 } from '../support/archive.ts';
@@ -64,6 +65,32 @@ test('old items are journaled and sealed, and stay in Redis while it has room', 
   await expect.poll(() => archiver.states.length).toBe(3);
   expect(await archiver.trimmer.relieve()).toBe(false);
   expect(await states()).toMatchObject([{ raised: 0 }, { raised: 0 }, { raised: 0 }]);
+});
+
+test('a burst goes straight into segments, and the journal still counts its items', async () => {
+  const { archiver, files, store, journal, states, start, nextJournalRun } = await opened({
+    limits: { ...QUICK, segmentBytes: 1_000_000 },
+  });
+  archiver.sealer.journaled((await journal()).states);
+  await saved(store, ...webhooks(100, 180));
+  start();
+  await expect.poll(async () => (await states()).every(({ sealed, tail }) => sealed === tail)).toBe(true);
+  await nextJournalRun();
+  const parts = await readNewestParts(files);
+  expect(parts.reduce((sum, { counts }) => sum + (counts.saved ?? 0), 0)).toBe(192);
+  expect(await verifyArchive(files, () => {})).toMatchObject({ problems: [], sealedItems: 192 });
+});
+
+test('the journal leaves out the items of a partition that is being sealed, and counts those before them', async () => {
+  const { archiver, files, store, sealAll, journal } = await opened();
+  await sealAll();
+  await saved(store, ...webhooks(100, 12));
+  expect(await patiently(() => archiver.journal.write(new Set([0, 1, 2])))).toMatchObject({ isComplete: true });
+  const parts = await readNewestParts(files);
+  expect(parts.reduce((sum, { counts }) => sum + (counts.saved ?? 0), 0)).toBe(12);
+  expect(await textOfFiles(files)).not.toContain(event(100).key);
+  await journal();
+  expect(await verifyArchive(files, () => {})).toMatchObject({ problems: [], sealedItems: 12, journaledItems: 12 });
 });
 
 test('an erasure does not wait for the hourly sweep, and a sweep that fails is repeated', async () => {

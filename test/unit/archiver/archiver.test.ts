@@ -11,6 +11,7 @@ import { MemoryFiles } from '../../support/memory-files.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 
 const IDLE = { erasures: 0, deleted: 0, noted: 0, left: '0-0', sealed: '0-0', oldestUnsealed: null } as PartitionState;
+const DUE = { ...IDLE, partition: 1, oldestUnsealed: '1-0', tail: '2-0' };
 const pass = (seconds: number) => vi.advanceTimersByTimeAsync(seconds * 1_000);
 const after = <T>(seconds: number, value: T) =>
   new Promise<T>((resolve) => void setTimeout(() => resolve(value), seconds * 1_000));
@@ -69,26 +70,50 @@ test('the archive is complete as of the beginning of a journal file, and not whi
 test('only partitions that are due are sealed, without a pause, and lost files are looked for each time', async () => {
   const { archiver, start, read, seal } = idleArchiver();
   const checkLost = vi.spyOn(archiver.damage, 'checkLost');
-  const due = { ...IDLE, oldestUnsealed: '1-0' };
-  read.mockResolvedValueOnce([IDLE, due]).mockResolvedValueOnce([IDLE, due]);
+  read.mockResolvedValueOnce([IDLE, DUE]).mockResolvedValueOnce([IDLE, DUE]);
   start();
   await pass(1);
-  expect(seal.mock.calls).toEqual([[due], [due]]);
+  expect(seal.mock.calls).toEqual([[DUE], [DUE]]);
   expect(checkLost).toHaveBeenCalledTimes(3);
 });
 
-test.each(['seal', 'checkLost'])(
-  'a failure of %s is a problem, and the job is repeated after a second',
-  async (part) => {
-    const { archiver, start, read, seal } = idleArchiver();
-    read.mockResolvedValue([{ ...IDLE, oldestUnsealed: '1-0' }]);
-    const failing = part === 'seal' ? seal : vi.spyOn(archiver.damage, 'checkLost');
-    failing.mockRejectedValue(new Error('no disk'));
-    start();
-    await pass(2.5);
-    expect([archiver.problems, failing.mock.calls.length]).toEqual([['no disk'], 3]);
-  },
-);
+test.each(['seal', 'checkLost'])('after a failure of %s, the journal takes all items', async (part) => {
+  const { archiver, start, read, seal, journal } = idleArchiver();
+  read.mockResolvedValue([DUE]);
+  const failing = part === 'seal' ? seal : vi.spyOn(archiver.damage, 'checkLost');
+  failing.mockRejectedValue(new Error('no disk'));
+  start();
+  await pass(2.5);
+  expect([archiver.problems, failing.mock.calls.length]).toEqual([['no disk'], 2]);
+  await pass(10);
+  expect(journal.mock.calls).toEqual(Array.from({ length: 3 }, () => [new Set()]));
+});
+
+test('the journal follows the segments and leaves their partitions out, and the archive is complete as of before', async () => {
+  const { archiver, start, read, seal, journal } = idleArchiver();
+  read.mockResolvedValueOnce([IDLE, DUE]);
+  seal.mockImplementation(() => after(3, { last: DUE.tail } as Segment));
+  await pass(5);
+  const startedAtMs = Date.now();
+  start();
+  await pass(2);
+  expect(journal).not.toHaveBeenCalled();
+  await pass(6);
+  expect([journal.mock.calls, archiver.completeAtMs]).toEqual([[[new Set([1])]], startedAtMs]);
+});
+
+test('a backlog of segments delays the journal by one interval at most, and the archive is not complete meanwhile', async () => {
+  const { archiver, start, read, seal, journal } = idleArchiver();
+  const due = [1, 3, 2].map((saved, partition) => ({ ...DUE, partition, saved, sealedItems: 0 }));
+  read.mockResolvedValue(due);
+  seal.mockImplementation(() => after(6, { last: DUE.tail } as Segment));
+  const { completeAtMs } = archiver;
+  await pass(5);
+  start();
+  await pass(13);
+  expect(seal.mock.calls.map(([{ partition }]) => partition)).toEqual([1, 2, 1]);
+  expect([journal.mock.calls.length, archiver.completeAtMs]).toEqual([1, completeAtMs]);
+});
 
 test('an erasure does not put off a sweep that is due sooner', async () => {
   const { start, sweep, states } = idleArchiver();
@@ -165,6 +190,7 @@ test('closing waits for the jobs that run, and begins no others', async () => {
   const { archiver, start, journal, trim } = idleArchiver();
   trim.mockImplementation(() => after(20, false));
   start();
+  await pass(0);
   const closed = vi.fn<() => void>();
   void archiver.close().then(closed);
   await pass(19);

@@ -34,3 +34,16 @@ test('the size of items follows many that were measured, but not a single one or
   expect(itemSize.bytes).toBeCloseTo(1_000_000);
   expect(isDue({ saved: 5_020 }, itemSize)).toBe(true);
 });
+
+const withItems = (saved: number, sealedItems = 0) => ({ ...FEW, partition: 0, saved, sealedItems }) as PartitionState;
+
+test('a partition is due when it gets 4 MB between two journal files, but not when it gets them slowly', () => {
+  const sealer = new Sealer({ limits: LIMITS } as Context, new ItemSize());
+  const isDueInTurn = [500, 1_000, 1_511, 2_023].map((saved) => {
+    const result = sealer.isDue(withItems(saved));
+    if (!result) sealer.journaled([withItems(saved)]);
+    return result;
+  });
+  expect(isDueInTurn).toEqual([false, false, false, true]);
+  expect([2_534, 2_535].map((saved) => sealer.isDue(withItems(saved, 2_023)))).toEqual([false, true]);
+});
