@@ -1,6 +1,7 @@
-// Builds a file: blocks of lines, then the keys, the search filter and the table in frames that other readers skip.
+// Builds a file: blocks of lines, then the keys and other sections, the search filter and the table in frames that other readers skip.
 import { TERMS_VERSION } from '../search/terms.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
+import { COLUMN_SECTION, columnBitsOf } from './gathered-filter.ts';
 import { type ArchivedItem, itemIn, type ItemKey, keyText, lineOf } from './line.ts';
 import { newSegment, type Segment } from './names.ts';
 import { FilterWriter, PAGE_BYTES } from './search-filter.ts';
@@ -65,6 +66,7 @@ export class FileWriter {
     if (this.#open.bytes > 0) this.#closeBlock();
     // Some readers reject a file that begins with a skippable frame.
     if (this.#blocks.length === 0) this.#append(compress(Buffer.alloc(0)));
+    if (this.#filter !== null) this.addSection(COLUMN_SECTION, columnBitsOf(this.#filter.terms()));
     const keys = this.#addSkipped(Buffer.from(this.#keys.join('')));
     const others = this.#sections.map(({ name, frame, size }) => [name, this.#addSkippedFrame(frame, size)] as const);
     const sections = { keys, ...Object.fromEntries(others) };

@@ -37,8 +37,14 @@ export const widthOf = (columns: readonly ColumnHead[]): number => columns.reduc
 /** A page from another place or file does not pass either. */
 const crcOf = (bits: Buffer, page: number, tableCrc: number): number => (checksum(bits) ^ mixed(tableCrc + page)) >>> 0;
 
-export function columnOf(segment: string, terms: ReadonlySet<number>): Column {
-  const width = Math.ceil((terms.size * BITS_PER_TERM) / 8 / PAGES) + SPARE_BYTES;
+/** The section of a segment with its column. Those of release 0.5.0 and earlier have none. */
+export const COLUMN_SECTION = `column-${TERMS_VERSION}`;
+
+export const columnOf = (segment: string, bits: Buffer): Column => ({ segment, width: bits.length / PAGES, bits });
+
+/** `terms` has each term once. */
+export function columnBitsOf(terms: Int32Array): Buffer {
+  const width = Math.ceil((terms.length * BITS_PER_TERM) / 8 / PAGES) + SPARE_BYTES;
   const bits = Buffer.alloc(PAGES * width);
   for (const term of terms) {
     for (let probe = 0; probe < PROBES; probe++) {
@@ -47,7 +53,7 @@ export function columnOf(segment: string, terms: ReadonlySet<number>): Column {
       bits[at] = (bits[at] as number) | (1 << (bit & 7));
     }
   }
-  return { segment, width, bits };
+  return bits;
 }
 
 /** Ordered by partition and beginning. */

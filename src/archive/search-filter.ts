@@ -49,6 +49,15 @@ export class FilterWriter {
     this.#open.clear();
   }
 
+  /** Those of all closed blocks, each once. */
+  terms(): Int32Array {
+    const all = new Int32Array(this.#blocks.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const terms of this.#blocks) all.set(terms, (at += terms.length) - terms.length);
+    const sorted = all.toSorted();
+    return sorted.filter((term, i) => i === 0 || term !== sorted[i - 1]);
+  }
+
   finish(): Buffer {
     const pairs = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     const pages = Math.ceil((pairs * BITS_PER_PAIR) / BITS_PER_PAGE);

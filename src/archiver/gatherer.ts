@@ -4,6 +4,8 @@ import { openSegment } from '../archive/file-reader.ts';
 import type { FileStore } from '../files/file-store.ts';
 import {
   type Column,
+  COLUMN_SECTION,
+  columnBitsOf,
   columnOf,
   type GatheredFile,
   type GatheredTable,
@@ -137,11 +139,13 @@ export class Gatherer {
     return added;
   }
 
-  /** From the lines, because the terms cannot be read back from the filter of the segment, and an old one lacks some. */
+  /** A segment without a column is read whole, because terms cannot be read back from its filter, and an old one lacks some. */
   async #columnOf(segment: Segment): Promise<Column> {
+    const reader = await openSegment(this.#files, segment, 'parts');
+    if (COLUMN_SECTION in reader.table.sections) return columnOf(segment.name, await reader.section(COLUMN_SECTION));
     const terms = new Set<number>();
     for await (const line of (await openSegment(this.#files, segment, 'whole')).allLines())
       addTermsOf(itemIn(line), terms);
-    return columnOf(segment.name, terms);
+    return columnOf(segment.name, columnBitsOf(Int32Array.from(terms)));
   }
 }

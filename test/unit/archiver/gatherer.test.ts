@@ -3,11 +3,12 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { FileError } from '../../../src/files/errors.ts';
 import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { listGathered, readGatheredTable, segmentsWithout } from '../../../src/archive/gathered-filter.ts';
+import { listGathered, readColumns, readGatheredTable, segmentsWithout } from '../../../src/archive/gathered-filter.ts';
 import type { Segment } from '../../../src/archive/names.ts';
 import { Gatherer } from '../../../src/archiver/gatherer.ts';
 import { NO_ID } from '../../../src/items/log-id.ts';
 import { GatheredFiles, GatheredScan } from '../../../src/redis/read-through/gathered-scan.ts';
+import { event } from '../../../stack/events.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { queryOf } from '../../support/query.ts';
 
@@ -67,6 +68,25 @@ test('a search of 300 segments reads three files, and opens only the segment wit
   expect(await opened('9876543')).toEqual([]);
   // The table, the page of the number, and that of tables of numbers.
   expect(read).toHaveBeenCalledTimes(3 * 3);
+});
+
+const columnOfEvents = async (hasColumn: boolean) => {
+  const { files, catalog, gather } = await archiveOf(0);
+  const writer = new FileWriter({ blockBytes: 20_000 });
+  if (!hasColumn) vi.spyOn(writer, 'addSection').mockReturnValue();
+  for (let n = 1; n <= 30; n++) writer.add({ ...KEY, id: `${n}-0`, kind: 'json', content: event(n).body });
+  const segment = await storeSegment(files, writer, { partition: 0, after: NO_ID, last: '30-0', expired: NO_ID }, 0);
+  catalog.push(segment);
+  const read = vi.spyOn(files, 'read');
+  await gather();
+  const readsLines = read.mock.calls.some(([name, at]) => name === segment.name && at === 0);
+  const [column] = await readColumns(files, (await listGathered(files))[0]!);
+  return { readsLines, bits: column?.bits.toString('hex') };
+};
+
+test('the column in a segment is the one that its lines give, and gathering reads no line for it', async () => {
+  const [today, earlier] = [await columnOfEvents(true), await columnOfEvents(false)];
+  expect([today.readsLines, earlier.readsLines, today.bits]).toEqual([false, true, earlier.bits]);
 });
 
 test('with nothing new, nothing is read or written again', async () => {
