@@ -1,6 +1,7 @@
 // Composition root of the archiver: opens its parts, connects them, and closes them in reverse order.
 import { explain } from '../files/errors.ts';
-import { buildOpsApp, urlOf } from '../http/app.ts';
+import { urlOf } from '../http/server/base-app.ts';
+import { buildHealthApp } from '../http/server/health-app.ts';
 import { observeConnections } from '../observability/common-metrics.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Readiness } from '../observability/readiness.ts';
@@ -98,7 +99,7 @@ export async function startArchiver(
   }, CONNECT_INTERVAL_MS);
   undo.defer(() => connecting.close());
 
-  const app = await buildOpsApp({ logger, metrics, readiness, isTrustedProxy: () => false });
+  const app = await buildHealthApp({ logger, metrics, readiness, isTrustedProxy: () => false });
   undo.defer(() => app.close());
   await app.listen({ host: config.HOST, port: config.PORT });
   const rest = undo.move();

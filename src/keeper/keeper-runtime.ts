@@ -1,5 +1,6 @@
 // Composition root of the keeper: opens its parts, connects them, and closes them in reverse order.
-import { buildOpsApp, urlOf } from '../http/app.ts';
+import { urlOf } from '../http/server/base-app.ts';
+import { buildHealthApp } from '../http/server/health-app.ts';
 import type { Running } from '../process/entry.ts';
 import { observeConnections } from '../observability/common-metrics.ts';
 import type { Logger } from '../observability/logger.ts';
@@ -89,7 +90,7 @@ export async function startKeeper(config: KeeperConfig, version: string, logger:
     },
   });
   undo.defer(() => watch.close());
-  const app = await buildOpsApp({ logger, metrics, readiness, isTrustedProxy: () => false });
+  const app = await buildHealthApp({ logger, metrics, readiness, isTrustedProxy: () => false });
   undo.defer(() => app.close());
   await app.listen({ host: config.HOST, port: config.PORT });
   const parts = undo.move();

@@ -2,7 +2,8 @@
 import { lookup } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pushMarkOf } from '../access/keyring.ts';
-import { buildOpsApp, urlOf } from '../http/app.ts';
+import { urlOf } from '../http/server/base-app.ts';
+import { buildHealthApp } from '../http/server/health-app.ts';
 import type { Logger } from '../observability/logger.ts';
 import { Readiness } from '../observability/readiness.ts';
 import type { Running } from '../process/entry.ts';
@@ -75,7 +76,7 @@ export async function startPush(config: PushConfig, version: string, logger: Log
   const readiness = new Readiness(Infinity);
   readiness.storeResponded(true);
   readiness.started();
-  const app = await buildOpsApp({ logger, metrics, readiness, isTrustedProxy: () => false });
+  const app = await buildHealthApp({ logger, metrics, readiness, isTrustedProxy: () => false });
   await app.listen({ host: config.HOST, port: config.PORT });
   return {
     url: urlOf(app),

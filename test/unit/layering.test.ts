@@ -1,6 +1,6 @@
 // The direction of imports: main → process → http → items ← redis ← process.
 import { globSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { findViolations, type Sources } from '../support/layering.ts';
 
@@ -16,6 +16,28 @@ test('every folder has a sentence about its purpose', () => {
 
 test('all imports follow the layers', () => {
   expect(findViolations(sources)).toEqual([]);
+});
+
+/** The files of src and the packages that a program loads when it starts. */
+function loadedBy(entry: string): string[] {
+  const loaded = new Set([entry]);
+  for (const path of loaded) {
+    for (const [, name = ''] of (sources[path] ?? '').matchAll(/^(?:import|export) (?!type )[^;']*'([^']+)';/gm))
+      loaded.add(name.startsWith('.') ? posix.join(posix.dirname(path), name) : name);
+  }
+  return [...loaded];
+}
+
+test.each(['keeper', 'archiver', 'push'])('%s loads no route of the API', (program) => {
+  const loaded = loadedBy(`${program}/main.ts`);
+  expect(loaded).toContain('http/server/health-app.ts');
+  expect(
+    loaded.filter((name) => /^http\/(?:app\.ts|(?:events|evidence|save|setup|subscriptions|webhooks)\/)/.test(name)),
+  ).toEqual([]);
+});
+
+test('the push workers load no Redis client', () => {
+  expect(loadedBy('push/main.ts')).not.toContain('ioredis');
 });
 
 test('tests from outside do not import its code', () => {
