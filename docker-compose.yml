@@ -227,7 +227,8 @@ services:
   # Marks which replicas may be promoted. One is enough; the second takes over when the first is down.
   keeper:
     <<: [*service, *data-hosts, *image]
-    command: [node, src/keeper/main.ts]
+    command:
+      [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/keeper/main.ts]
     healthcheck: { interval: 10s }
     environment:
       HOST: 0.0.0.0
@@ -253,7 +254,14 @@ services:
   # Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
   archiver:
     <<: [*service, *data-hosts, *image]
-    command: [node, --max-semi-space-size=16, src/archiver/main.ts]
+    command:
+      [
+        node,
+        --max-semi-space-size=16,
+        --heap-growing-percent=100,
+        --no-allocation-site-pretenuring,
+        src/archiver/main.ts,
+      ]
     # Not /readyz, because a broken archive must not stop a start or an update. Alerts report it.
     healthcheck:
       interval: 10s

@@ -25,7 +25,7 @@ spec:
       containers:
         - name: archiver
           image: {{ .Values.images.service | default (printf "item-integration:%s" .Chart.AppVersion) }}
-          args: [node, --max-semi-space-size=16, src/archiver/main.ts]
+          args: [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/archiver/main.ts]
           env:
             {{- include "env" (merge (dict "HOST" "0.0.0.0" "PORT" "3000" "SHUTDOWN_GRACE_MS" "15000") ($own.settings | default dict) (omit .Values.settings "REDIS_URL")
               (include "redis-settings" (list . "archiver") | fromJson)) | trim | nindent 12 }}

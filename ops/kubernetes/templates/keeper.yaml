@@ -18,7 +18,7 @@ spec:
       containers:
         - name: keeper
           image: {{ .Values.images.service | default (printf "item-integration:%s" .Chart.AppVersion) }}
-          args: [node, src/keeper/main.ts]
+          args: [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/keeper/main.ts]
           env:
             {{- include "env" (merge (dict "HOST" "0.0.0.0" "PORT" "3000" "SHUTDOWN_GRACE_MS" "15000") .Values.settings
               (include "redis-settings" (list . "keeper") | fromJson)) | trim | nindent 12 }}

@@ -81,8 +81,10 @@ test('Node has the same flags everywhere', () => {
   expect(read('Dockerfile')).toContain(`CMD ["node", ${flags.map((flag) => `"${flag}"`).join(', ')}, "src/main.ts"]`);
   expect(COLLECTOR_FLAGS).toEqual(flags);
   expect(read('ops/compose/shards-1-small.yml')).toContain(`[node, ${SMALL_FLAGS.join(', ')}, src/small/main.ts]`);
-  for (const file of ['docker-compose.yml', 'ops/kubernetes/templates/push.yaml'])
-    expect(read(file)).toContain(`[node, ${flags.join(', ')}, src/push/main.ts]`);
+  for (const program of ['archiver', 'keeper', 'push']) {
+    for (const file of ['docker-compose.yml', `ops/kubernetes/templates/${program}.yaml`])
+      expect(read(file).replaceAll(/\s|,(?=\s*\])/g, '')).toContain(`[node,${flags.join()},src/${program}/main.ts]`);
+  }
 });
 
 test('the Redis client never repeats or queues commands', () => {
