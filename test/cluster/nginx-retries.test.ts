@@ -108,6 +108,12 @@ describe('one instance', () => {
     expect(lengths).toEqual(['9000000', '8388609', '9000000']);
   });
 
+  test('Firehose gets no 413 if that instance dies, because it would drop its batch', async () => {
+    await listen((request) => request.socket.destroy());
+    const request = { method: 'POST', headers: { 'x-amz-firehose-request-id': 'r1' }, body: new Uint8Array(9_000_000) };
+    expect((await fetch(`${nginx.url}/v1/sources/firehose`, request)).status).toBe(502);
+  });
+
   test('after the fourth attempt nginx gives up', async () => {
     const attempts = await instanceThatDies(Number.POSITIVE_INFINITY);
     const answer = await post(nginx.url, 'a');

@@ -11,7 +11,7 @@ import { hasSlot } from '../../sources/signing/template.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { toProblem } from '../response/error-handler.ts';
+import { sentProblem, toProblem } from '../response/error-handler.ts';
 import { PROBLEMS } from '../response/problems.ts';
 
 const MAX_HEADER_NAMES = 30;
@@ -48,13 +48,14 @@ export function noteRefusal(
 
 export function recordRejection(error: Error, source: Source, request: Described, deps: AppDeps): void {
   const { evidence, sourceWatch } = deps;
-  const { code, message } = toProblem(error);
+  const problem = toProblem(error);
+  const { code, message } = problem;
   const { reason, detail } = refusals.get(request) ?? { reason: code, detail: () => message };
   if (reason === 'signature-wrong') sourceWatch.signatureWasWrong(source.name);
   const acceptedBeforeMs = sourceWatch.acceptedMs(source.name);
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
-    status: PROBLEMS[code].status,
+    status: PROBLEMS[sentProblem(problem, request).code].status,
     ...describeRequest(request, source),
     ...(acceptedBeforeMs > 0 && { acceptedBeforeMs }),
   }));
