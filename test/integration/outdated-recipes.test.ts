@@ -35,8 +35,8 @@ const paddle = (type: string, at: string) => ({
   data: { id: 'sub_01h' },
 });
 const twilio = (status: string) => ({ MessageSid: 'SM1', MessageStatus: status, SmsStatus: status });
-const hubspot = (propertyName: string, occurredAt: number) => [
-  { portalId: 62_515, objectId: 123, subscriptionType: 'contact.propertyChange', propertyName, occurredAt },
+const hubspot = (propertyName: string | undefined, occurredAt: number, more = {}) => [
+  { portalId: 62_515, objectId: 123, subscriptionType: 'object.propertyChange', propertyName, occurredAt, ...more },
 ];
 
 const EVENTS: Readonly<Record<string, readonly Sent[]>> = {
@@ -75,6 +75,10 @@ const EVENTS: Readonly<Record<string, readonly Sent[]>> = {
     [hubspot('email', 1_700_000_000_002), 'newest'],
     [hubspot('lastname', 1_700_000_000_001), 'newest'],
     [hubspot('email', 1_700_000_000_001), 'skipped'],
+    [hubspot(undefined, 1_700_000_000_002, { subscriptionType: 'conversation.newMessage' }), 'filtered'],
+    [hubspot(undefined, 1_700_000_000_001, { subscriptionType: 'conversation.newMessage' }), 'filtered'],
+    [hubspot('owner', 1_700_000_000_002, { objectTypeId: '0-1' }), 'newest'],
+    [hubspot('owner', 1_700_000_000_001, { objectTypeId: '0-3' }), 'newest'],
   ],
 };
 
@@ -146,14 +150,15 @@ test('each recipe of the page has events here', () => {
 test.each(Object.entries(EVENTS))('the recipe %s', async (name, events) => {
   const [source] = RECIPES[name]!.sources;
   for (const event of events) await send(source, event);
-  const expected = events.map(([, freshness]) => freshness).filter((freshness) => freshness !== 'skipped');
+  const wanted = events.map(([, freshness]) => freshness).filter((freshness) => freshness !== 'filtered');
+  const expected = wanted.filter((freshness) => freshness !== 'skipped');
   const [subscription, came, stop] = [client.subscription(name), [] as unknown[], new AbortController()];
   const working = subscription.work(({ freshness }) => came.push(freshness), { signal: stop.signal });
   const finished = async () => {
     const { done, outdated } = await subscription.state();
     return done + (outdated?.skipped ?? 0);
   };
-  await expect.poll(finished).toBe(events.length);
+  await expect.poll(finished).toBe(wanted.length);
   stop.abort();
   await working;
   expect(came).toEqual(expected);
