@@ -17,6 +17,7 @@ const TOLD_AFTER_MS: Partial<Record<ProblemKind, number>> = {
   'webhooks-held': 25_000,
   'subscription-behind': 25_000,
   'subscription-paused': 25_000,
+  'subscription-slow': 25_000,
   'subscription-stopped': 2 * MINUTE_MS,
   setup: 2 * MINUTE_MS,
   'redis-node': 2 * MINUTE_MS,
@@ -138,7 +139,9 @@ function isConsequence({ kind, name }: Entry, { problems, listeners }: Round): b
   if (kind === 'source-quiet' || kind === 'source-partly-rejected') return has('source-rejected');
   // If a chat rejects every notice, each notice about its delay would cause the next one.
   if (kind === 'subscription-behind')
-    return has('subscription-stopped') || (listeners.includes(name ?? '') && has('items-parked'));
+    return (
+      has('subscription-stopped') || has('subscription-slow') || (listeners.includes(name ?? '') && has('items-parked'))
+    );
   const isAboutNodes = kind === 'setup' && ['replicas', 'sentinels', 'unreachable'].includes(name ?? '');
   return isAboutNodes && problems.some((one) => one.kind === 'redis-node');
 }

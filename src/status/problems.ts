@@ -7,6 +7,8 @@ const BEHIND_SECONDS = 3_600;
 /** With the default plan, three attempts have failed by then. */
 const FAILING_SECONDS = 600;
 const FORGOTTEN_PAUSE_SECONDS = 86_400;
+/** A single one can be an accident. */
+const REPEATED_TIMEOUTS = 2;
 const HIGH_MEMORY_SHARE = 0.8;
 
 const OVERVIEW = '/console/overview';
@@ -127,10 +129,7 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
   return problems;
 }
 
-type Backlog = Pick<
-  SubscriptionCounts,
-  'name' | 'problem' | 'behindSeconds' | 'waiting' | 'parked' | 'missed' | 'pausedSeconds' | 'hasFailed' | 'isExample'
->;
+type Backlog = Omit<SubscriptionCounts, 'unread' | 'leased'>;
 
 export function problemsOfSubscription(backlog: Backlog): Problem[] {
   const { name, problem: why, behindSeconds, waiting, parked, missed, pausedSeconds, hasFailed = false } = backlog;
@@ -139,6 +138,18 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
     void problems.push(problem(kind, name, `/console/subscriptions/${name}`, `Subscription ${name}: ${what}`, cure));
   const isFailing = waiting > 0 && hasFailed && pausedSeconds === undefined;
   if (why !== null) add('subscription-stopped', why, 'Its items wait, and are delivered once you have corrected that.');
+  const { own = 0, ofProxy = 0 } = backlog.timeouts ?? {};
+  if (own + ofProxy >= REPEATED_TIMEOUTS) {
+    const [limit, raised] =
+      own >= ofProxy
+        ? ['"timeoutSeconds"', '"timeoutSeconds"']
+        : ['the proxy in front of it waits', 'the timeout of that proxy and "timeoutSeconds"'];
+    add(
+      'subscription-slow',
+      `its handler needs longer than ${limit}: ${counted(own + ofProxy, 'attempt')} timed out.`,
+      `It may have done its work all the same, and a retry repeats that. Raise ${raised}, or let the handler respond before it does the work.`,
+    );
+  }
   if (parked > 0)
     add('items-parked', `${counted(parked, 'item is', 'items are')} parked.`, 'Read the errors, then retry or drop.');
   if (pausedSeconds !== undefined && pausedSeconds >= FORGOTTEN_PAUSE_SECONDS)

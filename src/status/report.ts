@@ -83,6 +83,7 @@ export const PROBLEM_KINDS = [
   'subscription-stopped',
   'subscription-behind',
   'subscription-paused',
+  'subscription-slow',
   'items-parked',
   'items-failing',
   'items-missed',
@@ -165,6 +166,8 @@ export type SubscriptionCounts = {
   readonly pausedSeconds?: number;
   /** Whether an attempt has failed, among those that are still known. */
   readonly hasFailed?: boolean;
+  /** See `SubscriptionState`. Only for a push, and if there are any. */
+  readonly timeouts?: { readonly own: number; readonly ofProxy: number };
   /** The example of `npm run up`, whose backlog is no problem. */
   readonly isExample?: true;
   /** Why it delivers nothing, in one sentence; null if it does. */

@@ -135,6 +135,8 @@ export type SubscriptionState = {
   /** The limit `perSecond` allows no item now. */
   readonly isAtRate: boolean;
   readonly lastFailure: FailedAttempt | null;
+  /** Recent pushes of unfinished items that have run into `timeoutSeconds`, or into the timeout of a proxy. */
+  readonly timeouts: { readonly own: number; readonly ofProxy: number };
   /** The last `reportReceiver`, and how long ago it was. */
   readonly receiver: { readonly ageMs: number; readonly problem: string } | null;
 };

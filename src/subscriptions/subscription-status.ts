@@ -69,6 +69,7 @@ export const countsOf = (state: SubscriptionState, consumer: Consumer | undefine
   problem: statusOf(consumer, state).problem,
   ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
   ...(state.lastFailure !== null && { hasFailed: true }),
+  ...(consumer?.push !== undefined && state.timeouts.own + state.timeouts.ofProxy > 0 && { timeouts: state.timeouts }),
   ...(consumer !== undefined && isExample(consumer) && { isExample: true as const }),
   unread: state.unread,
   leased: state.leased,

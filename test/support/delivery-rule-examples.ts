@@ -35,6 +35,19 @@ export function ruleExamples(open: OpenExampleStore): void {
     expect([await after('', true), await after('down', false)]).toEqual(['', '']);
   });
 
+  test('timeouts count while their items wait or are parked', async () => {
+    const { ids, name, deliveries, take, settle, state } = await start(numbered(4));
+    const [waiting, parked, proxied, other] = await take();
+    await settle([waiting], { ...AT_ONCE, reason: 'no answer within 15 s' });
+    await settle([parked], { ...PARK, reason: 'no answer within 15 s; not signed for its sender' });
+    await settle([proxied], { ...LATER, reason: 'status 504' });
+    await settle([other], { ...LATER, reason: 'no connection within 15 s' });
+    expect((await state())?.timeouts).toEqual({ own: 2, ofProxy: 1 });
+    await settle(await take(), DONE);
+    await deliveries.dropParked(name, [positionAt(ids[1])]);
+    expect((await state())?.timeouts).toEqual({ own: 0, ofProxy: 1 });
+  });
+
   describe('resend', () => {
     test('makes an item due that waits, is parked, done or dropped', async () => {
       const { ids, name, deliveries, take, settle, resend, outcomes } = await start(

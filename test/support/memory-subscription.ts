@@ -265,6 +265,8 @@ export class MemorySubscription {
     const oldest = open[0]?.item ?? unread[0];
     const failed = this.#attempts.findLast(({ outcome }) => outcome !== 'done');
     const { done, filtered, keyless, expired } = this.#counts;
+    const count = (reason: RegExp): number =>
+      this.#attempts.filter(({ id, outcome }) => this.entries.has(id) && reason.test(outcome)).length;
     return {
       name,
       unread: unread.length,
@@ -283,6 +285,7 @@ export class MemorySubscription {
       halt: this.halt,
       pausedUntilMs: this.pausedUntilMs > nowMs ? this.pausedUntilMs : null,
       isAtRate: false,
+      timeouts: { own: count(/^no answer within /), ofProxy: count(/^status 5[02]4/) },
       receiver: this.receiver && { ageMs: nowMs - this.receiver.atMs, problem: this.receiver.problem },
       lastFailure: failed === undefined ? null : { itemId: failed.id, atMs: failed.atMs, reason: failed.outcome },
     };

@@ -89,7 +89,9 @@ function PauseButton({ name, pausedAt }: SubscriptionState) {
   );
 }
 
-function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed, outdated }: SubscriptionState) {
+function Notices(state: SubscriptionState) {
+  const { problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed, outdated } = state;
+  const slow = state.problems?.find(({ kind }) => kind === 'subscription-slow');
   return (
     <>
       {pausedAt && (
@@ -99,6 +101,7 @@ function Notices({ problem, warnings = [], pausedAt, pausedBy, pausedUntil, miss
         </Notice>
       )}
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
+      {slow && <Notice tone="bad">{slow.text}</Notice>}
       {pausedUntil && (
         <Notice tone="warn">
           Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.

@@ -37,12 +37,16 @@ local function endedLeasesIn(part, most)
 end
 
 -- An ended lease counts only once its item is taken again. Until then, the last reason that a worker gave stays visible.
-local function lastFailureIn(part)
+-- Timeouts are known by the reasons that the push workers give, and count while their item is unfinished.
+local function addFailures(state, part)
+  state.timeouts, state.proxyTimeouts = 0, 0
   for _, attempt in ipairs(list('XREVRANGE', part.failures, '+', '-', 'COUNT', SAMPLED)) do
     local id, outcome = attempt[2][2], attempt[2][6]
-    if outcome ~= 'done' then
-      return { atMs = endMsOf(attempt), itemId = id .. '-' .. part.log.number, reason = outcome }
+    if outcome ~= 'done' and not state.lastFailure then
+      state.lastFailure = { atMs = endMsOf(attempt), itemId = id .. '-' .. part.log.number, reason = outcome }
     end
+    local name = outcome:find('^no answer within ') and 'timeouts' or outcome:find('^status 5[02]4') and 'proxyTimeouts'
+    if name and command('HGET', part.tried, id) then state[name] = state[name] + 1 end
   end
 end
 
@@ -81,7 +85,7 @@ local function stateOf(part, partitions)
   state.parked = command('ZCARD', part.parked)
   state.limit = limitIn(part)
   state.oldestOpenMs = open > 0 and oldestOpenIn(part) or nil
-  state.lastFailure = lastFailureIn(part)
+  addFailures(state, part)
   if part.log.number == 0 then
     state.objects = command('ZCARD', part.confirmed)
     state.queues = queuesIn(part, partitions)

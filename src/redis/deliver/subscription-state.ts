@@ -18,6 +18,8 @@ type Count =
   | 'done'
   | 'formerDone'
   | 'filtered'
+  | 'timeouts'
+  | 'proxyTimeouts'
   | 'keyless';
 
 /** See `stateOf` in report.lua. */
@@ -83,6 +85,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     halt: parts.find(({ halt }) => halt !== undefined)?.halt ?? null,
     isAtRate: parts.some(({ rate, nowMs }) => rate > nowMs),
     lastFailure: failures.toSorted((a, b) => b.atMs - a.atMs)[0] ?? null,
+    timeouts: { own: sum('timeouts'), ofProxy: sum('proxyTimeouts') },
     receiver,
   };
 }

@@ -72,6 +72,7 @@ test('a problem that returns after a quiet day is resolved as quickly as the fir
 
 test.each<[Problem, Problem]>([
   [one('subscription-stopped'), one('subscription-behind')],
+  [one('subscription-slow'), one('subscription-behind')],
   [one('source-rejected'), one('source-quiet')],
   [one('redis-node', 'a:1'), one('setup', 'replicas')],
   [one('items-parked', 'ops'), one('subscription-behind', 'ops')],

@@ -6,8 +6,10 @@ import { createLogger } from '../../../src/observability/logger.ts';
 import { type Answer, Connection } from '../../../src/push/connection.ts';
 import { createPushMetrics } from '../../../src/push/push-metrics.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
+import { problemsOfSubscription } from '../../../src/status/problems.ts';
 import { Dispatcher, type Report } from '../../../src/subscriptions/dispatcher.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { countsOf } from '../../../src/subscriptions/subscription-status.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { receiversIn } from '../../support/push.ts';
@@ -99,6 +101,10 @@ function start(answer: (content: string) => Answer, more = {}) {
     pass,
     save: (...contents: string[]) => contents.map((content) => deliveries.save(content)),
     state: () => deliveries.state('shop'),
+    slowness: async () =>
+      problemsOfSubscription(countsOf((await deliveries.state('shop'))!, consumer)).find(
+        ({ kind }) => kind === 'subscription-slow',
+      )?.text,
     restart: async () => {
       await stop();
       worker = startWorker();
@@ -218,6 +224,23 @@ test.each((['timeout', 'broken', 504, 524] as const).flatMap((kind) => [1, 25].m
     expect([receiver.requests.length, await state()]).toMatchObject([2 * count, { parked: count }]);
   },
 );
+
+test.each([
+  ['timeout', /^Subscription shop: its handler needs longer than "timeoutSeconds": 2 attempts timed out/],
+  [504, /needs longer than the proxy in front of it waits/],
+  [524, /needs longer than the proxy in front of it waits/],
+] as const)('the second %s is a problem, also after a restart, until its item is done', async (kind, text) => {
+  const { receiver, save, pass, restart, slowness } = start(() => UNANSWERED[kind], { retryAfter: ['20s'] });
+  save('1');
+  await pass(10);
+  expect(await slowness()).toBeUndefined();
+  await pass(20);
+  await restart();
+  expect(await slowness()).toMatch(text);
+  receiver.answer = () => status(204);
+  await pass(20);
+  expect(await slowness()).toBeUndefined();
+});
 
 test('the extra attempts of an item end with the first one that reaches the handler', async () => {
   const { receiver, save, pass } = start(() => REFUSED, { retryAfter: ['1h'] });
