@@ -4,7 +4,14 @@ import { addressOf } from '../connection/connection-options.ts';
 import type { NodeInfo } from '../connection/node-info.ts';
 import { isDownForMost, type Poll } from '../masters/watched-shard.ts';
 import { modeOf, tooFewReplicas } from './node-problems.ts';
-import { certain, nodeQueryProblem, queryProblem, type SetupProblem, uncertain } from './setup-problem.ts';
+import {
+  certain,
+  nodeQueryProblem,
+  queryProblem,
+  type SetupProblem,
+  uncertain,
+  type TlsSetting,
+} from './setup-problem.ts';
 
 /** With a keeper, Sentinels query nodes every second, otherwise every 10 s. An even older reply means that somebody stood still. */
 const isAgeWithoutKeeper = (ageMs: number): boolean => ageMs > 5_000 && ageMs < 12_000;
@@ -43,7 +50,7 @@ const NO_KEEPER = 'no keeper is running, so a replica that lacks items can be pr
 /** The reply of each node by the address that the voters use, or the reason for no reply. */
 type Infos = ReadonlyMap<string, NodeInfo | Error>;
 
-type SetOptions = { readonly masterName: string; readonly acks: 'all' | number; readonly hasTls: boolean };
+type SetOptions = { readonly masterName: string; readonly acks: 'all' | number; readonly hasTls: TlsSetting };
 
 export function setProblems(poll: Poll, infos: Infos, options: SetOptions): SetupProblem[] {
   const { known, answers, confirmed, inSync } = poll;
@@ -101,7 +108,7 @@ function sentinelProblem(
   isListed: boolean,
   error: Error,
   masterName: string,
-  hasTls: boolean,
+  hasTls: TlsSetting,
 ): SetupProblem {
   if (/unknown command/i.test(error.message)) {
     const text = `REDIS_SENTINELS names ${address}, which is a Redis node: name the Sentinel, usually on port 26379`;
@@ -122,7 +129,7 @@ export type ClusterFacts = {
   readonly unowned: readonly number[];
   /** While no master is known, these are the replies of the nodes in REDIS_CLUSTER. */
   readonly infos: Infos;
-  readonly hasTls: boolean;
+  readonly hasTls: TlsSetting;
 };
 
 /** Problems of single shards only warn while another shard can save. */
@@ -164,7 +171,7 @@ export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts)
   return canSave ? asWarnings(problems) : problems;
 }
 
-function withoutMasters(infos: Infos, hasTls: boolean): SetupProblem[] {
+function withoutMasters(infos: Infos, hasTls: TlsSetting): SetupProblem[] {
   const problems = [...infos].flatMap(([node, info]) =>
     info instanceof Error ? [nodeQueryProblem(`the node ${node} of REDIS_CLUSTER`, info, hasTls)] : [],
   );
@@ -180,7 +187,7 @@ function withoutMasters(infos: Infos, hasTls: boolean): SetupProblem[] {
 }
 
 /** Problems of a master and its replicas. */
-function shardProblems(poll: Poll, infos: Infos, hasTls: boolean, cures: Cures): SetupProblem[] {
+function shardProblems(poll: Poll, infos: Infos, hasTls: TlsSetting, cures: Cures): SetupProblem[] {
   const { confirmed, answers, inSync } = poll;
   const problems = [...replicaProblems(poll, cures), ...unreachable(poll, infos, hasTls, cures)];
   const ready = answers
@@ -216,7 +223,7 @@ function replicaProblems({ confirmed, known, required }: Poll, cures: Cures): Se
 }
 
 /** Each node must be reachable at the address that the voters use, because it could become master. */
-function unreachable(poll: Poll, infos: Infos, hasTls: boolean, cures: Cures): SetupProblem[] {
+function unreachable(poll: Poll, infos: Infos, hasTls: TlsSetting, cures: Cures): SetupProblem[] {
   const { confirmed, known, inSync } = poll;
   return [...known].flatMap((node) => {
     const info = infos.get(node);

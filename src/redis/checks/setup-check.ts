@@ -53,6 +53,7 @@ export class SetupCheck {
   /** The last query of the nodes. `members` are the masters and nodes at that time: a change makes the next query due. */
   #lastQuery = { atMs: Number.NEGATIVE_INFINITY, members: '' };
   #rejectedWrite: SetupProblem | null = null;
+  #hasAnswered = false;
   /** The node behind REDIS_URL that allowed all that saves need, or what it refused. */
   #trial: { readonly passedAt?: string; readonly problem?: SetupProblem } = {};
   #refused: { readonly problem: SetupProblem; readonly atMs: number } | null = null;
@@ -191,10 +192,12 @@ export class SetupCheck {
     const { access, acks, replicaGraceMs: graceMs, isOnDisk = false } = this.#settings;
     const { target, tlsCa } = access;
     const infos = this.#infos;
-    const hasTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
+    this.#hasAnswered ||= infos.values().some((info) => !(info instanceof Error));
+    const usesTls = tlsCa !== undefined || (target.kind === 'standalone' && target.url.startsWith('rediss:'));
+    const hasTls = this.#hasAnswered ? ('works' as const) : usesTls;
     if (target.kind === 'standalone') {
       const view = this.#watched.urlView();
-      const facts = { view, acks, graceMs, hasTls, isOnDisk, isSmall: target.isSmall === true };
+      const facts = { view, acks, graceMs, hasTls, isOnDisk, isSmall: target.isSmall === true } as const;
       return [...infos.values()].flatMap((info) => urlProblems({ ...facts, info }));
     }
     const ofNodes = [...infos].flatMap(([node, info]) =>

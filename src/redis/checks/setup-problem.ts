@@ -45,7 +45,7 @@ export const certain = problemThat(true);
 export const uncertain = problemThat(false);
 
 /** Describes why a server cannot be queried. `who` is the server, `settings` are those of its user and password. */
-export function queryProblem(who: string, { message }: Error, settings: string, hasTls: boolean): SetupProblem {
+export function queryProblem(who: string, { message }: Error, settings: string, hasTls: TlsSetting): SetupProblem {
   const [code = ''] = message.split(' ', 1);
   if (code === 'NOAUTH') return certain('login', 'prevents', `${who} requires a password: set ${settings}`);
   if (code === 'NOPERM') {
@@ -59,7 +59,7 @@ export function queryProblem(who: string, { message }: Error, settings: string, 
 }
 
 /** The same for a Redis node. `cure` is added if it cannot be reached. */
-export function nodeQueryProblem(who: string, error: Error, hasTls: boolean, cure?: string): SetupProblem {
+export function nodeQueryProblem(who: string, error: Error, hasTls: TlsSetting, cure?: string): SetupProblem {
   const problem = queryProblem(who, error, 'REDIS_USERNAME and REDIS_PASSWORD', hasTls);
   return cure === undefined || problem.kind !== 'unreachable'
     ? problem
@@ -85,13 +85,17 @@ export function rejectedWrite({ message }: Error): SetupProblem {
   return (code === 'NOPERM' ? certain : uncertain)('write', 'prevents', text);
 }
 
-function why(reason: string, hasTls: boolean): string {
+/** Whether the connections use TLS. `works` once Redis has answered: then that setting is not the cause of a later failure. */
+export type TlsSetting = boolean | 'works';
+
+function why(reason: string, hasTls: TlsSetting): string {
   // The error of ioredis for a command while it reconnects.
   const message = /stream isn't writeable/i.test(reason) ? 'the connection is closed' : reason;
   if (/ENOTFOUND|EAI_AGAIN/.test(message)) return `its name is not known here (${message})`;
   if (/DB index/.test(message)) return `it has no such database (${message})`;
   if (/certificate|altnames/i.test(message)) return `its certificate does not fit REDIS_TLS_CA (${message})`;
-  if (!hasTls && /ECONNRESET|closed/.test(message)) return `${message}. If it expects TLS, set REDIS_TLS_CA`;
-  if (hasTls && /ETIMEDOUT|wrong version/i.test(message)) return `${message}. If it has no TLS, unset REDIS_TLS_CA`;
+  if (hasTls === false && /ECONNRESET|closed/.test(message)) return `${message}. If it expects TLS, set REDIS_TLS_CA`;
+  if (hasTls === true && /ETIMEDOUT|wrong version/i.test(message))
+    return `${message}. If it has no TLS, unset REDIS_TLS_CA`;
   return message;
 }

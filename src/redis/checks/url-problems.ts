@@ -3,7 +3,7 @@ import type { NodeInfo } from '../connection/node-info.ts';
 import { isReplicaIn } from '../masters/replication-info.ts';
 import type { UrlView } from '../masters/url-watch.ts';
 import { nodeProblems, tooFewReplicas } from './node-problems.ts';
-import { certain, queryProblem, refusal, type SetupProblem, uncertain } from './setup-problem.ts';
+import { certain, queryProblem, refusal, type SetupProblem, uncertain, type TlsSetting } from './setup-problem.ts';
 
 export type UrlFacts = {
   readonly info: NodeInfo | Error;
@@ -11,7 +11,7 @@ export type UrlFacts = {
   readonly view: UrlView | null;
   readonly acks: 'all' | number;
   readonly graceMs: number;
-  readonly hasTls: boolean;
+  readonly hasTls: TlsSetting;
   readonly isOnDisk: boolean;
   /** The small set-up has no replica by choice. */
   readonly isSmall?: boolean;

@@ -89,6 +89,8 @@ test.each([
   ['self-signed certificate in certificate chain', true, 'unreachable', /does not fit REDIS_TLS_CA/],
   ['connect ECONNREFUSED 10.0.0.1:6379', false, 'unreachable', /ECONNREFUSED 10\.0\.0\.1:6379$/],
   ['connect ECONNREFUSED 10.0.0.1:6379', true, 'unreachable', /ECONNREFUSED 10\.0\.0\.1:6379$/],
+  ['connect ETIMEDOUT', 'works' as const, 'unreachable', /ETIMEDOUT$/],
+  ['read ECONNRESET', 'works' as const, 'unreachable', /ECONNRESET$/],
   ['connect ETIMEDOUT', false, 'unreachable', /ETIMEDOUT$/],
   ['SSL routines::wrong version number', true, 'unreachable', /unset REDIS_TLS_CA/],
 ])('a node that answers %s', (message, hasTls, kind, text) => {
