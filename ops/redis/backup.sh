@@ -13,6 +13,7 @@
 #
 # ANNOUNCE, SENTINELS, REDIS_PORT, REDIS_DIR, REDIS_MASTER_NAME, SECRETS, TLS: as for start-redis.sh; ANNOUNCE_PORT: as for
 # start-cluster-node.sh. Without ANNOUNCE, SENTINELS or a port, those that the node started with.
+# NOTE=no: does not tell the service of the backup, because it is only a part of one.
 set -eu
 
 MANIFEST=appendonly.aof.manifest
@@ -105,9 +106,6 @@ else
   sync "$target.$$.new" 2>/dev/null || sync
   mv -f "$target.$$.new" "$target"
 fi
-# The instances read this time for the alert BackupOld. Another master can have the key in a Redis Cluster.
-note() { ask "$1" hset "${REDIS_KEY_PREFIX:-}meta:{0}" backup "$(date +%s)"; }
-noted=$(note "$master")
-case $noted in MOVED*) note "${noted##* }" >/dev/null ;; esac
+[ "${NOTE:-}" = no ] || sh "$here/note.sh" backup "$(date +%s)" "$master" || true
 printf 'backup: %s, %s; contains all items that were acknowledged before %s\n' "$me" \
   "$(if [ "$me" = "$master" ]; then echo master; else echo "replica of $master"; fi)" "$began" >&2
