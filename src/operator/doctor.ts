@@ -1,0 +1,164 @@
+// The findings of `./items doctor` that need the settings of an instance or of the push workers. Each is one line, with its fix.
+import { lookup } from 'node:dns';
+import { existsSync } from 'node:fs';
+import { connect, isIP } from 'node:net';
+import { text as readAll } from 'node:stream/consumers';
+import { findingText } from '../access/file-findings.ts';
+import { readTextFile } from '../access/json-file.ts';
+import { isLiveAt, readKeyFile, SETUP_SCOPE } from '../access/key-file.ts';
+import { lookUp } from '../check/check-addresses.ts';
+import { SetupCopy } from '../holding/setup-copy.ts';
+import { type Config, ConfigError, loadConfig, mayStartWithoutKeyFile, readSettings } from '../process/config.ts';
+import { openFiles } from '../process/open-archive-files.ts';
+import { settingsSchema } from '../process/settings.ts';
+import { type Mistake, readReceivers, type Receiver } from '../push/read-receivers.ts';
+import { storedReceivers } from '../push/stored-entries.ts';
+import { NO_TARGET, targetFor } from '../setup/push-targets.ts';
+import { fieldOf } from '../setup/stored-entry.ts';
+import { hostOf, mayConnect } from '../subscriptions/receiver-address.ts';
+import { checkOwnFiles, entriesIn, openRecords, readRecords, type Records, withStore } from './installation.ts';
+import type { Step } from './step.ts';
+
+const CONNECT_MS = 5_000;
+
+/** The copy in the holding place can also be read while Redis is down. */
+async function recordsOf(config: Config): Promise<Records> {
+  if (config.HOLD_URL === undefined) return withStore(config, readRecords);
+  using undo = new DisposableStack();
+  const files = undo.adopt(await openFiles('HOLD', config.HOLD_URL, config), (opened) => opened.close());
+  return (await new SetupCopy(files).read())?.records ?? {};
+}
+
+/** With the settings of an instance. Its last line has the stored entries as JSON, for `checkEndpoints`. */
+export const checkInstance: Step = async (_args, { env, readFile, say }) => {
+  let records: Records = {};
+  try {
+    const config = loadConfig(env, readFile);
+    const { mistakes } = checkOwnFiles(config);
+    for (const mistake of mistakes) say(`${findingText(mistake).replaceAll('\n', '; ')}. Correct that file.`);
+    if (!mistakes.some(({ path }) => path === config.API_KEYS_FILE)) for (const line of keyFindings(config)) say(line);
+    records = await recordsOf(config);
+    const locked = openRecords(records, config.SETUP_KEY_FILE).filter(
+      ({ problem }) => problem?.code === 'secrets-locked',
+    );
+    if (locked.length > 0)
+      say(
+        `The encryption key cannot decrypt the secrets of ${locked.map(({ record }) => fieldOf(record)).join(', ')}. Copy setup.key from a backup into keys/, and run "./items apply".`,
+      );
+  } catch (error) {
+    const { message } = error as Error;
+    say(
+      error instanceof ConfigError
+        ? `${message}. Correct that setting.`
+        : `The sources and subscriptions cannot be read: ${message}. See "./items logs".`,
+    );
+  }
+  say(JSON.stringify(records));
+  return 0;
+};
+
+function keyFindings(config: Config): string[] {
+  const create = `Run "./items key create admin --scopes ${SETUP_SCOPE},items:read,subscriptions:manage".`;
+  const path = config.API_KEYS_FILE;
+  if (path === undefined || !existsSync(path))
+    return mayStartWithoutKeyFile(config)
+      ? []
+      : [`Other machines can connect, and there is no API key, so the instances do not start. ${create}`];
+  const canSetUp = readKeyFile(path)
+    .keys.filter(isLiveAt(Date.now()))
+    .some(({ scopes }) => scopes.includes(SETUP_SCOPE));
+  return canSetUp
+    ? []
+    : [`No valid API key has the scope ${SETUP_SCOPE}, so nobody can connect a sender in the console. ${create}`];
+}
+
+const pushSettings = settingsSchema.pick({
+  SUBSCRIPTIONS_FILE: true,
+  SOURCES_FILE: true,
+  SETUP_KEY_FILE: true,
+  PUSH_TARGETS: true,
+});
+
+/** `container|process|none`: where the push workers run. It runs in the same place, and reads the stored entries from its input. */
+export const checkEndpoints: Step = async ([workers], { env, readFile, say }) => {
+  const settings = readSettings(pushSettings, env, readFile);
+  const { PUSH_TARGETS: targets = [], SOURCES_FILE: sources } = settings;
+  const entries = openRecords(JSON.parse(await readAll(process.stdin)) as Records, settings.SETUP_KEY_FILE);
+  const rules = { signers: new Map(), allowsLoopback: workers === 'process' };
+  const receivers = new Map([
+    // `checkInstance` has named those whose secrets cannot be decrypted.
+    ...storedReceivers(
+      entries.filter(({ secrets }) => secrets !== null),
+      { ...rules, targets },
+    ),
+    ...entriesIn(settings.SUBSCRIPTIONS_FILE, (subscriptions) =>
+      readReceivers({ ...rules, subscriptions, sources }, readTextFile),
+    ),
+  ]);
+  if (workers === 'none') {
+    if (receivers.size > 0)
+      say(
+        `No push workers run, so nothing is pushed for ${[...receivers.keys()].join(', ')}. Add push to COMPOSE_PROFILES in .env, and run "./items apply".`,
+      );
+    return 0;
+  }
+  const network = {
+    addressesOf: (name: string) => lookUp(name, lookup),
+    connect: connectionError,
+    hasProxy: Boolean(env['HTTPS_PROXY']),
+  };
+  const findings = await Promise.all(
+    [...receivers].map(async ([name, receiver]) => [name, await endpointFinding(receiver, targets, network)]),
+  );
+  for (const [name, finding] of findings) if (finding !== null) say(`Subscription ${name}: ${finding}`);
+  return 0;
+};
+
+export type Network = {
+  readonly addressesOf: (name: string) => Promise<readonly string[]>;
+  /** Resolves to the code of the error, or null. */
+  readonly connect: (address: string, port: number) => Promise<string | null>;
+  readonly hasProxy: boolean;
+};
+
+/** Why nothing can be pushed to this endpoint, or null. It connects only where a push may, and sends nothing. */
+export async function endpointFinding(
+  receiver: Receiver | Mistake,
+  targets: readonly string[],
+  network: Network,
+): Promise<string | null> {
+  if ('mistake' in receiver) return receiver.mistake.replaceAll('\n', '; ');
+  const { url } = receiver;
+  // The proxy resolves the name and connects.
+  if (network.hasProxy && url.protocol === 'https:') return null;
+  const host = hostOf(url);
+  const addresses = isIP(host) === 0 ? await network.addressesOf(host) : [host];
+  if (addresses.length === 0)
+    return `the push workers cannot resolve ${host}. Correct the URL. If it is a container, start it, and give it "networks: [outside]".`;
+  const refused = addresses.find((address) => !mayConnect(address, url, receiver));
+  if (refused !== undefined) {
+    const entry = targetFor(url, refused, receiver.allowsLoopback);
+    const fix =
+      receiver.stored === undefined
+        ? `Add "${refused}" to "allow" in subscriptions.json`
+        : `Set PUSH_TARGETS=${[...targets, entry].join()} in .env, and run "./items apply"`;
+    return `the push workers may not connect to ${host} at ${refused}. ${entry === null ? `Use another URL: ${NO_TARGET}` : fix}.`;
+  }
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+  const errors = await Promise.all(addresses.map((address) => network.connect(address, port)));
+  return errors.includes(null)
+    ? null
+    : `${host} accepts no connection on port ${port} (${errors[0]}). Start your handler, or correct the URL.`;
+}
+
+const connectionError = (host: string, port: number): Promise<string | null> =>
+  new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: CONNECT_MS });
+    const end = (code: string | null): void => {
+      socket.destroy();
+      resolve(code);
+    };
+    socket.once('connect', () => end(null));
+    socket.once('timeout', () => end('ETIMEDOUT'));
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => end(code ?? 'unknown error'));
+  });

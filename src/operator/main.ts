@@ -1,0 +1,14 @@
+// Process entry of the steps of `./items` that need Node.
+import { explain } from '../files/errors.ts';
+import { readProcessConfig } from '../process/entry.ts';
+import { runStep } from './steps.ts';
+
+const { env, readFile } = readProcessConfig((given, read) => ({ env: given, readFile: read }));
+// Only the owner may read a backup. The other steps write to an archive, which others must read.
+if (process.argv.some((arg) => /^(begin|finish)-backup$/.test(arg))) process.umask(0o077);
+try {
+  process.exitCode = await runStep(process.argv.slice(2), { env, readFile, say: (line) => console.log(line) });
+} catch (error) {
+  console.error(`items: ${explain(error as Error)}`);
+  process.exitCode = 1;
+}

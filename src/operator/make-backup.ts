@@ -1,0 +1,202 @@
+// The parts of a backup that are not in Redis. The shell adds Redis and the settings between the two steps.
+import {
+  closeSync,
+  fsyncSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SETUP_KEY_NAME } from '../access/setup-key.ts';
+import { readLabel } from '../archive/label.ts';
+import { LABEL } from '../archive/names.ts';
+import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
+import { isMissing } from '../files/errors.ts';
+import type { FileStore } from '../files/file-store.ts';
+import { FolderStore } from '../files/folder-store.ts';
+import { listHeld } from '../holding/holding-place.ts';
+import { readSettings } from '../process/config.ts';
+import { settingsSchema } from '../process/settings.ts';
+import { counted } from '../status/problems.ts';
+import {
+  ARCHIVE,
+  type Backup,
+  backupsIn,
+  deleteOlder,
+  filesBelow,
+  FORMAT,
+  HOLDING,
+  MANIFEST,
+  type Manifest,
+  nameOf,
+  sha256Of,
+} from './backup-folder.ts';
+import { openArchive } from './open-archive.ts';
+import { sizeText, ownVersion, type Step, type StepDeps } from './step.ts';
+
+/** A sweep can delete a file between the listing and the copy. */
+const COPY_ATTEMPTS = 5;
+const PROGRESS_INTERVAL_MS = 5_000;
+
+const backupSettings = settingsSchema.pick({
+  HOLD_URL: true,
+  SETUP_KEY_FILE: true,
+  REDIS_KEY_PREFIX: true,
+  ARCHIVE_REGION: true,
+});
+
+/** `WORK`: copies the held webhooks, unless they are in a bucket, and the encryption key. */
+export const beginBackup: Step = async ([work = ''], { env, readFile }) => {
+  const { HOLD_URL: place, SETUP_KEY_FILE: keyFile } = readSettings(backupSettings, env, readFile);
+  if (keyFile !== undefined) writeFileSync(join(work, SETUP_KEY_NAME), readFile(keyFile));
+  if (place?.kind !== 'folder') return 0;
+  const [from, to] = [new FolderStore(place.path), new FolderStore(join(work, HOLDING))];
+  for (const { name, size } of await listHeld(from)) {
+    try {
+      await to.write(name, await from.read(name, 0, size));
+    } catch (error) {
+      // Its webhooks are in Redis now.
+      if (!isMissing(error)) throw error;
+    }
+  }
+  return 0;
+};
+
+/** `WORK BEGAN_AT DEPLOYMENT [KEEP]`: adds the archive and the manifest, and gives the folder its name. */
+export const finishBackup: Step = async ([work = '', beganAt = '', deployment, keep], deps) => {
+  const dir = dirname(work);
+  const settings = readSettings(backupSettings, deps.env, deps.readFile);
+  const names = filesBelow(work).filter((name) => name !== SETUP_KEY_NAME);
+  const files: Record<string, string> = {};
+  for (const name of names) files[name] = await sha256Of(join(work, name));
+  const held = await listHeld(new FolderStore(join(work, HOLDING)));
+  const manifest: Manifest = {
+    format: FORMAT,
+    version: ownVersion(),
+    beganAt,
+    deployment: deployment as Manifest['deployment'],
+    keyPrefix: settings.REDIS_KEY_PREFIX,
+    archive: await addArchive(work, backupsIn(dir), settings.ARCHIVE_REGION, deps),
+    heldWebhooks: held.reduce((sum, { webhooks }) => sum + webhooks, 0),
+    files,
+    archiveFiles: filesBelow(join(work, ARCHIVE)).length,
+  };
+  writeFileSync(join(work, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
+  // On the disk before an older backup is deleted. The file store has done that for its files.
+  for (const name of [...filesBelow(work).filter((one) => !one.includes('/')), '.']) flush(join(work, name));
+  const bytes = filesBelow(work).reduce((sum, name) => sum + statSync(join(work, name)).size, 0);
+  const path = join(dir, nameOf(beganAt));
+  renameSync(work, path);
+  flush(dir);
+  deps.say(`Wrote ${sizeText(bytes)}, with ${counted(manifest.heldWebhooks, 'held webhook')}.`);
+  if (keep)
+    for (const name of deleteOlder({ path, manifest }, Number(keep))) deps.say(`Deleted the older backup ${name}.`);
+  return 0;
+};
+
+function flush(path: string): void {
+  const file = openSync(path, 'r');
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+async function addArchive(
+  work: string,
+  earlier: readonly Backup[],
+  region: string,
+  deps: StepDeps,
+): Promise<Manifest['archive']> {
+  using archive = await openArchive(deps);
+  if (archive === null) return null;
+  const { files, isBucket } = archive;
+  const url = deps.env['ARCHIVE_URL'] ?? '';
+  const id = await readLabel(files).catch((error: unknown) => {
+    // While the bucket is down, a backup of Redis matters most.
+    const known = earlier.findLast(({ manifest }) => manifest.archive?.bucket?.url === url)?.manifest.archive?.id;
+    if (known === undefined) throw error;
+    deps.say(`Warning: the bucket ${url} does not answer. A restore of this backup needs it.`);
+    return known;
+  });
+  if (id === null)
+    throw new Error(
+      `${files.place} has no archive. If the service has just been installed, try again in a minute. Otherwise run "./items status".`,
+    );
+  if (isBucket) {
+    deps.say(`The archive stays in its bucket, ${url}. A restore takes newer items from there.`);
+    return { id, bucket: { url, region } };
+  }
+  const previous = earlier.findLast(({ manifest }) => manifest.archive?.id === id && manifest.archive.bucket === null);
+  const target = join(work, ARCHIVE);
+  const hasLinks = previous !== undefined && linkUnchanged(files.place, join(previous.path, ARCHIVE), target);
+  let problem = await copyAndVerify(files, target, deps);
+  if (problem !== undefined && hasLinks) {
+    deps.say(`Warning: ${problem}. Earlier backups may have the same damage, so the whole archive is copied again.`);
+    rmSync(target, { recursive: true });
+    problem = await copyAndVerify(files, target, deps);
+  }
+  if (problem !== undefined) throw new Error(`The archive is not whole: ${problem}. Run "./items archive repair".`);
+  return { id, bucket: null };
+}
+
+/** Files of the archive never change, so backups can share them by hard links. Returns whether it made any. */
+function linkUnchanged(archive: string, previous: string, target: string): boolean {
+  const current = new Set(filesBelow(archive));
+  const shared = filesBelow(previous).filter((name) => name !== LABEL && current.has(name));
+  for (const name of shared) {
+    mkdirSync(dirname(join(target, name)), { recursive: true });
+    try {
+      linkSync(join(previous, name), join(target, name));
+    } catch {
+      // This file system has no hard links. The file is copied instead.
+    }
+  }
+  for (const folder of new Set(shared.map((name) => dirname(name)))) flush(join(target, folder));
+  return shared.length > 0;
+}
+
+/** Returns the first problem of the copy, if it has one. */
+async function copyAndVerify(from: FileStore, target: string, { say }: StepDeps): Promise<string | undefined> {
+  const to = new FolderStore(target);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await copyArchive(from, to, showProgress('Copied', say));
+      const [problem] = (await verifyArchive(to, showProgress('Verified', say))).problems;
+      // A gap can come from a sweep during the listing. Damage does not go away.
+      if (problem === undefined || problem.endsWith(' is damaged') || attempt === COPY_ATTEMPTS) return problem;
+    } catch (error) {
+      if (!isMissing(error) || attempt === COPY_ATTEMPTS) throw error;
+    }
+  }
+}
+
+function showProgress(verb: string, say: StepDeps['say']): (progress: Progress) => void {
+  let shownMs = performance.now();
+  return ({ files, allFiles, bytes }) => {
+    if (performance.now() - shownMs < PROGRESS_INTERVAL_MS) return;
+    shownMs = performance.now();
+    say(`${verb} ${files} of ${allFiles} files, ${sizeText(bytes)}.`);
+  };
+}
+
+/** `FOLDER`: for a drill, which must not write to the bucket. */
+export const copyBucket: Step = async ([target = ''], deps) => {
+  using archive = await openArchive(deps);
+  if (archive === null) throw new Error('ARCHIVE_URL is not set.');
+  const problem = await copyAndVerify(archive.files, target, deps);
+  if (problem !== undefined) throw new Error(`The archive in ${archive.files.place} is not whole: ${problem}.`);
+  return 0;
+};
+
+/** It tells installations apart. */
+export const printArchiveId: Step = async (_args, deps) => {
+  using archive = await openArchive(deps);
+  deps.say((archive && (await readLabel(archive.files))) ?? '');
+  return 0;
+};

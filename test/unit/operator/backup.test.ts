@@ -1,0 +1,121 @@
+// The steps of a backup that need no Redis, with real folders.
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
+import { storeJournal } from '../../../src/archive/journal-file.ts';
+import { writeLabel } from '../../../src/archive/label.ts';
+import { FolderStore } from '../../../src/files/folder-store.ts';
+import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
+import { NO_ID } from '../../../src/items/log-id.ts';
+import { checkBackup, chooseBackup, filesBelow, nameOf } from '../../../src/operator/backup-folder.ts';
+import { runStep } from '../../../src/operator/steps.ts';
+import { lateWebhook } from '../../support/late-webhook.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const RANGE = { partition: 0, after: NO_ID, last: '7-0', expired: NO_ID };
+const readFile = (path: string): string => readFileSync(path, 'utf8');
+
+/** With one item in one segment, and one held webhook. */
+async function installation(id: string, backups = temporaryFolder('backups')) {
+  const dir = temporaryFolder('installation');
+  const env = { ARCHIVE_URL: join(dir, 'archive'), HOLD_URL: join(dir, 'holding'), SETUP_KEY_FILE: join(dir, 'key') };
+  writeFileSync(env.SETUP_KEY_FILE, 'the key');
+  const archive = new FolderStore(env.ARCHIVE_URL);
+  await writeLabel(archive, id);
+  const writer = new FileWriter();
+  const item = { partition: 0, id: '7-0', digest: 'ab', source: 'shop', token: 't', details: null, original: null };
+  writer.add({ ...item, kind: 'string', content: 'order 4711' });
+  const { name: segment } = await storeSegment(archive, writer, RANGE, 0);
+  const counts = { deleted: 0, duplicates: 0, replayed: 0, expired: 0 };
+  const part = {
+    ...RANGE,
+    after: '7-0',
+    sealed: '7-0',
+    round: 1,
+    counts,
+    meta: { partitions: '1' },
+    subscriptions: {},
+  };
+  await storeJournal(archive, new FileWriter({ hasFilter: false }), { parts: [part] });
+  const held = newHeldFile([lineOf(lateWebhook('held'))], 'owner');
+  await new FolderStore(env.HOLD_URL).write(held.file.name, held.bytes);
+
+  const said: string[] = [];
+  async function backUp(day: number, keep = ''): Promise<string> {
+    const [work, beganAt] = [join(backups, '.unfinished-1'), `2027-01-0${day}T03:17:00Z`];
+    const deps = { env, readFile, say: (line: string) => void said.push(line) };
+    rmSync(work, { recursive: true, force: true });
+    mkdirSync(work);
+    await runStep(['begin-backup', work], deps);
+    writeFileSync(join(work, 'redis-all.tar'), 'Redis');
+    await runStep(['finish-backup', work, beganAt, 'small', keep], deps);
+    return join(backups, nameOf(beganAt));
+  }
+  return { backups, backUp, segment, held: held.file.name, said, archive: env.ARCHIVE_URL };
+}
+
+const damage = (path: string): void => writeFileSync(path, readFileSync(path).fill(0, 20, 30));
+const check = (path: string, version = '99.0.0'): Promise<void> => checkBackup(chooseBackup(path), version);
+
+test('a backup has the archive, held webhooks and the encryption key, and shares files with the one before', async () => {
+  const { backUp, segment, held } = await installation('ours');
+  const [first, second] = [await backUp(1), await backUp(2)];
+  expect(filesBelow(second)).toEqual(expect.arrayContaining([`archive/${segment}`, `holding/${held}`, 'setup.key']));
+  expect(chooseBackup(second).manifest).toMatchObject({ heldWebhooks: 1, archive: { id: 'ours', bucket: null } });
+  expect(statSync(join(second, 'archive', segment)).ino).toBe(statSync(join(first, 'archive', segment)).ino);
+  await check(second);
+});
+
+test('a backup does not inherit the damage of the one before', async () => {
+  const { backUp, segment, said } = await installation('ours');
+  damage(join(await backUp(1), 'archive', segment));
+  await check(await backUp(2));
+  expect(said.join()).toContain('the whole archive is copied again');
+});
+
+test('a backup of an archive with a gap fails, and deletes no earlier one', async () => {
+  const { backUp, backups, segment, archive } = await installation('ours');
+  const first = await backUp(1);
+  rmSync(join(archive, segment));
+  await expect(backUp(2, '1')).rejects.toThrow('The archive is not whole');
+  expect(chooseBackup(backups).path).toBe(first);
+  await check(first);
+});
+
+test('--keep deletes the oldest backups, but none of another installation, and a restore does not guess between the two', async () => {
+  const lost = await installation('lost');
+  const ofLost = await lost.backUp(1);
+  const { backUp, backups } = await installation('new', lost.backups);
+  const made = [await backUp(2, '2'), await backUp(3, '2'), await backUp(4, '2')];
+  expect(readdirSync(backups).toSorted()).toEqual([ofLost, ...made.slice(1)].map((path) => basename(path)));
+  expect(() => chooseBackup(backups)).toThrow(`Name one: ${ofLost} or ${made[2]}`);
+});
+
+test('a restore takes the newest backup, and never an older one in its place', async () => {
+  const { backUp, backups } = await installation('ours');
+  expect(() => chooseBackup(backups)).toThrow('has no backup');
+  const [, newest] = [await backUp(1), await backUp(2)];
+  expect(chooseBackup(backups).path).toBe(newest);
+  writeFileSync(join(newest, 'backup.json'), '{}');
+  expect(() => chooseBackup(backups)).toThrow('backup.json is damaged');
+});
+
+test.each([
+  ['redis-all.tar has changed', (path: string) => writeFileSync(join(path, 'redis-all.tar'), 'Red')],
+  ['.ndjson.zst is missing', (path: string) => rmSync(join(path, 'holding'), { recursive: true })],
+  ['its archive has only 2 of 3 files', (path: string) => rmSync(join(path, 'archive/journal'), { recursive: true })],
+  ['.ndjson.zst is damaged', (path: string, segment: string) => damage(join(path, 'archive', segment))],
+])('a backup is refused if %s', async (reason, spoil) => {
+  const { backUp, segment } = await installation('ours');
+  const path = await backUp(1);
+  spoil(path, segment);
+  await expect(check(path)).rejects.toThrow(reason);
+});
+
+test('the encryption key may be kept elsewhere, but an earlier version may not restore', async () => {
+  const path = await (await installation('ours')).backUp(1);
+  rmSync(join(path, 'setup.key'));
+  await check(path);
+  await expect(check(path, '0.4.0')).rejects.toThrow('Restore it with that version or a later one');
+});

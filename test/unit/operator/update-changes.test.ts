@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { NO_DETAILS } from '../../../src/items/content.ts';
+import type { Item } from '../../../src/items/item.ts';
+import { effectsOf } from '../../../src/operator/check-update.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { sourceWith } from '../../support/sources.ts';
+
+const ORIGINAL = { push: { url: 'https://shop.example/hooks', as: 'original' } };
+
+type Case = {
+  source?: object;
+  subscription?: object;
+  headers?: Record<string, string>;
+  query?: string;
+  statuses?: number[];
+};
+
+function effects({ source, subscription = ORIGINAL, headers = {}, query = '', statuses = [] }: Case, from = '0.4.0') {
+  const item: Item = {
+    id: '1-0-0',
+    source: 'one',
+    createdAt: '',
+    content: { kind: 'string', text: 'event' },
+    details: NO_DETAILS,
+    original: { method: 'POST', query, headers: { 'content-type': 'text/plain', ...headers } },
+  };
+  return effectsOf(from, {
+    config: { HOLD_URL: { kind: 'folder', path: '/holding' } },
+    sources: [sourceWith({ verify: 'none', ...source })],
+    consumers: [...readSubscriptions(JSON.stringify({ subscriptions: { shop: subscription } })).values()],
+    recent: [item],
+    failedWith: new Map([['shop', statuses]]),
+  });
+}
+
+test.each<[Case, string, boolean]>([
+  [
+    { subscription: { where: { 'query:code': 'x' } } },
+    'Subscription shop: its filter will not find query:code in new events of one',
+    true,
+  ],
+  [{ query: 'code=abcdefgh' }, 'Subscription shop: its handler will not get query:code of one', true],
+  [
+    { headers: { 'cf-ipcountry': 'DE' } },
+    'Subscription shop: its handler will not get the headers cf-ipcountry of one',
+    true,
+  ],
+  [{ headers: { 'webhook-id': '1' } }, 'Subscription shop: webhook-id will be the one that one has sent', true],
+  [{ statuses: [500, 503] }, 'Subscription shop: after 502 to 504', false],
+  [{ source: { echo: { from: 'query:challenge' } } }, 'Source one: a verification handshake', false],
+  [{ source: { hold: true } }, 'Source one: while Redis is slow or down', false],
+  [
+    { source: { verify: { scheme: 'token', in: 'header:x-token', secretFile: 'secret' } } },
+    'Source one: webhooks with a wrong signature',
+    false,
+  ],
+])('an update from 0.4.0 with %j names one change, and a later one none', (given, text, isLoss) => {
+  expect(effects(given)).toEqual([{ text: expect.stringContaining(text) as string, isLoss }]);
+  expect(effects(given, '0.5.0')).toEqual([]);
+});
+
+test.each<Case>([
+  { statuses: [500] },
+  { subscription: {}, query: 'code=abcdefgh', headers: { 'cf-ipcountry': 'DE' } },
+  { subscription: { ...ORIGINAL, sources: ['another'] }, query: 'code=abcdefgh' },
+  { source: { headers: ['cf-ipcountry', 'verif-hash'] }, headers: { 'cf-ipcountry': 'DE', 'verif-hash': 'x' } },
+])('an update with %j names nothing', (given) => {
+  expect(effects(given)).toEqual([]);
+});
