@@ -80,6 +80,31 @@ check_data_again() {
     fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
 }
 
+replace_by_older() {
+  check_older_version
+  back_up
+  remove_newer_services
+  check_data_again
+  replace_instances
+  replace_redis 'the instances run the older version; correct the cause and run this again'
+  replace_others
+}
+
+check_running_version() {
+  check_redis
+  check_data
+  protected_by=$(protections)
+  containers=$(docker compose ps --all --format '{{.Service}} {{.ID}}')
+}
+
+# go_back_unpacked VERSION: "./items update" has unpacked its files already, and runs a copy of the later scripts.
+go_back_unpacked() {
+  release=$1
+  check_running_version
+  replace_by_older
+  say done
+}
+
 go_back() {
   commit=$(commit_of "$1") || fail "there is no version $1; CHANGELOG.md lists them, and a shallow clone needs \"git fetch --unshallow\""
   release=$(release_of "$commit") || fail "$1 is older than the first release; nothing was changed"
@@ -88,10 +113,7 @@ go_back() {
   esac
   [ -z "$is_small" ] || git cat-file -e "$commit:ops/redis/start-small.sh" 2>/dev/null ||
     fail "$1 has no small set-up; nothing was changed"
-  check_redis
-  check_data
-  protected_by=$(protections)
-  containers=$(docker compose ps --all --format '{{.Service}} {{.ID}}')
+  check_running_version
 
   copy=$(mktemp -d)
   trap 'rm -rf "$copy"' EXIT
@@ -104,13 +126,7 @@ go_back() {
   if [ -n "$branch" ]; then newer=$head; else newer=${former_branch:-$head}; fi
   check_out "$commit" || fail 'nothing was changed'
 
-  check_older_version
-  back_up
-  remove_newer_services
-  check_data_again
-  replace_instances
-  replace_redis 'the instances run the older version; correct the cause and run this again'
-  replace_others
+  replace_by_older
   if [ -n "$branch" ]; then again='git pull'; else again="git checkout $newer"; fi
   say "done; this directory is at $1 now. To update again: $again && sh ops/compose/update.sh"
 }

@@ -8,6 +8,7 @@
 # If a new instance does not become healthy, the script shows its last log lines, removes it and stops; the old ones
 # continue.
 set -eu
+case ${1:-} in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit ;; esac
 
 # nginx refreshes the addresses after 2 s, see "resolver" in nginx.conf.
 NGINX_LOOKS_SECONDS=4

@@ -12,6 +12,7 @@
 #
 # Continues only when the set is healthy (ops/redis/settled.sh), and stops otherwise. Run it again to continue.
 set -eu
+case ${1:-} in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit ;; esac
 
 # Attempts to move the master. On a busy machine, a replica can lag at the moment of the check.
 MOVES=3

@@ -3,12 +3,15 @@
 #
 #   git pull && sh ops/compose/update.sh      in the directory of docker-compose.yml; with three machines, on one after the other
 #   sh ops/compose/update.sh --back VERSION   checks out this older version (a number or a commit), and returns to it
+#   sh ops/compose/update.sh --apply          applies changed settings and files to the version that runs, without a backup
 #
 # First checks the settings and backs up the items. If something is wrong, it stops, and the old version continues: correct
 # that and run it again. docs/update.md describes it.
 #
 #   BACKUP_DIR    where the backup goes    (./backups)
+#   ON_LOSS       see check-update.sh. With IS_CHECKED, that script has run already
 set -eu
+case ${1:-} in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit ;; esac
 
 say() { printf 'update: %s\n' "$*"; }
 # What a failure must undo after --back has checked out the older version.
@@ -30,6 +33,10 @@ quietly() {
   shift
   output=$("$@" 2>&1 </dev/null) || { printf '%s\n' "$output" | tail -n 5 >&2; fail "$message"; }
 }
+# Prints the warnings of the last quiet command: those in the log of the service, of nginx and of Compose, and notes of our scripts.
+show_warnings() {
+  printf '%s\n' "$output" | grep -E '"level":"(warn|error)"|\[warn\]|level=warning|^(install-setup-key|check-settings): ' | sed 's/^/update: warning: /' >&2 || true
+}
 free() { awk 'NR == 2 { print $4 }'; }
 version_in() { sed -n 's/^  "version": "\(.*\)",$/\1/p'; }
 # setting NAME: its value in .env or in the shell.
@@ -48,6 +55,7 @@ service_names() { docker compose ps --services --status running; }
 check_settings() {
   quietly 'the compose files or .env have a mistake; nothing was changed' docker compose config --quiet
   quietly 'nothing was changed' docker compose run --rm --no-deps -T secrets
+  show_warnings
 }
 
 check_redis() {
@@ -93,7 +101,7 @@ back_up() {
     case " $saved " in *" $shard "*) continue ;; esac
     wanted="$wanted $shard"
     file=$backups/items-$shard-$(date -u +%Y%m%dT%H%M%SZ).tar
-    if (umask 077 && docker compose exec -T "$node" sh /ops/redis/backup.sh </dev/null >"$file.new" 2>"$file.log"); then
+    if (umask 077 && docker compose exec -T --env NOTE=no "$node" sh /ops/redis/backup.sh </dev/null >"$file.new" 2>"$file.log"); then
       mv "$file.new" "$file"
       saved="$saved $shard"
       say "backup: $file"
@@ -110,7 +118,7 @@ back_up() {
 # replace_redis MESSAGE
 replace_redis() {
   [ -z "$is_managed" ] || return 0
-  say 'restarting the Sentinels and Redis nodes that run another version'
+  say 'restarting the Sentinels and Redis nodes that run with other files or settings'
   sh "$scripts/restart-redis.sh" --changed || fail "$1"
 }
 
@@ -134,15 +142,34 @@ replace_others() {
   docker compose restart alert-log >/dev/null 2>&1 || true
 }
 
+# check_start MESSAGE
+check_start() {
+  quietly "$1" docker compose run --rm --no-deps -T api node src/main.ts --check
+  show_warnings
+  quietly 'the configuration of nginx has an error; nothing was changed' \
+    docker compose run --rm --no-deps -T nginx sh /ops/nginx/start.sh -t
+  show_warnings
+}
+
+apply() {
+  check_start 'the service rejects a setting; nothing was changed'
+  # What is stopped starts as it was, because Redis must be whole before a node restarts.
+  stopped=$(docker compose ps --all --status exited --services | grep -E '^(redis-[0-9]|sentinel-|keeper)' || true)
+  # shellcheck disable=SC2086 # one word per service
+  [ -z "$stopped" ] || quietly 'Redis did not start' docker compose up --detach --wait --no-deps --no-recreate $stopped
+  replace_redis 'the instances were not changed'
+  # Instances also read the files of secrets only when they start.
+  replace_instances
+  replace_others
+}
+
 update() {
   sh "$scripts/keep-outside.sh" || fail 'the network "outside" could not be checked; nothing was changed'
   check_settings
   check_redis
   get_image
-  quietly 'the new version rejects a setting; nothing was changed' \
-    docker compose run --rm --no-deps -T api node src/main.ts --check
-  quietly 'nginx.conf has a mistake; nothing was changed' \
-    docker compose run --rm --no-deps -T nginx sh /ops/nginx/start.sh -t
+  [ -n "${IS_CHECKED:-}" ] || sh "$scripts/check-update.sh" || fail 'nothing was changed'
+  check_start 'the new version rejects a setting; nothing was changed'
   back_up
   # Newer instances can need permissions that older Redis nodes do not give. The newer nodes also serve older instances.
   replace_redis 'the instances were not changed'
@@ -155,7 +182,7 @@ update() {
 scripts=$(cd "$(dirname "$0")" && pwd)
 backups=${BACKUP_DIR:-./backups}
 case $#:${1:-} in
-  0: | 2:--back) ;;
+  0: | 1:--apply | 2:--back | 2:--back-unpacked) ;;
   1:--back) fail 'name the version to return to; CHANGELOG.md lists them' ;;
   *) fail "unknown arguments: $*" ;;
 esac
@@ -166,8 +193,11 @@ is_managed=$(setting REDIS_URL)
 is_small=$(setting SMALL)
 if [ $# -eq 0 ]; then
   update
+elif [ "$1" = --apply ]; then
+  say() { printf 'apply: %s\n' "$*"; }
+  apply
 else
   # shellcheck source=/dev/null
   . "$scripts/go-back.sh"
-  go_back "$2"
+  if [ "$1" = --back ]; then go_back "$2"; else go_back_unpacked "$2"; fi
 fi

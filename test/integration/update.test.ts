@@ -33,14 +33,16 @@ case "$*" in
   *'/settled.sh') step='sync' ;;
   'compose build') step='build' ;;
   'compose pull --policy missing') step='pull' ;;
-  *' src/main.ts --check') step='settings' ;;
+  *' src/main.ts --check') step='settings'; echo '{"level":"info","msg":"noise"}'; echo '{"level":"warn","msg":"take care"}' ;;
+  *' cat package.json; ls src') printf '  "version": "0.4.0",\\n%s\\n' "$FOLDER"; exit ;;
+  *' check-update '*) [ -z "$LOSES" ] || exit 4; step='changes' ;;
   *' /ops/nginx/start.sh -t') step='nginx.conf' ;;
-  'compose exec -T '*' sh /ops/redis/backup.sh') step="backup of $4"; echo items ;;
+  'compose exec -T --env NOTE=no '*' sh /ops/redis/backup.sh') step="backup of $6"; echo items ;;
   'compose up '*' keeper') step='keepers' ;;
   'compose up '*' nginx') step='nginx' ;;
   *' sh /ops/nginx/reload.sh') step='reload' ;;
   'compose up --detach --wait --scale api=2') step='others' ;;
-  'compose kill '* | 'compose restart alert-log') exit ;;
+  'compose kill '* | 'compose restart '* | 'compose ps --all --status exited '*) exit ;;
   *) step="what is $*?" ;;
 esac
 echo "$step" >>"$DIR/steps"
@@ -96,7 +98,8 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
   const scripts = join(dir, 'ops/compose');
   mkdirSync(scripts, { recursive: true });
   mkdirSync(join(dir, 'ops/nginx'), { recursive: true });
-  for (const name of ['update.sh', 'go-back.sh']) copyFileSync(join(SCRIPTS, name), join(scripts, name));
+  for (const name of ['update.sh', 'go-back.sh', 'check-update.sh'])
+    copyFileSync(join(SCRIPTS, name), join(scripts, name));
   const files = {
     'docker-compose.yml': '',
     'nginx.conf': '',
@@ -120,7 +123,7 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
 
 const versionIn = (dir: string): string => readFileSync(join(dir, 'version'), 'utf8');
 
-const CHECKS = ['compose files', '.env', 'sync', 'build', 'settings', 'nginx.conf'];
+const CHECKS = ['compose files', '.env', 'sync', 'build', 'changes', 'settings', 'nginx.conf'];
 const REST = ['nginx', 'reload', 'others'];
 
 test('checks, backs up, then replaces Redis before the instances', () => {
@@ -142,6 +145,37 @@ test('changes nothing if Compose is too old to print the settings', () => {
   const { status, output, steps } = update({ env: { IS_OLD_COMPOSE: '1' } });
   expect([status, steps]).toEqual([1, ['']]);
   expect(output).toContain('Compose 2.27.2 or later');
+});
+
+test('shows the warnings of the new version, and what it has compared with', () => {
+  const { output } = update();
+  expect(output).toContain('update: warning: {"level":"warn","msg":"take care"}');
+  expect(output).not.toContain('noise');
+  expect(output).toContain('since 0.4.0');
+  expect(update({ env: { FOLDER: 'small' } }).output).toContain('since 0.5.0');
+});
+
+test('without a terminal, a loss for a handler stops only the update that should ask', () => {
+  const { status, steps, output } = update({ env: { LOSES: '1', ON_LOSS: 'ask' } });
+  expect([status, steps.at(-1)]).toEqual([1, 'build']);
+  expect(output).toContain('add --yes');
+  expect([update({ env: { LOSES: '1', ON_LOSS: 'go-on' } }).status, update({ env: { LOSES: '1' } }).status]).toEqual([
+    0, 0,
+  ]);
+});
+
+test('--apply replaces in the same order, without a build and a backup', () => {
+  const { status, steps } = update({ args: ['--apply'] });
+  expect([status, steps]).toEqual([0, ['settings', 'nginx.conf', 'Redis --changed', 'instances ', 'keepers', ...REST]]);
+  expect(update({ args: ['--apply'], failsAt: 'settings' }).steps).toEqual(['settings']);
+});
+
+test('--help changes nothing', () => {
+  expect(update({ args: ['--help'] })).toMatchObject({
+    status: 0,
+    steps: [''],
+    output: expect.stringContaining('--back VERSION') as string,
+  });
 });
 
 test('pulls IMAGE instead of building one', () => {
