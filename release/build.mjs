@@ -17,6 +17,7 @@ const PROGRAMS = [
   'src/archiver/command',
   'src/check/main',
   'src/keeper/main',
+  'src/operator/main',
   'src/push/main',
   'src/reshard/main',
   'src/small/main',
@@ -24,10 +25,21 @@ const PROGRAMS = [
 ];
 
 /** What the service reads besides JavaScript. */
-const FILES = ['console/dist', 'ops', 'nginx.conf', 'docs/openapi.json', 'stack/bootstrap.sh', 'stack/watchdog.sh'];
+const FILES = [
+  'items',
+  'console/dist',
+  'ops',
+  'nginx.conf',
+  'docs/openapi.json',
+  'stack/bootstrap.sh',
+  'stack/watchdog.sh',
+];
 const SWAGGER_FILES = ['swagger-ui.css', 'swagger-ui-bundle.js', 'LICENSE', 'NOTICE'];
 
 const isService = process.argv.includes('--service');
+
+/** For the image, which needs neither the library nor its types. */
+const isCommandOnly = process.argv.includes('--command');
 
 function installTools() {
   if (['preact', 'rolldown', 'typescript'].every((name) => existsSync(join(ROOT, 'node_modules', name)))) return;
@@ -85,11 +97,12 @@ const writeLicences = (path, packages) =>
 
 async function buildClient() {
   rmSync(join(CLIENT, 'dist'), { recursive: true, force: true });
-  await bundle('client/index.ts', { file: 'client/dist/index.js' }, { platform: 'neutral' });
   const packages = await bundle('client/cli/main.ts', { file: 'client/dist/cli.js', codeSplitting: false });
   chmodSync(join(CLIENT, 'dist/cli.js'), 0o755);
-  execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['--project', CLIENT], { stdio: ['ignore', 'ignore', 'inherit'] });
   writeLicences(join(CLIENT, 'LICENSE'), packages);
+  if (isCommandOnly) return;
+  await bundle('client/index.ts', { file: 'client/dist/index.js' }, { platform: 'neutral' });
+  execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['--project', CLIENT], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
 const isAsset = (path) => !/(\.ts|README\.md|package\.json)$/.test(path);
@@ -122,6 +135,6 @@ async function buildService() {
   writeFileSync(join(DIST, 'package.json'), JSON.stringify({ version, type: 'module', imports }));
 }
 
-installTools();
+if (!isCommandOnly) installTools();
 await buildClient();
 if (isService) await buildService();

@@ -1,7 +1,25 @@
 #!/usr/bin/env node
-// The items command: from its sources in a checkout, else as it was built for the package.
-import { existsSync } from 'node:fs';
+// The items command: from its sources in a checkout, else as it was built for the package. The commands of an operator
+// are those of the script ./items.
+import { spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
 const source = new URL('../client/cli/main.ts', import.meta.url);
-const isCheckout = existsSync(source) && process.features.typescript;
-await import(isCheckout ? source.href : '../client/dist/cli.js');
+const home = new URL(existsSync(source) ? '../' : '../dist/', import.meta.url);
+const args = process.argv.slice(2);
+const [name] = args;
+const own = [...readFileSync(new URL('ops/items/help.txt', home), 'utf8').matchAll(/^== (\w+)$/gm)]
+  .slice(1)
+  .map(([, one]) => one);
+
+if ([...own, 'archive', 'check-files', 'shards'].includes(name) || args.some((arg) => /^--data($|=)/.test(arg))) {
+  const child = spawn('sh', [fileURLToPath(new URL('items', home)), ...args], { stdio: 'inherit' });
+  // The terminal sends Ctrl-C to both; only other signals must be passed on.
+  process.on('SIGINT', () => {});
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
+  child.on('exit', (code) => (process.exitCode = code ?? 1));
+} else {
+  await import(existsSync(source) && process.features.typescript ? source.href : '../client/dist/cli.js');
+  if (['--help', '-h', 'help'].includes(name)) console.log(`\nTo operate the service: ${own.join(', ')}, archive.`);
+}

@@ -21,6 +21,7 @@ import { type StackOptions, startClusterStack, startStack } from './stack.ts';
 import { takesDemo, whatAPassiveSiteDoes, whatIsNew, whatToKill, whatToTry } from './story.ts';
 import { ownSettingsFor, settingsFor, upFiles, type UpFiles } from './up-files.ts';
 import { parseUpFlags, UP_HELP, type UpFlags } from './up-flags.ts';
+import { writeUpNote } from './up-note.ts';
 import { setupSettings } from './up-setup.ts';
 
 /** How long after a promotion a majority may need to name the new master. */
@@ -110,6 +111,9 @@ async function run(flags: UpFlags): Promise<void> {
     if (takesDemo(hasKeys, files)) cleanup.use(announce(stack.url, { ...files.paths, pid: process.pid }));
     const masters = await masterNames(stack.redis);
     const keys = { keyFile, statusUrl: stack.nginx.operatorsUrl };
+    const note = (inUse: UpFiles): void =>
+      writeUpNote(dir, { ...keys, url: stack.url, keysFolder: folder, settings: { ...env, ...settingsFor(inUse) } });
+    note(files);
     const tryIt =
       (await whatAPassiveSiteDoes(stack.url, settings['SITE'])) ?? whatToTry(stack.url, hasKeys ? keys : null, files);
     console.log(`\n${tryIt}\n\n${whatToKill(stack, masters, logDir, keep !== undefined)}\n`);
@@ -118,6 +122,7 @@ async function run(flags: UpFlags): Promise<void> {
       // The demo needs both examples, and no key.
       cleanup.dispose();
       await stack.useFiles(settingsFor(next));
+      note(next);
       say(whatIsNew(stack.url, next.hasKeys ? keys : null, next));
     };
     await Promise.all([

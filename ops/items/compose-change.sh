@@ -1,0 +1,218 @@
+# The commands that change .env, and apply it.
+# shellcheck shell=sh disable=SC2034,SC2154
+
+# edit_env: until keep_env, a failure brings back the former .env.
+edit_env() {
+  former_env=$(cat .env 2>/dev/null || true) is_env_edited=yes
+  if [ -e .env ]; then had_env=yes; else had_env= && (umask 077 && say '# Written by ./items. .env.example lists all settings, and "./items apply" applies a change.' >.env); fi
+  at_exit 'if [ -n "$is_env_edited" ]; then if [ -n "$had_env" ]; then write_env "$former_env"; else rm -f .env; fi; fi'
+}
+keep_env() { is_env_edited=; }
+# write_env TEXT: completely or not at all, and with the mode and owner of the file.
+write_env() { cp -p .env .next.env && say "$1" >.next.env && mv .next.env .env; }
+# Compose prefers the shell to .env.
+refuse_shell_value() {
+  ! in_shell=$(printenv "$1") || [ "$in_shell" = "$2" ] || fail "$1 is set in your shell, which hides the one in .env. Run \"unset $1\" first."
+}
+env_without() { grep -vE "^[[:space:]]*(export[[:space:]]+)?$1[[:space:]]*=" .env || true; }
+unset_setting() { refuse_shell_value "$1" '' && write_env "$(env_without "$1")"; }
+# set_setting NAME VALUE
+set_setting() {
+  refuse_shell_value "$1" "$2"
+  [ "$(setting "$1")" != "$2" ] || [ "$(env_without "$1")" = "$(cat .env)" ] || return 0
+  case $2 in *\'* | *'
+'*) fail "The value of $1 has a quote or a line break. Write it into .env yourself." ;; esac
+  write_env "$(env_without "$1" && printf '%s=%s' "$1" "$(quoted "$2")")"
+}
+# default_setting NAME VALUE: unless the operator has chosen one.
+default_setting() { [ -n "$(setting "$1")" ] || set_setting "$1" "$2"; }
+
+# Pushes are on, and a power cut loses nothing. The small deployment has both anyway.
+set_safe_values() {
+  profiles=$(setting COMPOSE_PROFILES)
+  # On three machines, the line has a variable, which must stay.
+  case $deployment:,$profiles, in *,push,* | machines:*) ;; *) set_setting COMPOSE_PROFILES "${profiles:+$profiles,}push" ;; esac
+  [ "$deployment" = managed ] || default_setting DURABILITY disk
+}
+
+# Unpacked files cannot be built, so .env must name their image.
+set_image() {
+  if [ -n "$given_image" ] || [ -f ops/unpacked ]; then need_image && set_setting IMAGE "$image"; fi
+  # Containers run as other users.
+  [ ! -f ops/unpacked ] || chmod -R a+rX ops nginx.conf
+}
+
+# Its lines about new passwords are noise. The others are for the operator.
+check_env() {
+  said=$(compose run --rm --no-deps -T secrets 2>&1 </dev/null) || { say "$said" >&2; fail 'Nothing was changed.'; }
+  say "$said" | grep -vE '^$|^make-secrets: wrote|^install-setup-key: made' || true
+}
+
+warn_of_load() {
+  shortage=$(cpu_shortage)
+  [ -z "$shortage" ] || warn "$shortage. While new instances start, senders can get no answer in time."
+}
+
+# start [SERVICE…]
+start() {
+  compose up --detach --wait "$@" && return
+  docker compose ps --all --format '{{.Service}} {{.State}} {{.Health}}' | awk '$1 != "secrets" && ($2 != "running" || $3 == "unhealthy") { print $1 }' |
+    sort -u | while read -r stopped; do docker compose logs --tail 3 "$stopped" >&2; done
+  fail 'The service did not start. Correct what the lines above name, and run this command again.'
+}
+
+make_certificates() {
+  if command -v openssl >/dev/null; then sh ops/tls/make-certificates.sh "$@"; return; fi
+  in_image --network none --volume "$home:$home:ro" --volume "$tls_dir:$tls_dir" --workdir "$home" --entrypoint sh \
+    "$(image_of nginx)" ops/tls/make-certificates.sh "$@"
+}
+image_of() { say "$config" | sed -n "/^  $1:\$/,/^  [^ ]/s/^    image: //p"; }
+
+verb_install() {
+  host='' has_proxy='' is_small=''
+  edit_env
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --small) is_small=yes ;;
+      --proxy) has_proxy=yes ;;
+      --host)
+        host=${2:-}
+        case $host in '' | [.-]* | *[!A-Za-z0-9.-]*) misuse '--host needs a name such as items.example.com, without https:// and port.' ;; esac
+        shift
+        ;;
+      --image) [ -n "${2:-}" ] || misuse '--image needs a name.'; given_image=$2 && shift ;;
+      [A-Z]*=*)
+        case ${1%%=*} in *[!A-Z0-9_]*) misuse "\"${1%%=*}\" is no name of a setting." ;; esac
+        set_setting "${1%%=*}" "${1#*=}"
+        ;;
+      *) misuse "There is no option \"$1\"." ;;
+    esac
+    shift
+  done
+  [ -z "$has_proxy" ] || [ -n "$host" ] || misuse '--proxy needs --host with the name that the proxy serves.'
+  [ -z "$is_small" ] || set_setting SMALL 1
+  read_settings
+  [ "$deployment" = small ] || set_safe_values
+  if [ -n "$has_proxy" ]; then
+    [ ! -e "$tls_dir/compose.env" ] || fail 'TLS is on here. For a proxy, turn it off first: see "Turn TLS off" in docs/operations.md.'
+    set_setting PUBLIC_URL "https://$host"
+    default_setting TRUST_PROXY loopback
+  elif [ -n "$host" ]; then
+    default_setting PUBLISH 0.0.0.0
+    default_setting TLS_PORT 443
+    tls_port=$(setting TLS_PORT)
+    set_setting PUBLIC_URL "https://$host$(case $tls_port in '' | 443) ;; *) say ":$tls_port" ;; esac)"
+  fi
+  set_image
+  read_settings
+  mkdir -p "$keys_dir" "$tls_dir"
+  chmod a+rx "$keys_dir"
+  need_image
+  if [ -n "$host" ] && [ -z "$has_proxy" ]; then set_up_tls; fi
+  say 'Checking the settings.'
+  check_env
+  keep_env
+
+  # An installation that runs without API keys would lock out its clients.
+  admin_key=
+  if ! is_running || [ -n "$host" ]; then
+    at_exit show_admin_key
+    [ "$(setting AUTH)" = off ] || make_admin_key
+  fi
+  if is_running && [ "$(cat .env)" = "$former_env" ] && [ -z "$host" ] && ! would_replace; then start; else apply_settings; fi
+  show_admin_key
+  find_url
+  public_url=$(setting PUBLIC_URL)
+  [ -z "$has_proxy" ] || say "Let your proxy forward https://$host to $url, see docs/proxy.md."
+  if [ -n "$host" ] && [ -z "$has_proxy" ] && ! has_own_certificate; then
+    say 'Senders do not trust the certificate that was made here. This gets a public one, and keeps it renewed:'
+    say "  certbot certonly --standalone -d $host --deploy-hook $(quoted "sh $home/ops/tls/certbot-hook.sh")"
+  fi
+  say 'Next: connect a sender in the console, then run "./items backup DIR".'
+  say "The service runs at ${public_url:-$url}"
+}
+
+has_own_certificate() { say "$certificates" | grep -q 'kept your own .*/nginx.crt'; }
+set_up_tls() {
+  # A certificate of ours gets the new name. One of the operator stays.
+  if [ "$(value_in "$former_env" PUBLIC_URL)" != "$(setting PUBLIC_URL)" ]; then set -- --renew; fi
+  certificates=$(make_certificates "$@" "$tls_dir" "$host")
+}
+
+would_replace() { docker compose --dry-run up --detach 2>&1 | grep -v -e -secrets- | grep -q Recreate; }
+
+# Starts the service, or brings a running one to the current settings.
+apply_settings() {
+  if ! is_running; then
+    say 'Starting the service.'
+    start
+    return
+  fi
+  had_tls=$(docker inspect --format '{{range .Config.Env}}{{println .}}{{end}}' "$(docker compose ps --quiet api | head -n 1)" | grep -c '^TLS=.' || true)
+  if [ "$had_tls" != "$(grep -s '^TLS=.' "$tls_dir/compose.env" | grep -c . || true)" ]; then
+    say 'TLS is turned on or off, so all containers restart at once. Senders get no answer meanwhile.'
+    start
+    return
+  fi
+  ! is_growing || fail 'SMALL is missing in .env. Run "./items grow", or write SMALL=1 there again.'
+  warn_of_load
+  sh ops/compose/update.sh --apply
+}
+
+verb_apply() {
+  no_arguments "$@"
+  [ -f .env ] || is_running || fail 'Nothing is installed here. Run "./items install".'
+  check_env
+  apply_settings
+  say 'The service runs with the current settings.'
+}
+
+verb_scale() {
+  [ $# -eq 1 ] || misuse 'Name the number of instances.'
+  need_number 'The number of instances' "$1" 64
+  [ "$deployment" != small ] || fail 'The small deployment has one instance. Run "./items grow" first.'
+  need_running
+  edit_env
+  set_setting INSTANCES "$1"
+  check_env
+  keep_env
+  warn_of_load
+  say "Changing the number of instances from $(docker compose ps --quiet api | grep -c .) to $1."
+  start --no-deps --no-recreate api
+  # It alerts when instances are missing.
+  if running | grep -qx prometheus; then start --no-deps prometheus; fi
+  say "Instances that run now: $(docker compose ps --quiet api | grep -c .). .env has INSTANCES=$1."
+}
+
+# Whether the process of the small deployment still runs, although .env no longer has SMALL.
+is_growing() { [ "$deployment" != small ] && docker compose ps --no-trunc --format '{{.Command}}' api | grep -q src/small/; }
+
+verb_grow() {
+  no_arguments "$@"
+  need_running
+  [ "$deployment" = small ] || is_growing || { say 'This is not the small deployment, so nothing was changed. "./items scale N" adds instances.' && return; }
+  [ "$(docker info --format '{{.NCPU}}')" -ge 2 ] || fail 'A Sentinel deployment needs two CPUs. Nothing was changed.'
+  warn_of_load
+  if [ "$deployment" = small ]; then
+    target=$home/backups keep=''
+    back_up
+    say "The backup is $backup."
+  fi
+  edit_env
+  unset_setting SMALL
+  unset_setting REDIS_MAXMEMORY
+  read_settings
+  set_safe_values
+  read_settings
+  check_env
+  keep_env
+  at_exit '[ "$exit_code" -eq 0 ] || say "items: The deployment has not finished growing. Run \"./items grow\" again." >&2'
+  say 'Starting the replicas and the Sentinels.'
+  start redis-1 redis-2 redis-3 sentinel-1 sentinel-2 sentinel-3 keeper
+  say 'Replacing the process by an instance.'
+  sh ops/compose/restart-instances.sh
+  say 'Starting the other instances, the push workers, the archiver and the monitoring.'
+  start
+  compose run --rm -T --no-deps operator sh /ops/redis/settled.sh 2 </dev/null
+  say 'The service is now a Sentinel deployment with failover, and has all its data.'
+}

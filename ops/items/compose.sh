@@ -1,0 +1,174 @@
+# How ./items runs things with Docker Compose, and the commands that change nothing in .env.
+# shellcheck shell=sh disable=SC2034,SC2154
+
+STEPS=/app/src/operator/main.ts
+
+compose() { docker compose --progress quiet "$@"; }
+setting() { value_in "$settings" "$1"; }
+in_home() { case $1 in /*) say "$1" ;; \~/*) say "$HOME/${1#??}" ;; *) say "$home/${1#./}" ;; esac; }
+running() { docker compose ps --services --status running; }
+is_running() { [ -n "$(docker compose ps --quiet api)" ]; }
+need_running() { is_running || fail 'The service does not run. "./items install" starts it, and "./items doctor" says what is wrong.'; }
+cron_command() { printf 'PATH=%s:/usr/bin:/bin %s' "$(quoted "$(dirname "$(command -v docker)")")" "$(quoted "$home/items")"; for word; do printf ' %s' "$(quoted "$word")"; done; }
+
+open_deployment() {
+  cd "$home" || exit
+  command -v docker >/dev/null || fail 'Docker is not installed: see https://docs.docker.com/engine/install/. For "npm run up", add --data DIR.'
+  security=$(docker info --format '{{.SecurityOptions}}' 2>/dev/null) && [ -n "$security" ] ||
+    fail 'Docker does not answer. Start it, or run this as a user who may use it.'
+  # Files that a container writes must belong to the user. With rootless Docker, that is its root.
+  case $security in *rootless*) user=0:0 ;; *) user=$(id -u):$(id -g) ;; esac
+  given_image=
+  read_settings
+}
+
+read_settings() {
+  settings=$(docker compose config --environment) && config=$(docker compose config) ||
+    fail 'Compose cannot read .env or a compose file. Correct what it names above. It needs Compose 2.27.2 or later.'
+  project=$(say "$config" | sed -n 's/^name: //p' | tr -d '"')
+  keys_dir=$(setting KEYS_DIR) && keys_dir=$(in_home "${keys_dir:-keys}")
+  tls_dir=$(setting TLS_DIR) && tls_dir=$(in_home "${tls_dir:-tls}")
+  shards=$(setting SHARDS) && shards=${shards:-1}
+  if [ -n "$(setting REDIS_URL)" ]; then deployment=managed
+  elif [ -n "$(setting SMALL)" ]; then deployment=small
+  elif [ "$shards" != 1 ]; then deployment=cluster
+  elif [ -n "$(setting HOST_ADDRESS)" ]; then deployment=machines
+  else deployment=sentinel; fi
+  image=
+}
+
+# The image that these files were unpacked from. A container does not know the name of its image, so each one is asked.
+origin_image() {
+  for candidate in $(docker image ls --filter label=item-integration.command=items --format '{{.Repository}}:{{.Tag}}' | grep -v '<none>'); do
+    if docker run --rm --network none "$candidate" cat /deployment/ops/unpacked </dev/null 2>/dev/null | cmp -s - ops/unpacked; then
+      say "$candidate" && return
+    fi
+  done
+  fail 'The image that these files came from is not on this machine. Name it with "./items install --image NAME", or the same option of "restore".'
+}
+
+# Sets $image, and builds or pulls it if it is missing.
+need_image() {
+  [ -z "$image" ] || return 0
+  image=${given_image:-$(setting IMAGE)}
+  if [ -z "$image" ] && [ -f ops/unpacked ]; then
+    image=$(origin_image) || exit
+  elif [ -z "$image" ]; then
+    image=$project-api
+    docker image inspect "$image" >/dev/null 2>&1 || { say 'Building the image, which takes some minutes.' && compose build api; } >&2 ||
+      fail 'The image could not be built.'
+  elif ! docker image inspect "$image" >/dev/null 2>&1; then
+    docker pull "$image" >&2 || fail "The image $image could not be pulled."
+  fi
+  [ "$(docker image inspect --format '{{index .Config.Labels "item-integration.command"}}' "$image")" = items ] ||
+    fail "The image $image is older than this directory. Run \"./items update\" first."
+}
+
+# in_image DOCKER_OPTION… IMAGE COMMAND…: as the user, and unable to write outside the folders that it gets.
+in_image() { docker run --rm --init --read-only --cap-drop ALL --security-opt no-new-privileges --no-healthcheck --user "$user" "$@"; }
+# plain_step FOLDER STEP…: without settings and network. It can read FOLDER.
+plain_step() {
+  need_image
+  folder=$1
+  shift
+  in_image --network none --volume "$folder:$folder:ro" "$image" node "$STEPS" "$@" </dev/null
+}
+# step_in SERVICE STEP…: with the settings, secrets and networks of the service.
+step_in() {
+  service=$1
+  shift
+  compose run --rm --no-deps -T "$service" node "$STEPS" "$@" </dev/null
+}
+
+# with_user_files DOCKER_OPTION… -- COMMAND…: in the directory of the caller, and with each folder that an argument names.
+with_user_files() {
+  need_image
+  mounted='' is_command=''
+  for word in "$@" "$caller" "$keys_dir"; do
+    if [ "$word" = -- ]; then is_command=yes; fi
+    [ -n "$is_command" ] || continue
+    case ${word#--*=} in /* | ../*) folder=$(absolute "${word#--*=}") ;; *) continue ;; esac
+    [ -d "$folder" ] || folder=$(dirname "$folder")
+    folder=$(cd "$folder" 2>/dev/null && pwd) || folder=/
+    case $mounted in *"<$folder>"*) continue ;; esac
+    mounted="$mounted<$folder>"
+    # These would hide the programs of the image.
+    case $folder/ in // | /app/* | /bin/* | /dev/* | /etc/ | /lib*/* | /proc/* | /sys/* | /usr/ | /usr/local/ | /usr/lib/*) continue ;; esac
+    set -- --volume "$folder:$folder" "$@"
+  done
+  is_command=
+  for word; do
+    shift
+    if [ "$word" = -- ] && [ -z "$is_command" ]; then is_command=yes word=$image; fi
+    set -- "$@" "$word"
+  done
+  in_image --workdir "$caller" "$@"
+}
+
+run_key() {
+  with_user_files --network none --env "KEYS_DIR=$keys_dir" -- node /app/src/access/main.ts "$@" </dev/null
+}
+
+# Sets $url, at which this machine reaches nginx, and $url_name and $address, which it must resolve to.
+find_url() {
+  address=$(setting PUBLISH)
+  case $address in '' | 0.0.0.0 | ::) address=127.0.0.1 ;; esac
+  port=$(setting PORT) tls_port=$(setting TLS_PORT)
+  url_name=localhost url=http://$address:${port:-8080}
+  [ -s "$tls_dir/compose.env" ] || return 0
+  # A public certificate does not have the name localhost.
+  url_name=$(setting PUBLIC_URL | sed -n 's|^https://\([^:/]*\).*|\1|p')
+  [ -n "$url_name" ] || url_name=$(openssl x509 -in "$tls_dir/nginx.crt" -noout -text 2>/dev/null | sed -n 's/^ *DNS:\([^,]*\).*/\1/p' | tr '*' x)
+  url_name=${url_name:-localhost}
+  url=https://$url_name:${tls_port:-8443}
+}
+
+pass_on() {
+  # The command of a checkout also works without Docker, with ITEMS_URL or --url.
+  if ! command -v docker >/dev/null && [ -f "$home/release/items.mjs" ] && [ "$verb" != archive ]; then
+    exec node "$home/release/items.mjs" "$verb" "$@"
+  fi
+  open_deployment
+  case $verb in
+    archive) pass_to_archiver "$@" ;;
+    shards)
+      [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/cluster.md.'
+      compose run --rm -T shards "$@"
+      ;;
+    check-files) with_user_files --env "KEYS_DIR=$keys_dir" -- node /app/src/check/main.ts "$@" </dev/null ;;
+    *)
+      find_url
+      set -- -- node /app/client/dist/cli.js "$verb" "$@"
+      [ ! -r "$tls_dir/ca.crt" ] || set -- --volume "$tls_dir/ca.crt:/ca.crt:ro" --env NODE_EXTRA_CA_CERTS=/ca.crt "$@"
+      [ ! -r /etc/localtime ] || set -- --env "TZ=${TZ:-$(readlink /etc/localtime | sed 's|.*/zoneinfo/||')}" "$@"
+      if [ -t 0 ] && [ -t 1 ]; then set -- --tty "$@"; fi
+      case $url_name in *[!0-9.]*) set -- --add-host "$url_name:$address" "$@" ;; esac
+      with_user_files --interactive --network host --env "ITEMS_URL=${ITEMS_URL:-$url}" --env ITEMS_API_KEY "$@"
+      ;;
+  esac
+}
+
+pass_to_archiver() {
+  case ${1:-}:${2:-} in
+    recover:*) compose run --rm --no-deps -T api node src/archiver/command.ts "$@" ;;
+    copy:*://* | copy: | copy:-*) compose run --rm --no-deps -T archiver node src/archiver/command.ts "$@" ;;
+    copy:*)
+      folder=$(absolute "$2")
+      shift 2
+      (umask 077 && mkdir -p "$folder")
+      compose run --rm --no-deps -T --user "$user" --volume "$folder:/copy" archiver node src/archiver/command.ts copy /copy "$@"
+      ;;
+    *) compose run --rm --no-deps -T archiver node src/archiver/command.ts "$@" ;;
+  esac </dev/null
+}
+
+status_url() { port=$(setting STATUS_PORT) && say "http://127.0.0.1:${port:-8082}"; }
+
+verb_status() {
+  case $* in '' | --json) ;; *) no_arguments "$@" ;; esac
+  is_running || { say 'The service does not run. "./items install" starts it, and "./items doctor" says what is wrong.' && exit 3; }
+  need_image
+  in_image --network host "$image" node "$STEPS" status "$(status_url)" "$@" </dev/null
+}
+
+verb_logs() { docker compose logs --tail 100 "$@"; }
