@@ -17,6 +17,23 @@ COPY client ./client
 COPY console ./console
 RUN node console/build.mjs
 
+# The commands that "./items" passes on, as one file.
+FROM node:24.21.0-slim AS client
+WORKDIR /app
+COPY package.json package-lock.json ./
+COPY client/package.json ./client/
+RUN npm ci --workspace client --ignore-scripts --no-audit --no-fund
+COPY LICENSE ./
+COPY release/build.mjs ./release/
+COPY src ./src
+COPY client ./client
+RUN node release/build.mjs --command
+
+# What "unpack" writes.
+FROM node:24.21.0-slim AS deployment
+COPY . /app
+RUN sh /app/ops/items/pack.sh /app /deployment
+
 # Of git, the context has only the files that name the commit.
 FROM node:24.21.0-slim AS commit
 COPY . /app
@@ -24,6 +41,8 @@ RUN node --print "require('/app/src/process/commit.ts').readCommit() ?? ''" >/CO
 
 FROM node:24.21.0-slim
 LABEL org.opencontainers.image.version=0.5.0
+# By this, "./items" knows an image that has its steps.
+LABEL item-integration.command=items
 ENV NODE_ENV=production
 WORKDIR /app
 # Owned by root, so that the process cannot change its own code.
@@ -36,6 +55,11 @@ COPY docs/openapi.json ./docs/
 COPY --from=console /app/console/dist ./console/dist
 # A new volume gets the owner of this folder.
 RUN install -d -o node -g node /archive
+COPY --from=client /app/client/package.json /app/client/LICENSE ./client/
+COPY --from=client /app/client/dist ./client/dist
+COPY --from=deployment /deployment /deployment
+COPY ops/items/unpack.sh /usr/local/bin/unpack
+COPY ops/items/update-check.sh /usr/local/bin/update-check
 COPY --from=commit /COMMIT ./
 USER node
 EXPOSE 3000

@@ -65,6 +65,7 @@ test('packages have exact versions, and their install scripts do not run in the 
   expect(installs).toEqual([
     expect.stringMatching(/^npm ci --workspace src --omit=dev --ignore-scripts /),
     expect.stringMatching(/^npm ci --workspace console --ignore-scripts /),
+    expect.stringMatching(/^npm ci --workspace client --ignore-scripts /),
   ]);
   const { packages } = JSON.parse(read('package-lock.json')) as {
     packages: Record<
