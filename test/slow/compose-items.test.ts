@@ -1,0 +1,225 @@
+// The life of a server by docs/items.md, word for word, from an empty folder and the image. A ledger notes every webhook.
+import { execFile, spawnSync } from 'node:child_process';
+import { randomBytes, randomInt } from 'node:crypto';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { Ports } from '../../stack/ports.ts';
+import { Relay } from '../../stack/relay.ts';
+import { ROOT } from '../../stack/root.ts';
+import { dockerAnswers, needDocker } from '../support/compose.ts';
+import { atEnd, opened, whenWeHaveEnded } from '../support/ending.ts';
+import { HAS_GARAGE, openGarage } from '../support/garage.ts';
+import { ledgerSender } from '../support/ledger-sender.ts';
+import { commandsOf } from '../support/operator.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+needDocker();
+const LONG = { timeout: 3_600_000 };
+const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string };
+const LATER = '99.0.0';
+const repository = `items-test-${randomBytes(4).toString('hex')}`;
+const handlerImage = `${repository}:handler`;
+const BRIDGE = `docker network inspect bridge --format '{{(index .IPAM.Config 0).Subnet}}'`;
+
+type Result = { readonly code: number; readonly output: string };
+
+const shell = (commands: string, cwd: string, env = {}): Promise<Result> =>
+  new Promise((resolve) => {
+    const options = { cwd, env: { ...process.env, ...env }, maxBuffer: 2 ** 26 };
+    const child = execFile('sh', ['-ec', `exec 2>&1\n${commands}`], options, (error, output) =>
+      resolve({ code: error === null ? 0 : Number(error.code), output }),
+    );
+    child.stdin?.end();
+  });
+
+async function succeeded(running: Promise<Result>): Promise<string> {
+  const { code, output } = await running;
+  expect(code, output).toBe(0);
+  return output;
+}
+
+const HANDLER = `require('node:http').createServer((request, response) => {
+  const chunks = [];
+  request.on('data', (chunk) => chunks.push(chunk)).on('end', () => response.end(void console.log(Buffer.concat(chunks) + '')));
+}).listen(3000)`;
+
+const removeImages = `docker image ls --format '{{.Repository}}:{{.Tag}}' ${repository} | xargs docker rmi --no-prune`;
+whenWeHaveEnded(removeImages);
+beforeAll(async () => {
+  if (!dockerAnswers()) return;
+  const base = /^FROM (\S+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1];
+  const later = `FROM ${repository}:${version}
+USER root
+RUN sed -i 's/"version": "${version}"/"version": "${LATER}"/' /app/package.json /deployment/package.json && rm /deployment/ops/unpacked \\
+  && echo later >/deployment/ops/later && mv /deployment /from && sh /from/ops/items/pack.sh /from /deployment
+USER node`;
+  const handler = `FROM ${base}\nCMD ${JSON.stringify(['node', '-e', HANDLER])}\nSTOPSIGNAL SIGKILL`;
+  const builds = `docker build --quiet --tag ${repository}:${version} .
+echo "$LATER" | docker build --quiet --tag ${repository}:${LATER} -
+printf '%s\\n' "$HANDLER" | docker build --quiet --tag ${handlerImage} -`;
+  await succeeded(shell(builds, ROOT, { LATER: later, HANDLER: handler }));
+}, 1_800_000);
+
+/** A machine, on which the folder and all containers can be lost. Only its ports and names differ from the manual. */
+async function openServer() {
+  const root = temporaryFolder('server');
+  chmodSync(root, 0o755);
+  const [dir, backups] = [join(root, 'items'), join(root, 'backups')];
+  mkdirSync(dir);
+  const project = `items-test-${randomBytes(4).toString('hex')}`;
+  const ports = await opened(Ports.reserve());
+  const env: Record<string, string> = {
+    COMPOSE_PROJECT_NAME: project,
+    DATA_NETWORK: `10.${randomInt(90, 250)}.${randomInt(1, 250)}`,
+    MONITORING: '0',
+  };
+  for (const name of ['PORT', 'TLS_PORT', 'STATUS_PORT']) env[name] = `${await ports.get(name)}`;
+  const remove = `cd / && docker compose --project-name ${project} down --volumes --remove-orphans --timeout 0`;
+  whenWeHaveEnded(remove);
+  atEnd(() => spawnSync('sh', ['-c', remove]));
+  const attempt = (commands: string, more = {}): Promise<Result> => shell(commands, dir, { ...env, ...more });
+  const run = (commands: string, more = {}): Promise<string> => succeeded(attempt(commands, more));
+  const delivered = new Set<number>();
+  async function readHandlerLog(): Promise<Set<number>> {
+    const log = await run('docker compose logs --no-log-prefix handler');
+    for (const [, n] of log.matchAll(/^\{"n":(-?\d+)\}$/gm)) delivered.add(Number(n));
+    return delivered;
+  }
+  /** Runs the commands below a heading of the manual. */
+  const follow = (heading: string, edit = (commands: string) => commands): Promise<string> =>
+    run(
+      edit(commandsOf('items.md', heading))
+        .replace('IMAGE', `${repository}:${version}`)
+        .replace('/mnt/backup', backups)
+        .replace('VERSION', LATER),
+    );
+
+  return {
+    dir,
+    backups,
+    attempt,
+    run,
+    follow,
+    /** Installs, and connects a source and a handler in a container. */
+    async install(edit?: (commands: string) => string) {
+      const url = `http://127.0.0.1:${env['PORT']}`;
+      const said = await follow('Install', edit);
+      expect(said.trimEnd().split('\n').at(-1)).toBe(`The service runs at ${url}`);
+      const apiKey = /items_\w{12}_\S+/.exec(said)?.[0] ?? '';
+      const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/items.md'), 'utf8'))?.[1] ?? '';
+      writeFileSync(join(dir, 'docker-compose.own.yml'), own.replace('my-handler', handlerImage));
+      await follow('Files of your own');
+      const sender = ledgerSender(url, apiKey);
+      await sender.connect('http://handler:3000/hooks');
+      const expectWhole = async (): Promise<void> => {
+        await sender.expectAllKept();
+        const undelivered = async () => new Set(sender.acknowledged.keys()).difference(await readHandlerLog());
+        await expect.poll(undelivered, { interval: 2_000 }).toEqual(new Set());
+      };
+      return { sender, apiKey, expectWhole };
+    },
+    async lose(): Promise<void> {
+      await readHandlerLog();
+      // Nothing may finish its work.
+      await attempt(`docker compose kill; ${remove}`);
+      expect(await run(`docker volume ls --quiet --filter label=com.docker.compose.project=${project}`)).toBe('');
+      rmSync(dir, { recursive: true });
+      mkdirSync(dir);
+    },
+  };
+}
+
+async function bucketSettings(): Promise<string> {
+  const { ARCHIVE_URL, ...keys } = (await openGarage()).settingsFor('archive');
+  const bucket = new URL(ARCHIVE_URL);
+  // Containers reach the host at the first address of the bridge.
+  const gateway = (await succeeded(shell(BRIDGE, ROOT))).trim().replace(/0\/\d+$/, '1');
+  const relay = await Relay.start(Number(bucket.port), gateway);
+  atEnd(() => relay[Symbol.dispose]());
+  const settings = { ...keys, ARCHIVE_URL: `http://${gateway}:${relay.port}${bucket.pathname}` };
+  return Object.entries(settings)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(' ');
+}
+
+test('with a volume: install, back up, lose the server, restore', LONG, async () => {
+  const server = await openServer();
+  const { sender, apiKey, expectWhole } = await server.install();
+  expect(await server.run('./items install')).not.toContain('items_');
+  expect((await server.attempt('./items doctor')).output).toContain('Problem: No backup has been made');
+  await sender.during(() => server.follow('Back up'));
+  expect(await server.follow('Prove a backup')).toMatch(/The drill passed: a restore brings back \d+ items/);
+  const refused = await server.attempt(`./items restore ${server.backups}`);
+  expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('never overwrites data') as string });
+  await expectWhole();
+
+  await server.run('docker compose stop redis-1');
+  await sender.send();
+  const [first = ''] = readdirSync(server.backups);
+  expect((await server.attempt(`./items backup ${server.backups} --keep 1`)).code).toBe(1);
+  expect(readdirSync(server.backups)).toEqual([first]);
+  expect(statSync(join(server.backups, first)).mode & 0o077).toBe(0);
+  expect((await server.attempt('./items doctor')).output).toContain('Problem: redis-1 does not run');
+  // The webhook is still held during the backup.
+  await server.run('docker compose pause api && docker compose up --wait --no-deps redis-1');
+  expect(await server.follow('Back up')).toContain('1 held webhook');
+  await server.lose();
+
+  expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+  await sender.send();
+  await expectWhole();
+  const stats = await server.run('./items stats --json', { ITEMS_API_KEY: apiKey });
+  expect(JSON.parse(stats)).toMatchObject({ stored: sender.acknowledged.size });
+  expect(await server.run('./items archive verify')).toContain('The archive is whole');
+  expect(sender.turnedAway).toEqual([]);
+});
+
+test.skipIf(!HAS_GARAGE)(
+  'with a bucket: the restore has what came after the backup; then update, roll back, grow and scale',
+  LONG,
+  async () => {
+    const server = await openServer();
+    const settings = await bucketSettings();
+    const { sender, expectWhole } = await server.install((commands) => `${commands.trimEnd()} ${settings}`);
+    await sender.during(() => server.follow('Back up'));
+    await sender.during(() => server.follow('Prove a backup'));
+    await expectWhole();
+    // At a stop, the archiver finishes the journal. Otherwise the test would depend on its lag.
+    await server.run('docker compose stop api');
+    await server.lose();
+
+    expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+    // As on Kubernetes.
+    const check = `docker run --rm ${repository}:${LATER} update-check | docker compose exec -T api sh`;
+    expect(await server.run(check)).toContain(`No change since ${version} affects`);
+    await sender.during(async () => {
+      expect(await server.follow('Update')).toContain(`The service runs version ${LATER}.`);
+      expect((await server.attempt('./items status')).output).toMatch(new RegExp(`^Version +${LATER}`, 'm'));
+      await server.run(
+        `./items update ${version} && test ! -e ops/later && grep -x IMAGE=${repository}:${version} .env`,
+      );
+      await server.follow('Grow and scale');
+    });
+    expect(
+      (await server.run('docker compose up --wait >/dev/null 2>&1; docker compose ps --quiet api')).trim().split('\n'),
+    ).toHaveLength(3);
+    await expectWhole();
+    expect(sender.turnedAway).toEqual([]);
+  },
+);
+
+test('a Sentinel deployment is backed up, proved and restored', LONG, async () => {
+  const server = await openServer();
+  const { sender, expectWhole } = await server.install((commands) => commands.replace(' --small', ''));
+  expect(readFileSync(join(server.dir, '.env'), 'utf8')).toMatch(/^COMPOSE_PROFILES=push\nDURABILITY=disk$/m);
+  await sender.during(() => server.follow('Back up'));
+  await server.follow('Back up');
+  expect(await server.follow('Prove a backup')).toContain(`brings back ${sender.acknowledged.size} items`);
+  await server.lose();
+
+  expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+  await server.run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2 && docker compose kill redis-1');
+  await sender.send();
+  await expectWhole();
+});
