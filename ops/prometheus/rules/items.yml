@@ -335,13 +335,13 @@ groups:
       # Also fires if there has never been a backup.
       - alert: BackupOld
         expr: |
-          time() - max(backup_timestamp_seconds{job="items"}) > 2 * 86400
+          max(backup_timestamp_seconds{job="items"}) < time() - 2 * 86400
           unless on () redis_url_in_use{job="items"} == 1
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: The last backup is over two days old.
-          description: See the log of your backup job (docs/production.md#back-up).
+          summary: '{{ if eq $value 0.0 }}There is no backup yet.{{ else }}The last backup is over two days old.{{ end }}'
+          description: Run "./items backup DIR", and see the log of your backup job (docs/items.md#back-up).
           runbook_url: docs/runbook.md#backupold
 
   - name: nginx

@@ -29,7 +29,7 @@ test.each(ALERTS)('the runbook_url of $alert leads to its meaning, and to a comm
   const { summary, runbook_url } = rule.annotations;
   expect(runbook_url).toBe(`docs/runbook.md#${rule.alert.toLowerCase()}`);
   const section = sections.get(rule.alert) ?? '';
-  expect(section).toContain(summary);
+  for (const text of summary.split(/\{\{.*?\}\}/)) expect(section).toContain(text);
   expect(section.includes('**Act now.**')).toBe(rule.labels.severity === 'page');
   expect(section).toMatch(/^```sh$|\]\(/m);
 });
