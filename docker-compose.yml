@@ -502,13 +502,13 @@ services:
       resources:
         limits: { memory: 1g, pids: 100, cpus: '1' }
 
-  # Put your own receivers into ops/alertmanager/alertmanager.yml.
+  # For your own receivers, copy ops/alertmanager/alertmanager.yml, and name the copy in ALERTMANAGER_FILE.
   alertmanager:
     <<: *service
     image: prom/alertmanager:v0.33.1
     user: '65534:65534'
     command:
-      - --config.file=/etc/alertmanager/alertmanager.yml
+      - --config.file=/etc/alertmanager/${ALERTMANAGER_FILE:-alertmanager.yml}
       - --storage.path=/alertmanager
       # There is only one Alertmanager.
       - --cluster.listen-address=

@@ -1,6 +1,6 @@
 # Receivers of alerts, and rules that hide the consequences of another alert.
 route:
-  # The sample: alerts appear in `docker compose logs alert-log`. Put your own receivers in its place.
+  # The sample: alerts appear in `docker compose logs alert-log`. Put your own receivers into a copy, alertmanager.own.yml.
   receiver: log
   group_by: [alertname]
   # One message for all nodes or instances with the same alert.

@@ -8,7 +8,7 @@ set -eu
 run=/tmp/nginx
 cat >"$run/conf/new.conf"
 # start.sh writes the same for what it loads.
-changed=$(cat "$run/conf/new.conf" "$run"/conf/entry/* | cksum)
+changed=$(cat "$run/conf/new.conf" "$run"/conf/entry/* /ops/nginx/*.own.conf 2>/dev/null | cksum)
 if [ "$changed" = "$(cat "$run/loaded" 2>/dev/null)" ]; then
   rm "$run/conf/new.conf"
   exit 0

@@ -22,7 +22,7 @@ printf 'map "" $https_port { default "%s"; }\n' "$port" >"$run/https-port.conf"
 sh /ops/nginx/trusted-proxies.sh >"$run/conf/trusted-proxies.conf"
 
 # For reload.sh.
-cat "$run/conf/nginx.conf" "$run"/conf/entry/* | cksum >"$run/loaded"
+cat "$run/conf/nginx.conf" "$run"/conf/entry/* /ops/nginx/*.own.conf 2>/dev/null | cksum >"$run/loaded"
 
 # "docker compose up" installs a renewed certificate, which nginx loads without closing connections. If certificate and
 # key do not match, the old pair stays in use.

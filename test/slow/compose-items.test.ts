@@ -109,11 +109,13 @@ async function openServer() {
       const apiKey = /items_\w{12}_\S+/.exec(said)?.[0] ?? '';
       const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/items.md'), 'utf8'))?.[1] ?? '';
       writeFileSync(join(dir, 'docker-compose.own.yml'), own.replace('my-handler', handlerImage));
+      writeFileSync(join(dir, 'ops/nginx/server.own.conf'), 'location = /own { return 204; }\n');
       await follow('Files of your own');
       const sender = ledgerSender(url, apiKey);
       await sender.connect('http://handler:3000/hooks');
       const expectWhole = async (): Promise<void> => {
         await sender.expectAllKept();
+        expect((await fetch(`${url}/own`)).status).toBe(204);
         const undelivered = async () => new Set(sender.acknowledged.keys()).difference(await readHandlerLog());
         await expect.poll(undelivered, { interval: 2_000 }).toEqual(new Set());
       };
