@@ -43,6 +43,8 @@ export type ServiceStatus = {
   }[];
   /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding place; 0.4.0 lacks it. */
   readonly holding?: { readonly webhooks: number; readonly since: string | null } | null;
+  /** When the last backup began, and when a drill last proved one. Null with a managed Redis; 0.5.0 lacks it. */
+  readonly backup?: { readonly at: string | null; readonly drillAt: string | null } | null;
   readonly [member: string]: unknown;
 };
 

@@ -324,6 +324,20 @@ const status = z
       .nullable()
       .optional()
       .meta({ description: 'The webhooks that wait on disk for Redis. Null without a holding place.' }),
+    backup: z
+      .object({
+        at: z.iso
+          .datetime()
+          .nullable()
+          .meta({ description: 'When the last backup began. Null if there never was one.' }),
+        drillAt: z.iso
+          .datetime()
+          .nullable()
+          .meta({ description: 'When a drill last proved a backup. Null if none has.' }),
+      })
+      .nullable()
+      .optional()
+      .meta({ description: 'Null with a managed Redis, and until Redis has answered. Releases up to 0.5.0 lack it.' }),
   })
   .meta({ id: 'Status' });
 
@@ -513,7 +527,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `version`, `commit`, `openProblems`, `problems` and `holding` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {

@@ -24,6 +24,7 @@ const TOLD_AFTER_MS: Partial<Record<ProblemKind, number>> = {
   memory: 2 * MINUTE_MS,
   archive: 2 * MINUTE_MS,
   holding: 2 * MINUTE_MS,
+  backup: 2 * MINUTE_MS,
   site: 2 * MINUTE_MS,
   'standby-lag': 25_000,
   // Whoever has corrected the secret is probably accepting them.

@@ -1,6 +1,6 @@
 // `./items status`: one snapshot of the status page as text.
 import { counted, durationText, SILENT_AFTER_MS } from '../status/problems.ts';
-import type { SetReport, Snapshot } from '../status/report.ts';
+import type { BackupReport, SetReport, Snapshot } from '../status/report.ts';
 import { sizeText, type Step } from './step.ts';
 
 /** By then every instance has sent its figures, and Redis has counted the items. */
@@ -43,7 +43,7 @@ export const problemsOf = ({ openProblems, problems }: Snapshot): string[] =>
   (openProblems ?? problems).map(({ text }) => text);
 
 export function statusLines(snapshot: Snapshot): string[] {
-  const { instances, sets, storage, holding, subscriptions } = snapshot;
+  const { instances, sets, storage, holding, subscriptions, backup, at } = snapshot;
   const ready = instances.filter(({ state, silentMs }) => state === 'ready' && silentMs <= SILENT_AFTER_MS);
   const limit = storage?.limitBytes ? ` of ${sizeText(storage.limitBytes)}` : '';
   const rows: (readonly [string, string])[] = [
@@ -55,6 +55,7 @@ export function statusLines(snapshot: Snapshot): string[] {
       storage ? `${storage.items.toLocaleString('en')}; Redis uses ${sizeText(storage.usedBytes)}${limit}` : 'unknown',
     ],
     ['Held', holding ? counted(holding.webhooks, 'webhook') : 'off: there is no HOLD_URL'],
+    ...(backup ? [['Backup', backupText(backup, at)] as const] : []),
     ...subscriptions.map(({ name, unread, leased, waiting, parked, behindSeconds }) => {
       const behind = behindSeconds > 0 ? `, ${durationText(1_000 * behindSeconds)} behind` : '';
       return ['Subscription', `${name}: ${unread + leased + waiting} to deliver, ${parked} parked${behind}`] as const;
@@ -69,6 +70,12 @@ export function statusLines(snapshot: Snapshot): string[] {
       ? 'The service runs, and reports no problem.'
       : `The service reports ${counted(problems.length, 'problem')}.`,
   ];
+}
+
+function backupText({ at, drillAt }: BackupReport, nowMs: number): string {
+  const ago = (time: string): string => `${durationText(Math.max(0, nowMs - Date.parse(time)))} ago`;
+  if (at === null) return 'none yet: run "./items backup DIR"';
+  return `${ago(at)}; ${drillAt === null ? 'no drill yet: run "./items restore DIR --drill"' : `last drill ${ago(drillAt)}`}`;
 }
 
 const nodesOf = ({ nodes }: SetReport): string => nodes.map(({ address, state }) => `${address} ${state}`).join(', ');

@@ -86,6 +86,8 @@ export type RedisStore = OpenStore & {
   readonly obstaclesFor: (release: EarlierRelease) => Promise<string[]>;
 };
 
+const timeOfSeconds = (seconds: number): string | null => (seconds === 0 ? null : new Date(1_000 * seconds).toJSON());
+
 /** Opens the connections and returns at once, even if Redis is unreachable. */
 export function openStore(settings: StoreSettings, observers: StoreObservers, hooks: StoreHooks = {}): RedisStore {
   const { deadlineMs, contentRetentionMs } = settings;
@@ -160,10 +162,16 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     reports: {
       sets: () => topology.setReports(),
       storage: () => readStorage(shards, contentRetentionMs ?? null),
+      backup() {
+        const { target } = settings.access;
+        // The provider makes those of a managed Redis.
+        if (data.noted === null || (target.kind === 'standalone' && target.isSmall !== true)) return null;
+        return { at: timeOfSeconds(data.noted.backup), drillAt: timeOfSeconds(data.noted.drill) };
+      },
       channel: topology.statusChannel,
     },
     archiveProblems: () => archive.health?.problems ?? [],
-    lastBackup: () => data.lastBackup,
+    lastBackup: () => data.noted?.backup ?? 0,
     async subscriptionProblem() {
       // While nothing is written, nothing is delivered either.
       if (hasAllRights && changes.wasSkipped) return null;

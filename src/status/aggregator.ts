@@ -3,6 +3,7 @@ import { PollLoop } from '../poll-loop.ts';
 import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
 import { problemsIn, SILENT_AFTER_MS } from './problems.ts';
 import {
+  type BackupReport,
   type Finding,
   type HoldingReport,
   type InstanceReport,
@@ -27,6 +28,7 @@ export type StoreReports = {
   /** One for each shard; none without Sentinels. */
   readonly sets: () => readonly SetReport[];
   readonly storage: () => Promise<StorageReport>;
+  readonly backup: () => BackupReport | null;
   readonly channel: StatusChannel;
 };
 
@@ -229,6 +231,7 @@ export class StatusAggregator {
       sources: sumBySource(responding.flatMap(({ sources }) => sources)),
       subscriptions: this.#deps.subscriptions(),
       holding: this.#holding(),
+      backup: this.#deps.backup(),
       sets: this.#deps.sets(),
       storage: this.#storage,
     };

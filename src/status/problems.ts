@@ -9,6 +9,8 @@ const FAILING_SECONDS = 600;
 const FORGOTTEN_PAUSE_SECONDS = 86_400;
 /** A single one can be an accident. */
 const REPEATED_TIMEOUTS = 2;
+/** As for the alert BackupOld. A daily backup may fail once. */
+const OLD_BACKUP_MS = 2 * 86_400_000;
 const HIGH_MEMORY_SHARE = 0.8;
 
 const OVERVIEW = '/console/overview';
@@ -25,7 +27,7 @@ export const problem = (kind: ProblemKind, name: string | null, path: string, su
 
 export const sourcePath = (name: string): string => `/console/sources/${name}`;
 
-type Figures = Pick<Snapshot, 'instances' | 'subscriptions' | 'holding' | 'sets' | 'storage'> & {
+type Figures = Pick<Snapshot, 'instances' | 'at' | 'backup' | 'subscriptions' | 'holding' | 'sets' | 'storage'> & {
   readonly findings: readonly Finding[];
   /** Those that Redis knows of, see source-problems.ts. */
   readonly ofSources: readonly Problem[];
@@ -42,6 +44,7 @@ export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openP
     ...problemsOfService(figures).filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
     ...ofSources,
     ...subscriptions.flatMap(problemsOfSubscription),
+    ...problemsOfBackup(figures),
   ];
   // Redis has counted the rejections of all instances.
   const isKnown = ({ kind, name }: Problem): boolean =>
@@ -127,6 +130,16 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
       problems.push(problem('instance-silent', name, `${INSTANCES}?figure=state`, `The instance ${name} is silent.`));
   }
   return problems;
+}
+
+/** That there never was one is only shown: somebody who tries the service out must not be notified. */
+function problemsOfBackup({ at, backup }: Figures): Problem[] {
+  const ageMs = backup?.at ? at - Date.parse(backup.at) : 0;
+  if (ageMs <= OLD_BACKUP_MS) return [];
+  const summary = `Backups have stopped: the last one is ${durationText(ageMs)} old.`;
+  return [
+    problem('backup', null, `${REDIS}?figure=backup`, summary, 'Run "./items backup DIR", and check its cron job.'),
+  ];
 }
 
 type Backlog = Omit<SubscriptionCounts, 'unread' | 'leased'>;

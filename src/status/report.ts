@@ -67,6 +67,7 @@ export const PROBLEM_KINDS = [
   'memory',
   'archive',
   'holding',
+  'backup',
   'site',
   'standby-lag',
   'setup',
@@ -186,6 +187,9 @@ export type HoldingReport = {
   readonly since: string | null;
 };
 
+/** When the last backup began, and when a drill last proved one, as in RFC 3339. Null: never. */
+export type BackupReport = { readonly at: string | null; readonly drillAt: string | null };
+
 /** Something that needs a person. `kind` and `name` stay the same while it lasts. */
 export type Problem = {
   readonly kind: ProblemKind;
@@ -222,6 +226,8 @@ export type Snapshot = {
   readonly subscriptions: readonly SubscriptionCounts[];
   /** Null without a holding place. Instances of 0.4.0 do not report it. */
   readonly holding?: HoldingReport | null;
+  /** Null with a managed Redis, and until Redis has answered. Instances up to 0.5.0 do not report it. */
+  readonly backup?: BackupReport | null;
   /** One for each shard; none without Sentinels. */
   readonly sets: readonly SetReport[];
   /** The last failover that any instance observed. */

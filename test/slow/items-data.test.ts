@@ -40,12 +40,15 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
   const first = await start();
   const sender = ledgerSender(first.url, apiKey);
   await sender.connect(receiver.url);
+  expect((await attempt('status')).output).toMatch(/^Backup +none yet/m);
   expect((await attempt('doctor')).output).toContain('Problem: No backup has been made');
   await sender.during(() => items('backup backups'));
   if (!hasBucket) await items('backup backups --keep 1');
   expect(await items('restore backups --drill')).toContain('The drill passed');
   expect((await attempt('restore backups')).output).toContain('never overwrites data');
-  expect((await attempt('status')).output).toMatch(/^Instances +1 of 1 ready$/m);
+  await expect
+    .poll(async () => (await attempt('status')).output)
+    .toMatch(/^Backup +\d+ \w+ ago; last drill \d+ \w+ ago$/m);
   writeFileSync(join(cwd, 'keys/later.secret'), 'written after the backup');
   expect((await attempt('doctor')).output).toContain('Problem: The last backup lacks keys/later.secret.');
 
@@ -59,6 +62,7 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
   await start();
   await sender.send();
   await sender.expectAllKept();
+  expect((await attempt('status')).output).toMatch(/^Backup +\d+ \w+ ago/m);
   const delivered = () => new Set(receiver.received.map(({ body }) => (JSON.parse(String(body)) as { n: number }).n));
   await expect.poll(delivered).toEqual(new Set(sender.acknowledged.keys()));
   expect(JSON.parse(await items('stats --json', { ITEMS_API_KEY: apiKey }))).toMatchObject({

@@ -16,6 +16,7 @@ export const aggregatorDeps = (name: string, version = '1.2.3'): AggregatorDeps 
   problemsOfSources: async () => [],
   subscriptions: () => [],
   holding: () => null,
+  backup: () => null,
   sets: () => [],
   storage: async () => ({ items: 7, usedBytes: 2, dataBytes: 1, limitBytes: 3, expired: 0, retentionMs: null }),
   channel: { publish() {}, listen: () => () => {} },

@@ -47,8 +47,8 @@ export class StoredData {
   readonly #checked = new WeakSet<object>();
   /** The format of each partition, as it was last read or written. */
   readonly #versions = new Map<number, number>();
-  /** When `ops/redis/backup.sh` last made a backup, in seconds since 1970; 0 if it is not known. */
-  lastBackup = 0;
+  /** What `ops/redis/note.sh` has written, in seconds since 1970; 0 for never. Null until Redis has answered. */
+  noted: { readonly backup: number; readonly drill: number } | null = null;
 
   constructor(options: StoredDataOptions) {
     this.#options = options;
@@ -69,7 +69,10 @@ export class StoredData {
     const { keyspace } = this.#options;
     const { layout } = keyspace;
     const found = await this.#readAll();
-    this.lastBackup = Math.max(0, ...found.map(({ meta }) => Number(meta['backup'] ?? 0)));
+    const newest = (field: string): number => Math.max(0, ...found.map(({ meta }) => Number(meta[field]) || 0));
+    // The first partition has the notes. Without it, an old backup would look like none.
+    if (found.some(({ partition }) => partition === 0))
+      this.noted = { backup: newest('backup'), drill: newest('drill') };
     for (const { partition, meta } of found) this.#noteVersion(partition, meta);
     if (layout !== null && found.every(({ meta }) => isMetaOf(layout, meta))) return null;
     const metas = found.map(({ meta }) => meta);

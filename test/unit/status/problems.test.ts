@@ -6,7 +6,7 @@ import { problemsOfSource, type SourceFacts, sourceRejected } from '../../../src
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
-const NOTHING = { instances: [], subscriptions: [], sets: [], storage: null, findings: [], ofSources: [] };
+const NOTHING = { at: NOW_MS, instances: [], subscriptions: [], sets: [], storage: null, findings: [], ofSources: [] };
 const listsOf = (figures: object) => problemsIn({ ...NOTHING, ...figures });
 const keysOf = (problems: readonly Problem[] = []) => problems.map(({ kind, name }) => `${kind} ${name}`);
 const IDLE = { name: 'crm', problem: null, behindSeconds: 0, waiting: 0, parked: 0, missed: 0 };
@@ -169,4 +169,14 @@ describe('a source', () => {
     const text = `Source shop: no webhook has come for ${time}.`;
     expect(listsOf({ ofSources }).problems).toEqual([{ kind: 'source', name: 'shop', text }]);
   });
+});
+
+const problemsAfter = (hours: number | null) =>
+  listsOf({ backup: { at: hours && new Date(NOW_MS - hours * HOUR_MS).toISOString(), drillAt: null } }).openProblems;
+
+test('backups are a problem after two days without one, but not if there never was one', () => {
+  expect([problemsAfter(null), problemsAfter(47)]).toEqual([[], []]);
+  expect(problemsAfter(73)).toMatchObject([
+    { kind: 'backup', summary: 'Backups have stopped: the last one is 3 days old.' },
+  ]);
 });
