@@ -15,6 +15,10 @@ from=$(printf '%s\n' "$running" | sed -n 's/^  "version": "\([0-9.]*\).*",$/\1/p
 if [ "$from" = 0.4.0 ] && printf '%s\n' "$running" | grep -qx small; then from=0.5.0; fi
 
 say "checking what changes since $from for this installation"
+tls=$(docker compose config --environment | sed -n 's/^TLS_DIR=//p')
+for key in $(find -L "${tls:-tls}" -name '*.key' -perm -004 2>/dev/null); do
+  say "warning: every user of this machine can read $key. Run: chmod 600 $key"
+done
 code=0
 docker compose --progress quiet run --rm --no-deps -T api node src/operator/main.ts check-update "$from" </dev/null || code=$?
 [ "$code" -eq "$LOSES" ] || exit "$code"

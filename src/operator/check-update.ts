@@ -10,8 +10,8 @@ import { isBefore } from '../redis/data/going-back.ts';
 import type { RedisStore } from '../redis/store.ts';
 import { readSources } from '../sources/source-file.ts';
 import { counted } from '../status/problems.ts';
-import { readSubscriptions } from '../subscriptions/subscription-file.ts';
-import { checkOwnFiles, entriesIn, openRecords, readRecords, withStore } from './installation.ts';
+import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
+import { checkOwnFiles, entriesIn, withStore } from './installation.ts';
 import type { Step } from './step.ts';
 import { CHANGES, type Effect, type Installation } from './update-changes.ts';
 
@@ -28,46 +28,54 @@ export const effectsOf = (from: string, installation: Installation): Effect[] =>
 export const checkUpdate: Step = async ([from = ''], { env, readFile, say }) => {
   if (!/^\d+\.\d+\.\d+$/.test(from)) throw new Error('Name the version that runs now, such as 0.5.0.');
   const config = loadConfig(env, readFile);
-  const files = checkOwnFiles(config);
-  for (const line of linesOf(files)) say(line);
-  if (files.mistakes.length > 0) throw new Error('The new version rejects the files above. Correct them first.');
-  const isAnyNew = CHANGES.some(({ since }) => isBefore(from, since));
-  const effects = isAnyNew
-    ? effectsOf(from, await withStore(config, (store) => readInstallation(config, store, from)))
-    : [];
+  // The service starts with some of these errors. The update stops by itself at the others.
+  for (const line of linesOf(checkOwnFiles(config))) say(line);
+  const effects = await findEffects(config, from);
   for (const { text, isLoss } of effects) say(`${isLoss ? 'Loses something' : 'Changes'}: ${text}`);
   say(
     effects.length === 0
-      ? `No change since ${from} affects the settings, sources and subscriptions here.`
+      ? `No change since ${from} affects the settings and files here.`
       : `${counted(effects.length, 'change affects', 'changes affect')} this installation.`,
   );
   return effects.some(({ isLoss }) => isLoss) ? LOSES : 0;
 };
 
-async function readInstallation(config: Config, store: RedisStore, from: string): Promise<Installation> {
-  // The Redis of a release gives only the permissions that this release needs.
-  const stored = isBefore(from, '0.5.0') ? [] : openRecords(await readRecords(store), config.SETUP_KEY_FILE);
-  const sources = new Map([
-    ...stored.flatMap(({ source }) => (source ? [[source.name, source] as const] : [])),
-    ...entriesIn(config.SOURCES_FILE, (path) => readSources(path, false, readTextFile)),
-  ]);
-  const consumers = new Map([
-    ...stored.flatMap(({ consumer }) => (consumer ? [[consumer.name, consumer] as const] : [])),
-    ...entriesIn(config.SUBSCRIPTIONS_FILE, (path) => readSubscriptions(readTextFile(path))),
-  ]);
+async function findEffects(config: Config, from: string): Promise<Effect[]> {
+  const inFiles: Installation = {
+    config,
+    sources: [...entriesIn(config.SOURCES_FILE, (path) => readSources(path, false, readTextFile)).values()],
+    consumers: [...entriesIn(config.SUBSCRIPTIONS_FILE, (path) => readSubscriptions(readTextFile(path))).values()],
+    recent: [],
+    failedWith: new Map(),
+  };
+  const pushes = inFiles.consumers.filter(({ push }) => push !== undefined);
+  // Only the changes of 0.5.0 depend on events, and releases before 0.4.0 did not store their requests.
+  if (pushes.length === 0 || isBefore(from, '0.4.0') || !isBefore(from, '0.5.0')) return effectsOf(from, inFiles);
+  try {
+    return effectsOf(from, await withStore(config, (store) => withEvents(inFiles, pushes, store)));
+  } catch (error) {
+    const text = `The recent events could not be read (${(error as Error).message}), so a handler may get less than before. Read "Before you update" in CHANGELOG.md.`;
+    return [...effectsOf(from, inFiles), { text, isLoss: true }];
+  }
+}
+
+async function withEvents(
+  installation: Installation,
+  pushes: readonly Consumer[],
+  store: RedisStore,
+): Promise<Installation> {
   const recent: Item[] = [];
-  for (const { space, name } of sources.values()) recent.push(...(await recentItems(store, inSpace(space, name))));
+  for (const { space, name } of installation.sources) recent.push(...(await recentItems(store, inSpace(space, name))));
   const positions = recent.flatMap(({ id }) => parseItemId(id) ?? []);
   const failedWith = new Map<string, number[]>();
-  for (const { name, push } of consumers.values()) {
-    const failures =
-      push === undefined || isBefore(from, '0.4.0') ? [] : await store.evidence.lastFailures(name, positions);
+  for (const { name } of pushes) {
+    const failures = await store.evidence.lastFailures(name, positions);
     failedWith.set(
       name,
       failures.flatMap((failure) => failure?.status ?? []),
     );
   }
-  return { config, sources: [...sources.values()], consumers: [...consumers.values()], recent, failedWith };
+  return { ...installation, recent, failedWith };
 }
 
 async function recentItems({ items }: RedisStore, source: string): Promise<Item[]> {

@@ -9,7 +9,8 @@ import type { Source } from '../sources/source.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 
 export type Installation = {
-  readonly config: Pick<Config, 'HOLD_URL'>;
+  readonly config: Pick<Config, 'HOLD_URL' | 'SITE'>;
+  /** These two are those of the files, because 0.4.0 stored none in Redis. `openRecords` opens those of later releases. */
   readonly sources: readonly Source[];
   readonly consumers: readonly Consumer[];
   /** The newest items of each source. */
@@ -58,6 +59,18 @@ const KEEP_IT =
   'To keep a header, list it in "headers" of the source now. For a parameter, add "parameters" right after the update';
 
 export const CHANGES: readonly Change[] = [
+  {
+    since: '0.5.1',
+    find: ({ config: { SITE, HOLD_URL } }) =>
+      SITE === undefined || HOLD_URL?.kind === 'folder'
+        ? []
+        : [
+            {
+              text: `Site ${SITE}: a standby will report once a minute, so standbyLagSeconds can show up to 100. Raise the limit of your own alerts on it. If the bucket of HOLD_URL keeps versions, delete the old ones of sites/site_*.json.`,
+              isLoss: false,
+            },
+          ],
+  },
   {
     since: '0.5.0',
     find: ({ sources, consumers }) =>

@@ -1,11 +1,14 @@
-// The check of `update.sh --back`, on the data of the releases.
+// The checks of `update.sh` in both directions, on the data of the releases.
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { RedisServer } from '../support/redis-server.ts';
-import { startReleasedRedis } from '../support/released/archive.ts';
+import { FOLDER, startReleasedRedis } from '../support/released/archive.ts';
 import { ServiceProcess } from '../support/service-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
+const STEPS = join(import.meta.dirname, '../../src/operator/main.ts');
 const CHECK = join(import.meta.dirname, '../../src/process/check-going-back.ts');
 
 async function check({ url }: RedisServer, version: string, settings = {}) {
@@ -69,4 +72,17 @@ test('the check removes no content, although CONTENT_RETENTION is over', async (
   expect(before).toBeGreaterThan(0);
   expect(await check(server, '0.2.0', { CONTENT_RETENTION: '1d' })).toMatch(/^0 /);
   expect(await redis.xlen('items:{0}')).toBe(before);
+});
+
+test('the update from 0.4.0 finds in its events what a handler would no longer get', async () => {
+  const { url } = await startReleasedRedis('8e63e04');
+  const SUBSCRIPTIONS_FILE = join(temporaryFolder('update'), 'subscriptions.json');
+  const push = { url: 'https://shop.example/hooks', as: 'original' };
+  writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions: { shop: { push } } }));
+  const settings = { REDIS_URL: url, SOURCES_FILE: join(FOLDER, '8e63e04/keys/sources.json'), SUBSCRIPTIONS_FILE };
+  const program = new ServiceProcess(settings, undefined, [STEPS, 'check-update', '0.4.0']);
+  const { code } = await program.ended();
+  expect(`${code} ${program.stdout}${program.stderr}`).toMatch(
+    /^4 Loses something: Subscription shop: webhook-id will be the one that plain has sent/,
+  );
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { parsePlace } from '../../../src/files/place.ts';
 import { NO_DETAILS } from '../../../src/items/content.ts';
 import type { Item } from '../../../src/items/item.ts';
 import { effectsOf } from '../../../src/operator/check-update.ts';
@@ -25,7 +26,7 @@ function effects({ source, subscription = ORIGINAL, headers = {}, query = '', st
     original: { method: 'POST', query, headers: { 'content-type': 'text/plain', ...headers } },
   };
   return effectsOf(from, {
-    config: { HOLD_URL: { kind: 'folder', path: '/holding' } },
+    config: { HOLD_URL: { kind: 'folder', path: '/holding' }, SITE: undefined },
     sources: [sourceWith({ verify: 'none', ...source })],
     consumers: [...readSubscriptions(JSON.stringify({ subscriptions: { shop: subscription } })).values()],
     recent: [item],
@@ -66,4 +67,10 @@ test.each<Case>([
   { source: { headers: ['cf-ipcountry', 'verif-hash'] }, headers: { 'cf-ipcountry': 'DE', 'verif-hash': 'x' } },
 ])('an update with %j names nothing', (given) => {
   expect(effects(given)).toEqual([]);
+});
+
+test('an update from 0.5.0 tells a site that its standby reports less often', () => {
+  const config = { SITE: 'a', HOLD_URL: parsePlace('s3://held') ?? undefined };
+  const installation = { config, sources: [], consumers: [], recent: [], failedWith: new Map() };
+  expect(effectsOf('0.5.0', installation)).toMatchObject([{ text: expect.stringMatching(/^Site a: /) as string }]);
 });
