@@ -93,6 +93,7 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
       streams.add(stream);
       const end = await stream.over;
       streams.delete(stream);
+      if (end === 'stopped' && !reply.raw.headersSent) reply.raw.flushHeaders();
       leave();
       request.saveLog = { mode, end, ...items.counts };
       request.failure = items.bug;
@@ -136,14 +137,21 @@ function beginStream(
   const isMinimal = form.minimal && !form.each && !isFirstClient(request);
   reply.hijack();
   allowLongBody(request);
-  reply.raw.writeHead(200, { ...reply.getHeaders(), 'content-type': NDJSON, ...UNBUFFERED } as Record<string, string>);
-  // Sent at once, because clients may wait for the headers, and proxies may hold them back until there is a body.
-  reply.raw.flushHeaders();
+  const headers = { ...reply.getHeaders(), 'content-type': NDJSON, ...UNBUFFERED } as Record<string, string>;
+  for (const [name, value] of Object.entries(headers)) reply.raw.setHeader(name, value);
   // Most clients that send Content-Length send the whole body before they read.
   const respondsAtEnd = isMinimal || request.headers['content-length'] !== undefined;
+  const isHalfDuplex = respondsAtEnd && isThroughOtherProxy(request);
+  // Otherwise at once, because clients may wait for the headers, and proxies may hold them back until there is a body.
+  if (!isHalfDuplex) reply.raw.flushHeaders();
   const results = new NdjsonResults(first, isMinimal ? 0 : respondsAtEnd ? MAX_HELD_RESULTS_BYTES : Infinity);
-  return new NdjsonStream(input, reply.raw, { items, results, respondsAtEnd, admission: deps.admission, limits: deps });
+  const { admission } = deps;
+  return new NdjsonStream(input, reply.raw, { items, results, respondsAtEnd, isHalfDuplex, admission, limits: deps });
 }
+
+/** Over HTTP/1.1, nginx, Caddy and Traefik stop forwarding a request when its response begins. Our own nginx uses HTTP/2. */
+const isThroughOtherProxy = ({ headers, raw }: FastifyRequest): boolean =>
+  headers[raw.httpVersionMajor === 1 ? 'x-forwarded-for' : 'x-forwarded-by'] !== undefined;
 
 /**
  * Whether this is our client of the first release, for which `return=minimal` means a result with an id for each line. It

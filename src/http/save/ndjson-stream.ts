@@ -15,6 +15,8 @@ type NdjsonStreamOptions = {
   readonly results: NdjsonResults;
   /** Whether results are sent only after the input has ended. */
   readonly respondsAtEnd: boolean;
+  /** Whether a proxy would stop forwarding the input at the first byte of the output. */
+  readonly isHalfDuplex?: boolean;
   readonly admission: Pick<BatchAdmission, 'windowBytes'>;
   readonly limits: ContentLimits;
 };
@@ -50,6 +52,8 @@ export class NdjsonStream {
   /** The size of unanswered lines. */
   #openBytes = 0;
   #isFull = false;
+  /** Since the last heartbeat was due. */
+  #hasRead = false;
   /** Why no further line is started. */
   #end: StreamEnd | null = null;
   #fault: ProblemError | null = null;
@@ -85,7 +89,7 @@ export class NdjsonStream {
   /** A stream is a sequence of parts, which take up to half of the window. While the store saves one, the next one is read. */
   async #run(): Promise<StreamEnd> {
     const { results, items, respondsAtEnd, admission } = this.#options;
-    const heartbeat = respondsAtEnd ? setInterval(() => this.#output.write(' '), HEARTBEAT_MS).unref() : undefined;
+    const heartbeat = respondsAtEnd ? setInterval(() => this.#beat(), HEARTBEAT_MS).unref() : undefined;
     let answered = Promise.resolve();
     while (this.#end === null) {
       const hasRoom = this.#openBytes <= admission.windowBytes / 2;
@@ -104,6 +108,13 @@ export class NdjsonStream {
     await this.#send();
     clearTimeout(this.#idle);
     return this.#end;
+  }
+
+  /** Proxies do not count the time in which they send. They may have sent all if we are the slow end and read nothing. */
+  #beat(): void {
+    const isSending = this.#hasRead || this.#openBytes === 0;
+    if (this.#options.isHalfDuplex !== true || !isSending) this.#output.write(' ');
+    this.#hasRead = false;
   }
 
   /** Saves this line and those that have arrived after it, and sends their results after those of the previous part. */
@@ -137,6 +148,7 @@ export class NdjsonStream {
       const { value } = this.#arrived.next();
       if (value !== undefined) return value;
       const chunk = this.#input.read() as Buffer | null;
+      this.#hasRead ||= chunk !== null;
       const lines = chunk !== null ? this.#lines.push(chunk) : this.#input.readableEnded ? this.#lines.end() : [];
       if (chunk === null && lines.length === 0) return undefined;
       this.#arrived = lines.values();

@@ -181,10 +181,12 @@ function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }
   };
 }
 
-/** nginx marks the ETag of a response as weak when it compresses it. People leave out the quotes. */
+/** When they compress a response, nginx marks its ETag as weak, and Caddy and Apache add the coding. People leave out the quotes. */
 const names = (header: string, etag: string | null): boolean =>
   etag !== null &&
-  header.split(',').some((one) => ['*', etag, etag.slice(1, -1)].includes(one.trim().replace(/^W\//, '')));
+  header
+    .split(',')
+    .some((one) => ['*', etag, etag.slice(1, -1)].includes(one.trim().replaceAll(/^W\/|-(?:gzip|zstd|br)(?="$)/g, '')));
 
 function textOf(body: unknown): string {
   if (!Buffer.isBuffer(body) || body.length === 0) throw new ProblemError('malformed-json', 'the body is missing');

@@ -16,7 +16,13 @@ const RESULT: BatchResult = { status: 201, id: 'x'.repeat(50_000) };
 afterEach(() => vi.useRealTimers());
 
 /** Answers each line at once. `begun` is called for each. */
-function streamOf(input: PassThrough, output: PassThrough, maxResultBytes: number, begun: () => void = () => {}) {
+function streamOf(
+  input: PassThrough,
+  output: PassThrough,
+  maxResultBytes: number,
+  begun: () => void = () => {},
+  isHalfDuplex = false,
+) {
   const counts = { saved: 0, replayed: 0, duplicates: 0, failed: 0 };
   const items = {
     counts,
@@ -40,6 +46,7 @@ function streamOf(input: PassThrough, output: PassThrough, maxResultBytes: numbe
     items,
     results: new NdjsonResults(1, maxResultBytes),
     respondsAtEnd: maxResultBytes === 0,
+    isHalfDuplex,
     admission: { windowBytes: 40_000 },
     limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
   });
@@ -252,4 +259,19 @@ test.each([
   sides[side].destroy(error);
   await pass(0);
   expect(ends).toEqual(['gone']);
+});
+
+test('behind a proxy that stops sending at the first byte of the response, a long upload gets no heartbeat', async () => {
+  useFakeTime();
+  const [input, output] = [new PassThrough(), new PassThrough()];
+  const { stream, counts } = streamOf(input, output, 0, () => {}, true);
+  for (let i = 0; i < 4; i++) {
+    input.write('{"content":1}\n');
+    await settle();
+    await vi.advanceTimersByTimeAsync(STREAM_IDLE_MS - 1_000);
+  }
+  expect([counts.saved, output.read()]).toEqual([4, null]);
+  input.end();
+  output.resume();
+  expect(await stream.over).toBe('complete');
 });

@@ -12,13 +12,13 @@ import { createTestApp } from '../../../support/test-app.ts';
 const LINES = [1, 2].map((n) => `{"content":${event(n, 'small').body}}\n`).join('');
 
 /** Begins a stream with two lines. `end` is the code with which it was closed, and the statuses of its results. */
-async function begin(more: Parameters<typeof createTestApp>[0] = {}, settings: Settings = {}) {
+async function begin(more: Parameters<typeof createTestApp>[0] = {}, settings: Settings = {}, others = {}) {
   const service = await opened(createTestApp(more, buildStreamApp));
   const session = connect(await service.app.listen({ host: '127.0.0.1', port: 0 }), { settings });
   atEnd(() => session.destroy());
   await once(session, 'localSettings');
   session.on('error', () => {});
-  const headers = { 'content-type': 'application/x-ndjson', 'x-attempt-id': 'a1' };
+  const headers = { 'content-type': 'application/x-ndjson', 'x-attempt-id': 'a1', ...others };
   const stream = session.request({ ':method': 'POST', ':path': '/v1/items/batch', ...headers });
   let text = '';
   stream.on('data', (data: Buffer) => (text += data.toString())).on('error', () => {});
@@ -62,4 +62,22 @@ test('a stream is not left to another instance, because nginx cannot repeat it',
   const { stream, end } = await begin({ readiness: new Readiness(15_000), isTrustedProxy: () => true });
   stream.end();
   expect(await end).toEqual([constants.NGHTTP2_NO_ERROR, ['201', '201']]);
+});
+
+test('behind another proxy, the response begins only after the request, which that proxy would cut off', async () => {
+  const length = `${2 * Buffer.byteLength(LINES)}`;
+  const { service, session, stream, end } = await begin(
+    {},
+    {},
+    { 'x-forwarded-by': 'trusted=10.0.0.9', 'content-length': length },
+  );
+  const responses: unknown[] = [];
+  stream.on('response', (headers) => responses.push(headers));
+  await soon(() => expect(service.items.saves).toHaveLength(2));
+  // Its reply follows all that was sent before.
+  await new Promise((resolve) => session.ping(resolve));
+  expect(responses).toEqual([]);
+  stream.end(LINES);
+  expect(await end).toEqual([constants.NGHTTP2_NO_ERROR, ['201', '201', '409', '409']]);
+  expect(responses).toMatchObject([{ ':status': 200, 'content-type': 'application/x-ndjson' }]);
 });

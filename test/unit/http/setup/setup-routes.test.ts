@@ -96,6 +96,14 @@ test('a dry run stores nothing, and a stale ETag overwrites nothing', async () =
   expect((await send('DELETE', '/subscriptions/shop', undefined, { 'if-match': etag })).status).toBe(412);
 });
 
+test('If-Match accepts an ETag to which a proxy has added its coding', async () => {
+  const { put } = await openSetupApp();
+  const { etag } = await put('/subscriptions/shop', {});
+  const headers = { 'if-match': String(etag).replace(/"$/, '-gzip"') };
+  const change = async (leaseSeconds: number) => (await put('/subscriptions/shop', { leaseSeconds }, headers)).status;
+  expect([await change(5), await change(6)]).toEqual([200, 412]);
+});
+
 test('a retry finds its own change, and nobody else sees the generated secret', async () => {
   const { put, send, store } = await openSetupApp();
   const headers = { 'idempotency-key': 'first', 'if-none-match': '*' };
