@@ -39,9 +39,11 @@ import { Source } from './source.ts';
 import { listSubscriptions, searchItems, Subscription } from './subscription.ts';
 
 export type ItemsClientOptions = {
-  /** Such as `https://items.example.com`, with a path if the service is behind one. */
+  /** Such as `https://items.example.com`, with a path if the service is behind one, and `user:password@` for a proxy. */
   readonly baseUrl: string;
   readonly apiKey?: string;
+  /** `x-api-key` leaves `Authorization` to a proxy, and needs a service after 0.5.0. A password in `baseUrl` implies it. */
+  readonly apiKeyHeader?: 'authorization' | 'x-api-key';
   /** Changes some of the defaults; `false` sends every request once. */
   readonly retry?: Partial<RetryOptions> | false;
   readonly fetch?: typeof globalThis.fetch;
@@ -92,6 +94,19 @@ export type ListCall = Call & {
   readonly cursor?: string;
 };
 
+function loginOf({ baseUrl, apiKey, apiKeyHeader }: ItemsClientOptions): Record<string, string> {
+  const { username, password } = new URL(baseUrl);
+  // Each escape becomes one character, because btoa takes bytes.
+  const login = `${username}:${password}`.replaceAll(/%([\da-f]{2})/gi, (_, hex: string) =>
+    String.fromCodePoint(parseInt(hex, 16)),
+  );
+  const ofProxy = login === ':' ? {} : { authorization: `Basic ${btoa(login)}` };
+  if (apiKey === undefined) return ofProxy;
+  return login !== ':' || apiKeyHeader === 'x-api-key'
+    ? { ...ofProxy, 'x-api-key': apiKey }
+    : { authorization: `Bearer ${apiKey}` };
+}
+
 /**
  * Expected outcomes are return values. Everything else is thrown: a `ProblemError` (the service rejected the request),
  * an `UnreachableError` (no response until the deadline) or the reason of the `AbortSignal`.
@@ -99,13 +114,14 @@ export type ListCall = Call & {
 export class ItemsClient {
   readonly #connection: Connection;
 
-  constructor({ baseUrl, fetch = globalThis.fetch, parse = JSON.parse, apiKey, retry = {} }: ItemsClientOptions) {
+  constructor(options: ItemsClientOptions) {
+    const { baseUrl, fetch = globalThis.fetch, parse = JSON.parse, retry = {} } = options;
     this.#connection = {
-      baseUrl: new URL(baseUrl).href.replace(/\/+$/, ''),
+      baseUrl: Object.assign(new URL(baseUrl), { username: '', password: '' }).href.replace(/\/+$/, ''),
       // Browsers reject fetch if it is called as a method of another object.
       fetch: (...args) => fetch(...args),
       parse: (text) => parse(text),
-      headers: apiKey === undefined ? {} : { authorization: `Bearer ${apiKey}` },
+      headers: loginOf(options),
       retry: retry === false ? null : { ...DEFAULT_RETRY, ...retry },
     };
   }

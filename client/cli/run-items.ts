@@ -101,7 +101,9 @@ async function run(
     ...(apiKey === undefined ? {} : { apiKey }),
     retry: { deadlineMs: deadlineOf(textOf(values, 'deadline'), command.deadlineSeconds) * 1_000 },
   });
-  const context: Context = { client, url, values, positionals, output, signal };
+  // It is printed, and written into the state of an import.
+  const shownUrl = url.replace(/^(https?:\/\/)[^/]*@/, '$1');
+  const context: Context = { client, url: shownUrl, values, positionals, output, signal };
   return await command.run(context);
 }
 

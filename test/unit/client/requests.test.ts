@@ -188,6 +188,20 @@ test('an item that expires between its two requests has no original', async () =
   expect(await client.original('1-0-0')).toBeNull();
 });
 
+test.each([
+  ['http://items.example/hooks/', {}, { authorization: 'Bearer key' }],
+  ['http://items.example/hooks', { apiKeyHeader: 'x-api-key' }, { 'x-api-key': 'key' }],
+  ['http://jo:p%40%C3%A4@items.example/hooks', {}, { authorization: 'Basic am86cEDDpA==', 'x-api-key': 'key' }],
+] as const)('with %s and %j, a request has %j', async (baseUrl, options, headers) => {
+  const sent: unknown[] = [];
+  const fetch: typeof globalThis.fetch = async (url, init) => {
+    sent.push(url, init?.headers);
+    return Response.json({});
+  };
+  await new ItemsClient({ baseUrl, apiKey: 'key', fetch, ...options }).access();
+  expect(sent).toEqual(['http://items.example/hooks/v1/access', headers]);
+});
+
 test('a stream names its webhook source and the number of its first line', async () => {
   const urls: unknown[] = [];
   const client = new ItemsClient({
