@@ -1,5 +1,6 @@
 // The bar at the top: sections, the search box, and who is signed in.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { rooted } from './root.ts';
 import { eventsPath, MAX_IN_ADDRESS, pathTo, type Route, search } from './router.ts';
 import type { Session } from './session.ts';
 import { Icon } from './ui/icon.tsx';
@@ -26,7 +27,7 @@ export function Bar({ place, session, onSignOut }: Props) {
               {title}
             </a>
           ))}
-          <a href="/docs">API</a>
+          <a href={rooted('/docs')}>API</a>
         </nav>
         {access?.may.read && <SearchBox searched={place.searched} />}
         {access?.needsKey && (

@@ -1,5 +1,6 @@
 // The address of the view. Filters are in the query. Searched text is in the fragment, which browsers send to no server.
 import { useState } from 'preact/hooks';
+import { ownSegments, rooted } from './root.ts';
 import { useWindowEvent } from './use-window-event.ts';
 
 export type Route = {
@@ -21,7 +22,7 @@ export const MAX_IN_ADDRESS = 2_000;
 export function pathTo(section: string, name?: string | null, query: Query = {}, searched = ''): string {
   const pairs = Object.entries(query).filter((pair): pair is [string, string] => Boolean(pair[1]));
   return [
-    `/console/${section}`,
+    rooted(`/console/${section}`),
     name ? `/${encodeURIComponent(name)}` : '',
     pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`,
     searched === '' ? '' : `#${new URLSearchParams({ q: searched.slice(0, MAX_IN_ADDRESS) }).toString()}`,
@@ -33,7 +34,7 @@ export const eventsPath = (query: Query = {}, searched = ''): string => pathTo('
 const searchedIn = (hash: string): string => new URLSearchParams(hash.slice(1)).get('q') ?? '';
 
 function currentPlace(): Route {
-  const [first, section = 'events', name] = location.pathname.split('/').filter(Boolean);
+  const [first, section = 'events', name] = ownSegments();
   return {
     section: first === 'status' ? 'overview' : section,
     name: name === undefined ? null : decodeURIComponent(name),
@@ -65,7 +66,7 @@ export function search(typed: string): void {
 
 /** Links within the console change the view without loading the page again. */
 function followLink(event: MouseEvent): void {
-  const link = (event.target as Element).closest('a[href^="/console"]');
+  const link = (event.target as Element).closest(`a[href^="${CSS.escape(rooted('/console'))}"]`);
   const wantsOtherTab = event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
   if (link === null || wantsOtherTab || event.defaultPrevented) return;
   event.preventDefault();

@@ -1,9 +1,10 @@
-// Who is signed in, and the client that speaks for them. The key goes only into the Authorization header: there is no
+// Who is signed in, and the client that speaks for them. The key goes only into a header: there is no
 // cookie, so no other website can act in their name.
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import { type Access, ItemsClient, ProblemError, UnreachableError } from '../../client/index.ts';
 import { sentence } from './format.ts';
+import { ROOT, SERVICE_URL } from './root.ts';
 
 export type Session = {
   readonly client: ItemsClient;
@@ -12,7 +13,8 @@ export type Session = {
   readonly access: Access;
 };
 
-const KEY = 'items-api-key';
+/** Deployments below two paths of one host share the storage. */
+const KEY = `items-api-key${ROOT}`;
 /** Sent when the service no longer accepts the key. */
 export const KEY_REJECTED = 'key-rejected';
 
@@ -39,11 +41,19 @@ export function forgetKey(): void {
   withStorage(() => [sessionStorage, localStorage].map((storage) => storage.removeItem(KEY)));
 }
 
-export const isUnauthorized = (error: unknown): boolean => error instanceof ProblemError && error.status === 401;
+/** Not the 401 of a proxy, which says nothing about the key. */
+export const isUnauthorized = (error: unknown): boolean =>
+  error instanceof ProblemError && error.code === 'unauthorized';
 
 export async function openSession(apiKey: string | null): Promise<Session> {
   // Views ask again by themselves, and a person decides whether to repeat an action.
-  const options = { baseUrl: location.origin, retry: false as const, ...(apiKey !== null && { apiKey }) };
+  const options = {
+    baseUrl: SERVICE_URL,
+    retry: false,
+    // A proxy with a password of its own needs Authorization.
+    apiKeyHeader: 'x-api-key',
+    ...(apiKey !== null && { apiKey }),
+  } as const;
   const client = new ItemsClient(options);
   const textClient = new ItemsClient({ ...options, parse: (text) => text });
   return { client, textClient, access: await client.access() };
@@ -51,6 +61,8 @@ export async function openSession(apiKey: string | null): Promise<Session> {
 
 export function messageOf(error: unknown): string {
   if (error instanceof UnreachableError) return 'The service does not respond.';
+  if (error instanceof ProblemError && error.status === 401 && !isUnauthorized(error))
+    return 'A proxy in front of the service asks for its own login. Load the page again.';
   const text = error instanceof Error ? error.message : String(error);
   const details = error instanceof ProblemError ? error.errors.map(({ detail }) => detail) : [];
   return sentence([...new Set([text, ...details])].join(': '));

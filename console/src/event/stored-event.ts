@@ -1,5 +1,6 @@
 // Loads what never changes about an event: its content, and the request that it came with.
 import type { EventSummary, Original, SourceState } from '../../../client/index.ts';
+import { SERVICE_URL } from '../root.ts';
 import type { Session } from '../session.ts';
 import type { CurlRequest } from './curl.ts';
 import { membersOf, wholeOf } from './json-text.ts';
@@ -37,14 +38,14 @@ export function requestOf({ summary, json, original, webhookSource }: StoredEven
     const query = original.query === '' ? '' : `?${original.query}`;
     return {
       ...original,
-      url: `${location.origin}${webhookSource.path}${original.path ?? ''}${query}`,
+      url: `${SERVICE_URL}${webhookSource.path}${original.path ?? ''}${query}`,
       needsKey: needsKey && webhookSource.asksFor === 'api-key',
     };
   }
   const key = summary.dedupKey === null ? '' : `,"dedupKey":${JSON.stringify(summary.dedupKey)}`;
   return {
     method: 'POST',
-    url: `${location.origin}/v1/items`,
+    url: `${SERVICE_URL}/v1/items`,
     headers: { 'content-type': 'application/json' },
     body: new TextEncoder().encode(`{"content":${json}${key}}`),
     needsKey,

@@ -1,6 +1,7 @@
 // What the figures of the service mean. No list of events is behind them, so they link to these explanations.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { rooted } from '../root.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Card } from '../ui/parts.tsx';
 
@@ -32,8 +33,9 @@ const MEANINGS = {
     invalid: [
       'Invalid',
       <>
-        Rejected for a mistake that no retry would change. The response names <a href="/problems">the error</a>. For
-        webhooks, <a href={pathTo('sources')}>Sources</a> has the reasons.
+        Rejected for a mistake that no retry would change. The response names{' '}
+        <a href={rooted('/problems')}>the error</a>. For webhooks, <a href={pathTo('sources')}>Sources</a> has the
+        reasons.
       </>,
     ],
     failed: [

@@ -4,6 +4,7 @@ import { useContext, useEffect, useState } from 'preact/hooks';
 import type { OpenProblem, SourceState } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
 import { duration, number, sum } from '../format.ts';
+import { rooted } from '../root.ts';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { NoticesInvitation } from '../setup/notices-view.tsx';
@@ -86,7 +87,8 @@ export function HeldWithoutSession() {
     <>
       <HeldNotice snapshot={snapshot} />
       <p class="muted">
-        The console opens when an instance can use Redis. The <a href="/status">status page</a> works without it.
+        The console opens when an instance can use Redis. The <a href={rooted('/status')}>status page</a> works without
+        it.
       </p>
     </>
   );
@@ -97,7 +99,7 @@ function watchStatus(onSnapshot: (snapshot: Snapshot) => void): () => void {
   let events: EventSource;
   let timer: ReturnType<typeof setTimeout>;
   function connect(): void {
-    events = new EventSource('/status/events');
+    events = new EventSource(rooted('/status/events'));
     events.addEventListener('message', ({ data }) => onSnapshot(JSON.parse(data as string) as Snapshot));
     events.addEventListener('error', () => {
       // The browser reconnects after a broken connection, but not after an error response.
@@ -194,7 +196,11 @@ function Problems({ problems }: { readonly problems: readonly OpenProblem[] }) {
       <ul class="problems">
         {problems.map((problem, index) => (
           <li key={index}>
-            {hasLinks ? <a href={problem.path}>{row(problem, <Icon name="next" />)}</a> : <div>{row(problem)}</div>}
+            {hasLinks ? (
+              <a href={rooted(problem.path)}>{row(problem, <Icon name="next" />)}</a>
+            ) : (
+              <div>{row(problem)}</div>
+            )}
           </li>
         ))}
       </ul>

@@ -1,8 +1,8 @@
 // The console at / and below /console, and the fonts of all pages.
 import { existsSync, readFileSync } from 'node:fs';
 import type { FastifyInstance } from 'fastify';
-import { type FixedResponse, fixedResponse, HTML } from '../response/responses.ts';
-import { bar, DESIGN, documentWith, hashSource, pageHeaders } from './page.ts';
+import { type FixedResponse, fixedResponse } from '../response/responses.ts';
+import { bar, designAt, documentWith, fixedPage, hashSource, linkedAt, pageHeaders } from './page.ts';
 
 const BUILT = new URL('../../../console/dist/', import.meta.url);
 const FONTS = ['text.woff2', 'code.woff2'];
@@ -17,29 +17,35 @@ const LINKS = `<ul>
 <li><a href="/problems">Errors</a>: what they mean and what to do
 </ul>`;
 
-const notice = (text: string): string =>
-  `${bar()}<main class="page"><h1>Console</h1><div class="card padded"><p>${text}</p>${LINKS}</div></main>`;
+const notice = (root: string, text: string): string =>
+  linkedAt(
+    root,
+    `${bar()}<main class="page"><h1>Console</h1><div class="card padded"><p>${text}</p>${LINKS}</div></main>`,
+  );
 
 /** `status` is the overview alone, for the port of operators, which has no API. */
 export function consolePage(mode: 'console' | 'status'): FixedResponse {
   const script = built('console.js')?.toString();
-  const style = DESIGN + (built('console.css')?.toString() ?? '');
-  const body =
-    script === undefined
-      ? notice('The console is not built. Run <code>npm install</code>, and start the service again.')
-      : `<noscript>${notice('The console needs JavaScript. These pages do not:')}</noscript>
-<div id="app" data-mode="${mode}"></div>
+  const scriptSource = script === undefined ? "'none'" : hashSource(script);
+  const css = built('console.css')?.toString() ?? '';
+  return fixedPage((root, depth) => {
+    const style = designAt(root) + css;
+    const body =
+      script === undefined
+        ? notice(root, 'The console is not built. Run <code>npm install</code>, and start the service again.')
+        : `<noscript>${notice(root, 'The console needs JavaScript. These pages do not:')}</noscript>
+<div id="app" data-mode="${mode}" data-depth="${depth}"></div>
 <script type="module">${script}</script>`;
-  const headers = pageHeaders({
-    'script-src': script === undefined ? "'none'" : hashSource(script),
-    'style-src': hashSource(style),
-    'connect-src': "'self'",
-    // The browser then refuses to take any text as HTML.
-    'require-trusted-types-for': "'script'",
-    'trusted-types': "'none'",
+    const headers = pageHeaders({
+      'script-src': scriptSource,
+      'style-src': hashSource(style),
+      'connect-src': "'self'",
+      // The browser then refuses to take any text as HTML.
+      'require-trusted-types-for': "'script'",
+      'trusted-types': "'none'",
+    });
+    return { html: documentWith(mode === 'status' ? 'Status' : 'Console', `<style>${style}</style>`, body), headers };
   });
-  const title = mode === 'status' ? 'Status' : 'Console';
-  return fixedResponse(HTML, documentWith(title, `<style>${style}</style>`, body), headers);
 }
 
 /** The page holds no data, so it needs no API key. Its script chooses the view from the address. */

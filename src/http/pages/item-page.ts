@@ -4,16 +4,16 @@ import { itemJson } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { fieldIn } from '../../search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { reachedAt } from '../access/forwarded.ts';
 import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';
 import { firstMatches } from '../events/search-route.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { HTML } from '../response/responses.ts';
 import { findItems, historyOf, type ItemHistory } from '../subscriptions/item-history.ts';
 import { type StateDeps, statesOf } from '../subscriptions/subscription-states.ts';
-import { escaped, pageHeaders, PLAIN_PAGE_POLICY, plainPage, tableWith } from './page.ts';
+import { escaped, plainPage, tableWith } from './page.ts';
 
 const HEADERS = {
-  ...pageHeaders({ ...PLAIN_PAGE_POLICY, 'form-action': "'self'" }),
   // With `no-referrer`, browsers send our own form with `Origin: null`.
   'referrer-policy': 'same-origin',
   'content-type': HTML,
@@ -32,13 +32,15 @@ const FORM = `<form class="card padded" method="post" action="/item">
 <p><button class="button primary">Find</button>
 </form>`;
 
-const send = (reply: FastifyReply, title: string, text: string): FastifyReply =>
-  reply.headers(HEADERS).send(plainPage(title, text));
-
-const notFound = (reply: FastifyReply): FastifyReply =>
-  send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
-
 export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<void> {
+  function send(reply: FastifyReply, title: string, text: string): FastifyReply {
+    // Not relative, because scripts read these links, too.
+    const root = `${reachedAt(reply.request, deps).prefix}/`;
+    const { html, headers } = plainPage(root, title, text, { 'form-action': "'self'" });
+    return reply.headers({ ...headers, ...HEADERS }).send(html);
+  }
+  const notFound = (reply: FastifyReply): FastifyReply =>
+    send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
   addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes);
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
     const item = position && (await deps.store.find(position, spaceIn(request)));

@@ -2,8 +2,9 @@
 // script, so it never gets those of another version while instances are updated.
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { type FixedResponse, fixedResponse, HTML, strongEtag } from '../response/responses.ts';
 
-export const DESIGN = readFileSync(new URL('design.css', import.meta.url), 'utf8');
+const DESIGN = readFileSync(new URL('design.css', import.meta.url), 'utf8');
 const ICON = /url\("(data:image[^"]+)"\)/.exec(DESIGN)?.[1] ?? 'data:,';
 
 const SECTIONS = {
@@ -13,6 +14,26 @@ const SECTIONS = {
   Overview: '/console/overview',
   API: '/docs',
 };
+
+/** `root` leads from a page to the root of the service, and ends with a slash. A proxy can put the service below a path. */
+export const designAt = (root: string): string => DESIGN.replaceAll("url('/", `url('${root}`);
+
+/** Lets the links in our own HTML begin at `root`. It changes no escaped text, which has no quotes. */
+export const linkedAt = (root: string, html: string): string => html.replaceAll(/(?<= (?:href|src|action)=")\//g, root);
+
+export type Page = { readonly html: string; readonly headers: Readonly<Record<string, string>> };
+
+/** A page whose links are relative, so that it works below any path without a setting. `depth` counts the segments of its own path. */
+export function fixedPage(pageAt: (root: string, depth: number) => Page): FixedResponse {
+  // Each URL has only one form of the page.
+  const etag = strongEtag(pageAt('/', 0).html);
+  return (request, reply) => {
+    const [, ...segments] = request.url.split('?', 1)[0]?.split('/') ?? [];
+    const root = '../'.repeat(Math.max(segments.length - 1, 0)) || './';
+    const { html, headers } = pageAt(root, segments.filter(Boolean).length);
+    return fixedResponse(HTML, html, headers, etag)(request, reply);
+  };
+}
 
 /** Allows exactly this text in a `style` or `script` element. */
 export const hashSource = (text: string): string => `'sha256-${hash('sha256', text, 'base64')}'`;
@@ -60,15 +81,15 @@ export function bar(current?: keyof typeof SECTIONS): string {
 <nav class="sections" aria-label="Sections">${links.join('')}</nav></div></header>`;
 }
 
-export const PLAIN_PAGE_POLICY = { 'style-src': hashSource(DESIGN) };
-
-/** A page without scripts, for `PLAIN_PAGE_POLICY`. Both arguments are HTML. */
-export const plainPage = (title: string, content: string): string =>
-  documentWith(
-    title,
-    `<style>${DESIGN}</style>`,
-    `${bar()}\n<main class="page">\n<h1>${title}</h1>\n${content}\n</main>`,
-  );
+/** A page without scripts. Title and content are HTML. */
+export function plainPage(root: string, title: string, content: string, policy = {}): Page {
+  const design = designAt(root);
+  const body = linkedAt(root, `${bar()}\n<main class="page">\n<h1>${title}</h1>\n${content}\n</main>`);
+  return {
+    html: documentWith(title, `<style>${design}</style>`, body),
+    headers: pageHeaders({ 'style-src': hashSource(design), ...policy }),
+  };
+}
 
 /** A table in a card. Cells are HTML. */
 export function tableWith(label: string, titles: readonly string[], rows: readonly (readonly unknown[])[]): string {

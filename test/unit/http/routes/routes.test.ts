@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { describe, expect, test } from 'vitest';
 import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../../../../src/http/app.ts';
-import { escaped } from '../../../../src/http/pages/page.ts';
+import { escaped, hashSource } from '../../../../src/http/pages/page.ts';
 import { PROBLEMS } from '../../../../src/http/response/problems.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -10,7 +10,29 @@ import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app
 
 const service = await sharedTestApp();
 
-const linksOf = (html: string): string[] => [...html.matchAll(/href="(\/[^"]*)"/g)].map(([, link = '']) => link);
+/** As a browser resolves them on a page with this path. Without those in the script of the console. */
+const linksOf = (html: string, path = '/'): string[] =>
+  [...html.replace(/<script type.*/s, '').matchAll(/(?: href="| src="| action="|url\(')(?!data:)([^"']*)/g)].map(
+    ([, link = '']) => new URL(link, `http://host${path}`).pathname,
+  );
+
+test.each(['/', '/console/', '/console/sources/shop?a=/b', '/docs', '/docs/', '/problems', '/problems/not-found'])(
+  'all links of %s stay below the path of a proxy, and its style stays allowed',
+  async (path) => {
+    const { body, headers } = await service.get(path);
+    const links = linksOf(body, `/in/hooks${path}`);
+    expect(links).toEqual(expect.arrayContaining(['/in/hooks/docs', '/in/hooks/assets/text.woff2']));
+    expect(links.filter((link) => !link.startsWith('/in/hooks/'))).toEqual([]);
+    expect(headers['content-security-policy']).toContain(hashSource(/<style>(.*?)<\/style>/s.exec(body)?.[1] ?? ''));
+  },
+);
+
+test('the links of /item have the path of PUBLIC_URL', async () => {
+  await using below = await createTestApp({ publicUrl: 'https://home.test/hooks' });
+  const links = linksOf((await below.get('/item', { host: 'home.test' })).body);
+  expect(links).toContain('/hooks/item');
+  expect(links.filter((link) => !link.startsWith('/hooks/'))).toEqual([]);
+});
 
 test('GET / links to the other pages', async () => {
   const { body, headers } = await service.get('/');

@@ -133,7 +133,7 @@ test.each(PORTS)('the port of %s has it only if configured', async (_name, build
 test.each(PORTS)('the port of %s has the fonts of the page, which a browser keeps for a day', async (_name, build) => {
   await using port = await createTestApp({ status: aggregator }, build);
   const { body } = await port.get('/status');
-  const names = body.match(/(?<=url\('\/assets\/)\w+\.woff2/g) ?? [];
+  const names = body.match(/(?<=url\('\.\/assets\/)\w+\.woff2/g) ?? [];
   expect(names).toEqual(['text.woff2', 'code.woff2']);
   for (const name of names) {
     const { statusCode, headers, rawPayload } = await port.get(`/assets/${name}`);
