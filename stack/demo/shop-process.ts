@@ -1,7 +1,7 @@
 // Plays the shop's day, reports that to `npm run demo`, and then sells on until `npm run up` ends.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LAST_ORDER } from './orders.ts';
-import { runningAt } from './running-stack.ts';
+import { isAlive, runningAt } from './running-stack.ts';
 import { Shop } from './shop.ts';
 
 /** The rush of the day ebbs away slowly. After a sudden end, it would be the only bar that a plot shows. */
@@ -14,7 +14,7 @@ const MAX_LATER_ORDERS = 2_000;
 const [url = ''] = process.argv.slice(2);
 const stack = runningAt(url);
 if (stack === null) throw new Error('npm run up has ended');
-setInterval(() => runningAt(url)?.pid === stack.pid || process.exit(0), 500);
+setInterval(() => isAlive(stack.pid) || process.exit(0), 500);
 
 const shop = await Shop.open(url, stack);
 await shop.playDay();

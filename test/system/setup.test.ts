@@ -85,6 +85,8 @@ test('a tunnel that only adds X-Forwarded-For cannot set up through nginx', asyn
   const headers = { 'content-type': 'application/json', 'x-forwarded-for': '203.0.113.9' };
   for (const path of ['/v1/setup/sources/other', '//v1//%73etup/sources/other'])
     expect((await fetch(stack.url + path, { method: 'PUT', headers, body: '{}' })).status, path).toBe(403);
+  const problem = { kind: 'proxy-untrusted', text: expect.stringContaining('TRUST_PROXY=loopback') };
+  await expect.poll(async () => (await client.status()).openProblems).toContainEqual(expect.objectContaining(problem));
 });
 
 test('when the master is killed during changes, each is made once, on every instance', async () => {
