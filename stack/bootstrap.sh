@@ -9,8 +9,9 @@
 #   --browser    also Chromium, for tests of pages
 #   --bench      also PostgreSQL and NATS for npm run bench
 #   --archive    also the S3 server Garage and DuckDB, for tests of the archive
+#   --proxies    also Caddy and Traefik, for the test of docs/proxy.md
 #
-# If one of the last four cannot be installed, the tests or benchmarks that need it are reported as not run.
+# If one of the last five cannot be installed, the tests or benchmarks that need it are reported as not run.
 set -eu
 
 say() { printf '%s\n' "$*" >&2; }
@@ -152,6 +153,10 @@ for option in "$@"; do
     --archive)
       from_conda garage garage=2.2.0 'no archive is in a real bucket'
       from_conda duckdb duckdb-cli=1.5.1 'no archive is read with it'
+      ;;
+    --proxies)
+      from_conda caddy caddy=2.11.2 'the service is not tested behind it'
+      from_conda traefik traefik=3.7.1 'the service is not tested behind it'
       ;;
     --programs | --or-build) ;;
     *) fail "bootstrap.sh does not know $option." ;;

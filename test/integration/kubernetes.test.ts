@@ -106,6 +106,18 @@ test.skipIf(!hasHelm())('instances and push workers get a set-up key, and the ar
   expect(namesOf(manifestsOf({ replicas: { push: 0 } }))).not.toContain('Deployment items-push');
 });
 
+test.skipIf(!hasHelm())('TRUST_PROXY reaches nginx as in Compose, and instances still trust nginx (needs helm)', () => {
+  const TRUST_PROXY = 'loopback, private,100.64.0.0/10';
+  const manifests = manifestsOf({ settings: { TRUST_PROXY } });
+  const map = manifests.find(({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === 'items-nginx');
+  const env = { PATH: process.env['PATH'], TRUST_PROXY };
+  const ofCompose = spawnSync('sh', [join(ROOT, 'ops/nginx/trusted-proxies.sh')], { env, encoding: 'utf8' }).stdout;
+  const ofChart = (map as Manifest & { data: Record<string, string> }).data['http.conf'];
+  expect(ofChart?.trim().split(/\s+/)).toEqual(ofCompose.trim().split(/\s+/));
+  expect(JSON.stringify(manifests)).toContain(`{"name":"TRUST_PROXY","value":"private,${TRUST_PROXY}"}`);
+  expect(() => manifestsOf({ settings: { TRUST_PROXY: 'gateway' } })).toThrow('helm template');
+});
+
 test.skipIf(!hasHelm())('REDIS_URL replaces Redis and the keepers, and stays in a Secret (needs helm)', () => {
   const manifests = manifestsOf(OPTIONS['with a managed Redis']);
   const having = (text: RegExp): string[] => namesOf(manifests.filter((one) => text.test(JSON.stringify(one))));

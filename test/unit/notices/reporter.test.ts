@@ -129,6 +129,13 @@ test('while nothing can be saved, the push workers learn of it and of the proble
   expect(reporter.outage().problems).toMatchObject([{ text: expect.stringContaining('Redis is away') }]);
 });
 
+test('with PUBLIC_URL, links lead there, wherever an operator has been', async () => {
+  const { state, start } = world();
+  start({ publicUrl: 'http://home.internal/hooks' }).reachedAt('https://hooks.example.com', 'operator');
+  await minutes(1);
+  expect([...state.items.values()]).toMatchObject([{ url: 'http://home.internal/hooks/console/subscriptions/crm' }]);
+});
+
 test('links lead to the address of an operator, also after a restart and a visit on localhost', async () => {
   const { state, start } = world();
   const first = start();
