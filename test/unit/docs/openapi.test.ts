@@ -32,8 +32,8 @@ test('/docs and its files refer to no other host', async () => {
   );
   expect(parts).toHaveLength(4);
   for (const url of parts) {
-    expect(url).toMatch(/^\/docs\//);
-    expect((await service.get(url)).statusCode, url).toBe(200);
+    expect(url).toMatch(/^\.\/docs\//);
+    expect((await service.get(url.slice(1))).statusCode, url).toBe(200);
   }
   expect(page.headers['content-security-policy']).toMatch(/^default-src 'none';/);
   expect(page.headers['content-security-policy']).not.toMatch(/\*|https?:|unsafe/);
