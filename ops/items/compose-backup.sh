@@ -63,32 +63,24 @@ pack_archive() { (cd "$backup/archive" && { ls | grep -vx archive.json || true; 
 restore() {
   case $deployment in small | sentinel) ;; *) fail 'The .env here is not that of a small or Sentinel deployment on one machine. Restore in a new folder.' ;; esac
   [ -z "$(value_in "$facts" keyPrefix)" ] || fail 'The backup has a REDIS_KEY_PREFIX, which Compose does not support. Restore it with --data DIR.'
-  if [ "$(head -n 1 "$RESTORING" 2>/dev/null)" = "$backup" ]; then is_resumed=yes; else is_resumed=; fi
-  [ -n "$is_resumed" ] || refuse_data
-  say 'Restoring the settings.'
-  restore_settings
-  check_env
-  if [ -z "$is_resumed" ]; then
+  # Redis gets its data last. Until then, a restore can begin again.
+  if [ "$(head -n 1 "$RESTORING" 2>/dev/null)" != "$backup" ] || ! files_in "${project}_redis-1" | grep -qx appendonlydir; then
+    refuse_data
+    say 'Restoring the settings.'
+    restore_settings
+    check_env
     step_in archiver check-archive "$archive_id" "$bucket"
     # Asked now, because the restored service adds to the archive.
     archived_until=$(step_in archiver archived-until)
     { say "$backup" && printf '%s\n' "$began" "$archived_until" | sort | tail -n 1; } >"$RESTORING"
+    at_exit say_how_to_go_on
+    say 'Restoring the data.'
+    restore_data
+  else
+    at_exit say_how_to_go_on
+    say 'The data is in place already.'
   fi
   restored_until=$(tail -n 1 "$RESTORING")
-  at_exit '[ "$exit_code" -eq 0 ] || [ ! -e "$RESTORING" ] || say "items: The restore is not finished. To go on, run it again." >&2'
-
-  say 'Restoring the data.'
-  # An archive that has survived is newer than its copy.
-  if [ -d "$backup/archive" ]; then
-    pack_archive | compose run --rm --no-deps -T archiver sh -ec "if [ -e /archive/archive.json ]; then cat >/dev/null; else $UNPACK; fi" /archive
-  fi
-  if [ -d "$backup/holding/held" ]; then
-    case $(setting HOLD_URL) in
-      '' | /holding) tar -C "$backup/holding" -cf - held | compose run --rm --no-deps -T api sh -ec "$UNPACK" /holding ;;
-      *) fail 'The backup has held webhooks, and HOLD_URL names another place. Restore without HOLD_URL, and set it afterwards.' ;;
-    esac
-  fi
-  compose run --rm --no-deps -T redis-1 sh -c '[ -e /data/appendonlydir ] || exec sh /ops/redis/restore.sh' <"$backup/redis-all.tar" >/dev/null
 
   say 'Starting the service.'
   if [ "$deployment" = small ]; then start redis-1; else start redis-1 redis-2 redis-3 sentinel-1 sentinel-2 sentinel-3 keeper; fi
@@ -112,6 +104,28 @@ restore() {
   say "Restored $items. The service runs at ${public_url:-$url}"
 }
 
+say_how_to_go_on() { [ ! -e "$RESTORING" ] || say 'items: The restore is not finished. To go on, run it again.' >&2; }
+
+restore_data() {
+  # An archive that has survived is newer than its copy.
+  if [ -d "$backup/archive" ]; then
+    pack_archive | compose run --rm --no-deps -T archiver sh -ec "if [ -e /archive/archive.json ]; then cat >/dev/null; else $UNPACK; fi" /archive
+  fi
+  if [ -d "$backup/holding/held" ]; then
+    case $(setting HOLD_URL) in
+      '' | /holding) tar -C "$backup/holding" -cf - held | compose run --rm --no-deps -T api sh -ec "$UNPACK" /holding ;;
+      *) fail 'The backup has held webhooks, and HOLD_URL names another place. Restore without HOLD_URL, and set it afterwards.' ;;
+    esac
+  fi
+  compose run --rm --no-deps -T redis-1 sh /ops/redis/restore.sh <"$backup/redis-all.tar" >/dev/null
+}
+
+# files_in VOLUME: nothing if it does not exist.
+files_in() {
+  docker volume inspect "$1" >/dev/null 2>&1 || return 0
+  docker run --rm --network none --user 0 --volume "$1:/found:ro" "$(image_of redis-1)" ls -A /found </dev/null
+}
+
 # Asks Docker and not Compose, which would create what it looks at.
 refuse_data() {
   restored_project=$project
@@ -119,8 +133,9 @@ refuse_data() {
     restored_project=$(docker compose --file docker-compose.yml --env-file "$scratch/files/.env" config | sed -n 's/^name: //p' | tr -d '"')
   fi
   for volume in $(docker volume ls --quiet --filter "label=com.docker.compose.project=$restored_project" | grep -E '_(redis|sentinel)(-[0-9]+)+$'); do
-    found=$(docker run --rm --network none --user 0 --volume "$volume:/found:ro" "$(image_of redis-1)" ls -A /found </dev/null)
-    [ -z "$found" ] || fail "The volume $volume has data, and a restore never overwrites data. Nothing was changed.
+    found=$(files_in "$volume")
+    # restore.sh leaves such a folder if it is killed.
+    ! say "$found" | grep -qvE '^(restore\.[0-9]+)?$' || fail "The volume $volume has data, and a restore never overwrites data. Nothing was changed.
 To test the backup, add --drill. To replace this installation, first delete it with ALL its items: docker compose --project-name $restored_project down --volumes
 If \"install\" has made it, also delete its .env and keys/api-keys.json, so that those of the backup are used."
   done
