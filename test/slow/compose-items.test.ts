@@ -170,7 +170,10 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
 
   // Its port is taken, so the first attempt stops after Redis has started.
   using taken = await Relay.start(null);
-  const stopped = await server.attempt(`docker run --rm ${repository}:${version} unpack | tar -x && ./items restore ${server.backups}`, { PORT: taken.port });
+  const stopped = await server.attempt(
+    `docker run --rm ${repository}:${version} unpack | tar -x && ./items restore ${server.backups}`,
+    { PORT: taken.port },
+  );
   expect(stopped).toMatchObject({ code: 1, output: expect.stringContaining('To go on, run it again') as string });
   expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
   await sender.send();

@@ -56,6 +56,10 @@ const MEANINGS = {
       'Memory',
       'What all masters use, and their limit (maxmemory). When Redis is full, it rejects new events, and webhooks are held on disk or turned away. The time until then is an estimate from the rate of the last two minutes.',
     ],
+    backup: [
+      'Last backup',
+      'When the last backup began. "./items backup DIR" makes one, and prints the line for cron. "./items restore DIR --drill" proves it beside the running service. After two days without a further backup, you get a notice.',
+    ],
     master: [
       'Master',
       'The node that takes the saves. Without a master, saves wait for a new one, and fail if that takes too long. Webhooks that can be held wait on disk instead.',

@@ -17,7 +17,14 @@ import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { HeldNotice, NoHoldingNote } from './holding.tsx';
 import { problemsOf, toneOf, type WithProblems } from './problems.ts';
-import { InstancesCard, RatesCard, RedisCard, SourceCountsCard, StorageFigures } from './service-cards.tsx';
+import {
+  BackupFigure,
+  InstancesCard,
+  RatesCard,
+  RedisCard,
+  SourceCountsCard,
+  StorageFigures,
+} from './service-cards.tsx';
 import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
 
 const STALE_MS = 3_000;
@@ -146,6 +153,7 @@ function Overview({ snapshot, backlogs, subscriptions = null, sources, isKnown, 
         {total('parked', 'Parked', 'until you send them', 'bad')}
         {total('waiting', 'Waiting', 'for a retry or their turn', 'warn')}
         {snapshot && <StorageFigures {...snapshot} />}
+        {snapshot && <BackupFigure {...snapshot} />}
         {isLoadingStatus &&
           ['Events', 'Memory of Redis'].map((label) => <Figure key={label} label={label} value="…" />)}
       </div>

@@ -69,6 +69,21 @@ export function StorageFigures({ storage, fullInSeconds }: Snapshot) {
   );
 }
 
+export function BackupFigure({ backup, at, openProblems = [] }: Snapshot) {
+  if (!backup) return null;
+  const ago = (time: string): string => `${duration(Math.max(0, at - Date.parse(time)))} ago`;
+  const drill = backup.drillAt === null ? 'no restore drill yet' : `restore drill ${ago(backup.drillAt)}`;
+  return (
+    <Figure
+      label="Last backup"
+      value={backup.at === null ? 'None yet' : ago(backup.at)}
+      note={backup.at === null ? 'run ./items backup DIR' : drill}
+      tone={backup.at === null ? 'warn' : openProblems.some(({ kind }) => kind === 'backup') ? 'bad' : 'plain'}
+      href={meaningPath('redis', 'backup')}
+    />
+  );
+}
+
 export function SourceCountsCard({ sources }: Snapshot) {
   if (sources.length === 0) return null;
   const rows = sources.map(({ name, saved, duplicate, invalid, failed }) => {
