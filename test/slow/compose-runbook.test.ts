@@ -52,7 +52,7 @@ test('a restore after the loss of the volumes returns the backup, and what the a
   await consume(1);
   const open = (await client.save('confirmed after the backup')).item;
   await run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  expect(await follow('production', 'Back up')).toMatch(/backup: redis-2:6379, (master|replica)/);
+  expect(await follow('production', 'Back up by hand')).toMatch(/backup: redis-2:6379, (master|replica)/);
   const late = (await client.save('saved after the backup')).item;
   await consume(2);
   await writeLastJournalFile();

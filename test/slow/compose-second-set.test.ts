@@ -44,14 +44,14 @@ test('a second set gets the backup and a copy of the archive, and then has all i
   await follow('docker compose up --wait');
   await pour(first.url, { first: 0, count: EVENTS });
   await follow('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  await follow(commandsOf('production.md', 'Back up'));
+  await follow(commandsOf('production.md', 'Back up by hand'));
   // It writes a last journal file.
   await follow('docker compose stop archiver');
   // The files belong to the user of the container.
   onTestFinished(async () => {
     await follow(`docker compose run --rm --no-deps -v ${copy}:/copy archiver find /copy -mindepth 1 -delete`);
   });
-  await follow(commandsOf('production.md', 'Back up', 1));
+  await follow(commandsOf('production.md', 'Back up by hand', 1));
 
   await follow(restoring.join('\n'));
   const checked = await follow(commandsOf('production.md', 'Test a restore', 1));
