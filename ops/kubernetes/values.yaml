@@ -11,8 +11,8 @@ images:
 # API clients, each with a key in the Secret items-clients. Options: scopes, subscriptions, space and expiresAt as for
 # "npm run key". "keys: [1, 2]" adds a second key for a change without an interruption, "keys: [2]" removes the first.
 # To set up in the console, a client needs "scopes: [setup, items:read, subscriptions:manage]".
-clients:
-  first: {}
+# Without any, there is one client, "first".
+clients: {}
 # Webhooks and subscriptions as in docs/webhooks.md and docs/subscriptions.md. They apply within about a minute.
 sources: {}
 subscriptions: {}

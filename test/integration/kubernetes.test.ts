@@ -214,6 +214,18 @@ test.skipIf(!hasHelm())('only the archiver gets its key and its role (needs helm
   expect(having('reader-id')).not.toContain('Deployment items-archiver');
 });
 
+function clientsOf(values: object): string[] {
+  const secret = manifestsOf(values).find(({ metadata }) => metadata.name === 'items-clients');
+  const { data, stringData } = secret as { readonly data?: object; readonly stringData?: object };
+  return Object.keys({ ...data, ...stringData });
+}
+
+test.skipIf(!hasHelm())('the client "first" is there only if the values name no client (needs helm)', () => {
+  expect(clientsOf({})).toEqual(['first']);
+  expect(clientsOf({ clients: { shop: {} } })).toEqual(['shop']);
+  expect(clientsOf({ clients: { first: null, shop: {} } })).toEqual(['shop']);
+});
+
 const backupJobOf = (values: object): Manifest | undefined =>
   manifestsOf({ backups: { enabled: true }, ...values }).find(({ kind }) => kind === 'Job');
 

@@ -105,3 +105,12 @@ readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, t
 {{- define "secret" -}}
 { name: {{ index . 1 }}, secret: { secretName: {{ (index . 0).Release.Name }}-{{ index . 2 }}, defaultMode: 288 } }
 {{- end }}
+
+{{- /* The API clients as JSON. A default in values.yaml would be merged with yours. "first: null" leaves that one out. */}}
+{{- define "clients" }}
+{{- $clients := dict }}
+{{- range $client, $options := .Values.clients | default (dict "first" dict) }}
+{{- if kindIs "map" $options }}{{ $_ := set $clients $client $options }}{{ end }}
+{{- end }}
+{{- toJson $clients }}
+{{- end }}

@@ -36,7 +36,7 @@
 {{- if or (not $keys) (eq "Helm" (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $keys)) }}
 {{- $clients := dict }}
 {{- $records := list }}
-{{- range $client, $options := .Values.clients }}
+{{- range $client, $options := include "clients" . | fromJson }}
 {{- range $number := $options.keys | default (list 1) }}
 {{- $hash := printf "key %v of %s %s" $number $client $seed | sha256sum }}
 {{- $id := printf "id of %s" $hash | sha256sum | trunc 12 }}
