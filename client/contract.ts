@@ -194,7 +194,7 @@ export type Freshness = 'newest' | 'tied' | 'outdated' | 'unknown';
 export type OutdatedCounts = {
   /** Outdated items that were not delivered. */
   readonly skipped: number;
-  /** These three count items that were confirmed with the freshness `outdated`, `tied` and `unknown`. */
+  /** These three count items that were confirmed as `outdated`, as `tied`, and without a version that could be compared. */
   readonly marked: number;
   readonly tied: number;
   readonly unversioned: number;

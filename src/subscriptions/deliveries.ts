@@ -126,6 +126,8 @@ export type SubscriptionState = {
   /** Wanted items that had no value for the order key. */
   readonly keyless: number;
   readonly versions: VersionCounts;
+  /** When Redis lost confirmations, if an item was `unknown` in place of `newest` because of that within the last day. */
+  readonly versionsLostMs?: number;
   /** Why no new items are handed out. */
   readonly blockedBy: Blockage | null;
   /** Until then, no item is handed out: see `pause`. */
@@ -145,7 +147,7 @@ export type SubscriptionState = {
 export type VersionCounts = {
   /** Outdated items that no worker got. */
   readonly skipped: number;
-  /** These three count items that were confirmed with the freshness `outdated`, `tied` and `unknown`. */
+  /** These three count items that were confirmed as `outdated`, as `tied`, and without a version that could be compared. */
   readonly marked: number;
   readonly tied: number;
   readonly unversioned: number;

@@ -211,7 +211,8 @@ describe('a drill with six shuffled versions of each object', () => {
       confirm(one);
     }
     expect(seen).toEqual(new Set(['outdated', exact ? 'newest' : 'unknown']));
-    expect((await second.state())?.versions.unversioned).toBe(0);
+    const { versions, versionsLostMs } = (await second.state())!;
+    expect([versions.unversioned, versionsLostMs !== undefined]).toEqual([0, !exact]);
   });
 });
 
@@ -335,9 +336,11 @@ describe('after a loss, items are the newest again', () => {
   });
 
   test('once the versions are forgotten on request', async () => {
-    const { marks, forget } = await rebuild(await withVersion6());
+    const { marks, forget, state } = await rebuild(await withVersion6());
+    expect(await marks('a', 7)).toEqual(['unknown']);
     await forget();
     expect(await marks('a', 1)).toEqual(['newest']);
+    expect(await state()).not.toHaveProperty('versionsLostMs');
   });
 
   test('in a subscription that is created over an hour later, because an earlier one may have been lost', async () => {

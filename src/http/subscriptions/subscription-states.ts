@@ -50,7 +50,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     pausedUntil: timeOf(pausedUntilMs),
     pausedAt: timeOf(state?.halt?.atMs ?? null),
     pausedBy: state?.halt?.by || null,
-    warnings,
+    warnings: state?.versionsLostMs === undefined ? warnings : [...warnings, lostVersionsText(state.versionsLostMs)],
     problems: counts ? problemsOfSubscription(counts) : [],
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
     unread: isWhole ? unread : null,
@@ -70,6 +70,9 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     },
   };
 }
+
+const lostVersionsText = (lostMs: number): string =>
+  `Events are marked "unknown" in place of "newest", because the versions that were confirmed just before ${timeOf(lostMs)} may be lost. That ends after an hour if the versions are times, and otherwise after 30 days: see docs/outdated.md.`;
 
 const kindOf = ({ push }: Consumer): string => (push === undefined ? 'pull' : 'push');
 

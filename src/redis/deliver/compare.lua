@@ -53,6 +53,7 @@ do
       skip(home, item, tries, call.perSecond)
     elseif by or freshness == 'unknown' or reserve(home, item, one) then
       local mayBeOutdated = freshness == 'newest' and lostMs and not versions.isAfterLoss(one, lostMs)
+      if mayBeOutdated then versions.noteDoubt(home, lostMs) end
       return { mayBeOutdated and 'unknown' or freshness, by }
     else
       release(item, tries, now + WAIT_MS)

@@ -16,7 +16,7 @@
 --   space                   of its items, if it has one
 --   done, filtered, missed  counts of finished items. `keyless` counts wanted items without a value for the order key
 --   skipped, marked, tied, unversioned   counts of finished items by their freshness
---   forgottenEarly, hasOvertaken, versionsSince   see versions.lua
+--   forgottenEarly, hasOvertaken, versionsSince, doubted   see versions.lua
 --   replay, token, sought   how often `seek` was used, the name of the last call, and where it went
 --   seeking, sweep          what is left to do after `seek`, see sweep.lua
 --   rate, paused            the times from which `perSecond`, and a pause, allow the next item

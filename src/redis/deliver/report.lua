@@ -88,6 +88,7 @@ local function stateOf(part, partitions)
   addFailures(state, part)
   if part.log.number == 0 then
     state.objects = command('ZCARD', part.confirmed)
+    state.versionsLostMs = versions.recentDoubtOf(part)
     state.queues = queuesIn(part, partitions)
     local atMs, problem = (command('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
     state.receiver = atMs and { ageMs = now - atMs, problem = problem }

@@ -39,6 +39,7 @@ type PartState = Readonly<Record<Count, number>> & {
   readonly lastFailure?: NonNullable<SubscriptionState['lastFailure']>;
   /** Only in partition 0. */
   readonly objects?: number;
+  readonly versionsLostMs?: number;
   readonly queues?: { readonly length: number; readonly heldBy?: string };
   readonly receiver?: NonNullable<SubscriptionState['receiver']>;
 };
@@ -54,7 +55,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
   const parts = texts.flatMap((text) => (JSON.parse(text) as PartState | null) ?? []);
   if (parts.length === 0) return null;
   const sum = (count: Count): number => parts.reduce((total, part) => total + part[count], 0);
-  const { queues, receiver = null, objects = 0 } = parts.find(({ partition }) => partition === 0) ?? {};
+  const { queues, receiver = null, objects = 0, versionsLostMs } = parts.find(({ partition }) => partition === 0) ?? {};
   const oldest = await Promise.all(parts.map((part) => oldestIn(deps, part)));
   const failures = parts.flatMap(({ lastFailure }) => lastFailure ?? []);
   // The order queues have all unfinished items with a key. Those that are neither open nor parked wait.
@@ -80,6 +81,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
       unversioned: sum('unversioned'),
       forgottenEarly: sum('forgottenEarly'),
     },
+    ...(versionsLostMs !== undefined && { versionsLostMs }),
     blockedBy: blockageOf(parts, queues?.heldBy),
     pausedUntilMs: parts.find(({ paused, nowMs }) => paused > nowMs)?.paused ?? null,
     halt: parts.find(({ halt }) => halt !== undefined)?.halt ?? null,

@@ -71,6 +71,14 @@ do
     return false
   end
 
+  function versions.noteDoubt(home, lostMs) command('HSET', home.state, 'doubted', digits(lostMs) .. ' ' .. digits(now)) end
+
+  -- The time of the loss, if an item was unknown because of it within the last day.
+  function versions.recentDoubtOf(home)
+    local lostMs, atMs = (command('HGET', home.state, 'doubted') or ''):match('^(%d+) (%d+)$')
+    return lostMs and now - atMs < 86400000 and tonumber(lostMs) or nil
+  end
+
   -- A subscription that is created soon after a loss may be one that was lost with its versions.
   function versions.begin(home) command('HSET', home.state, 'versionsSince', digits(now - AHEAD_MS)) end
 
@@ -126,6 +134,7 @@ end
 function run.forgetVersions(call)
   local home = partOf(logAt(0), call.name)
   command('DEL', home.versions, home.confirmed)
+  command('HDEL', home.state, 'doubted')
   if home.pos then command('HSET', home.state, 'versionsSince', digits(now)) end
   return 1
 end

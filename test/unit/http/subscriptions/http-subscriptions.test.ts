@@ -241,6 +241,14 @@ test('the state names estimates, warnings and limits', async () => {
   expect(await read('subscriptions/shop')).toMatchObject(blocked);
 });
 
+test('the state says why events are not marked as the newest after a loss', async () => {
+  await pull('shop');
+  const state = { ...(await deliveries.state('shop'))!, versionsLostMs: Date.parse('2027-01-31T10:00:00Z') };
+  using _ = vi.spyOn(deliveries, 'state').mockResolvedValue(state);
+  const warning = expect.stringMatching(/"unknown" in place of "newest".* before 2027-01-31T10:00:00/);
+  expect(await read('subscriptions/shop')).toMatchObject({ warnings: [warning] });
+});
+
 test('one that is not in the file is paused, and only then can be deleted', async () => {
   await deliveries.create({ name: 'former', from: 'now' });
   expect(await read('subscriptions/former')).toMatchObject({ state: 'paused' });
