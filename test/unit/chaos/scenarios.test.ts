@@ -62,11 +62,12 @@ test.each(['1', '3'])('with %s masters, two halves have each scenario and contro
 const of = (name: string) =>
   name === 'chaos master-kill --shards 1 --rate 50' ? ({ verdict: 'dead' } as Result) : null;
 
+const chosen = (...args: string[]) => {
+  const { scenarios, decided } = select(parseChaosFlags(['--only', 'master-kill,instance-kill', ...args]), { of });
+  return [...scenarios.map(({ name }) => name), ...decided.map(({ verdict }) => verdict)];
+};
+
 test('what has a verdict runs only with --again, and stays in its part', () => {
-  const chosen = (...args: string[]) => {
-    const { scenarios, decided } = select(parseChaosFlags(['--only', 'master-kill,instance-kill', ...args]), { of });
-    return [...scenarios.map(({ name }) => name), ...decided.map(({ verdict }) => verdict)];
-  };
   expect(chosen()).toEqual(['instance-kill', 'dead']);
   expect(chosen('--part', '1/2')).toEqual(['dead']);
   expect(chosen('--again')).toEqual(['master-kill', 'instance-kill', 'dead']);

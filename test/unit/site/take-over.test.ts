@@ -158,8 +158,8 @@ async function recovering(places: SitePlaces, acceptsLoss = false) {
 const stateOf = async ({ holding }: SitePlaces) => recoveryOf(FIRST, await listSites(holding));
 const handOver = async ({ holding, other }: SitePlaces) =>
   addJournal(other!, 2, (await listSites(holding)).claims.map(handOverNote));
-const atLine = (start: string, act: () => unknown) => ({
-  say: (line: string) => void (line.startsWith(start) && act()),
+const atLine = (beginning: string, act: () => unknown) => ({
+  say: (line: string) => void (line.startsWith(beginning) && act()),
 });
 const crash = (): never => {
   throw new Error('killed');
