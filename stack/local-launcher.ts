@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { engineProgram, findProgram, PATH } from './engine.ts';
 import type { Command, Exit, Launcher, Running } from './launcher.ts';
@@ -12,6 +13,7 @@ const INHERITED = ['HOME', 'USER', 'TMPDIR', 'LANG', 'TZ', 'REDIS_SERVER', 'NODE
 /** Its processes end a few seconds after this process at the latest. */
 export class LocalLauncher implements Launcher {
   readonly #logDir: string;
+  readonly #logPaths = new Set<string>();
   readonly #pids = new Set<number>();
   readonly #watchdog = new Watchdog();
 
@@ -25,11 +27,17 @@ export class LocalLauncher implements Launcher {
     }
   }
 
+  /** The logs of all programs that it has started. */
+  get logPaths(): ReadonlySet<string> {
+    return this.#logPaths;
+  }
+
   async start({ name, argv, env, dir }: Command): Promise<Running> {
     mkdirSync(dir, { recursive: true });
     const logPath = join(this.#logDir, `${name}.log`);
     // A file, because nginx opens /dev/stdout, which fails for the pipes of Node.
-    const log = openSync(logPath, 'a');
+    const log = openLog(logPath);
+    this.#logPaths.add(logPath);
     const [program, ...args] = argv;
     // A separate process group, so that Ctrl-C reaches only us and we can stop the parts in order.
     const child = spawn(program, args, {
@@ -74,6 +82,15 @@ export function missingPrograms(programs: readonly string[]): string[] {
   return programs.filter(
     (program) => !existsSync((program === 'redis-server' ? engineProgram() : findProgram(program)) ?? ''),
   );
+}
+
+/** A program runs without a log rather than not at all, as on a disk that is full or has become read-only. */
+function openLog(path: string): number {
+  try {
+    return openSync(path, 'a');
+  } catch {
+    return openSync(devNull, 'a');
+  }
 }
 
 function inherited(): Record<string, string> {

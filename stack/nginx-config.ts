@@ -20,6 +20,13 @@ const SMALL = [
   [/worker_connections \d+;/, 'worker_connections 4096;'],
 ] as const;
 
+/** Only here do the push workers go through nginx. They send no User-Agent, and the instances log all other clients. */
+const WITHOUT_PUSH_WORKERS = `map "$status $uri $http_user_agent" $is_logged {
+        "~^200 /v1/(?:subscriptions/[^/]+/(?:pull|settle)|setup/sealed|notices/outage) $" 0;
+        default 1;
+    }
+    access_log /dev/stdout json if=$is_logged;`;
+
 /** Returns the adapted text of nginx.conf. Throws if it does not find the parts to replace. */
 export function renderNginxConfig(production: string, ports: NginxPorts): string {
   const { listen, status, operators, instances, streams, metrics, tls, isSmall = false } = ports;
@@ -30,6 +37,7 @@ export function renderNginxConfig(production: string, ports: NginxPorts): string
     [/# operators begin[^]*?# operators end/, serversOf(metrics)],
     [/include entry\/server\.conf;/, entry],
     [/include entry\/http\*\.conf;/, tls === undefined ? '' : tlsHttp(tls, listen)],
+    [/access_log \/dev\/stdout json;/, WITHOUT_PUSH_WORKERS],
     ...(isSmall ? SMALL : []),
     [/listen 8082;/, `listen 127.0.0.1:${operators};`],
     [/listen 8081;/, `listen 127.0.0.1:${status};`],

@@ -1,5 +1,5 @@
 // A program of the stack, which can be started, killed, paused and restarted.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { type Command, describeExit, type Exit, type Launcher, type Running } from './launcher.ts';
 import { Hopeless, LONGEST_MS, waitFor } from './wait.ts';
 
@@ -114,7 +114,7 @@ export class Part implements AsyncDisposable {
 
   /** The end of its log. */
   lastLogLines(count = 12): string[] {
-    if (this.#logPath === '') return [];
+    if (!existsSync(this.#logPath)) return [];
     return readFileSync(this.#logPath, 'utf8').trimEnd().split('\n').slice(-count);
   }
 

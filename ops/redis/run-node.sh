@@ -13,7 +13,8 @@ HELP_AFTER_SECONDS=15
 # Wait this long for replicas that do not respond, from when somebody else does.
 SILENT_SECONDS=30
 
-say() { printf '%s: %s\n' "$(basename "$0" .sh)" "$*"; }
+# A log that cannot be written must not keep the node from starting, or from stopping when its disk rejects data.
+say() { printf '%s: %s\n' "$(basename "$0" .sh)" "$*" || true; }
 
 has_data() {
   bytes=$(cat "$dir"/appendonlydir/*.aof "$dir"/appendonlydir/*.rdb 2>/dev/null | head -c $((EMPTY_BYTES + 1)) | wc -c)

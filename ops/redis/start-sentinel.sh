@@ -16,7 +16,8 @@
 # Further arguments go to redis-sentinel.
 set -eu
 
-say() { printf 'start-sentinel: %s\n' "$*"; }
+# A log that cannot be written must not keep it from starting.
+say() { printf 'start-sentinel: %s\n' "$*" || true; }
 # shellcheck disable=SC2034 # read by ask.sh
 role=sentinel
 here=$(cd "$(dirname "$0")" && pwd)

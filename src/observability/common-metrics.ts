@@ -1,6 +1,7 @@
 // Metrics that instances and keepers share: process, requests and Redis connections.
 import { collectDefaultMetrics } from 'prom-client';
 import { addEventLoopDelay } from './event-loop-delay.ts';
+import { standardOutput } from './log-output.ts';
 import type { Logger } from './logger.ts';
 import { MetricSet } from './metric-set.ts';
 
@@ -25,6 +26,11 @@ export function createCommonMetrics({ connections, buildInfo }: CommonLabels) {
   }
   const version = set.gauge('build_info', 'Always 1. The labels show the version.', { version: [], node: [] });
   version.set(buildInfo, 1);
+  set.counterOf(
+    'log_lines_lost_total',
+    'Log lines that could not be written, for example on a full disk.',
+    () => standardOutput.lostLines,
+  );
   return {
     set,
     registry: set.registry,

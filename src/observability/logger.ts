@@ -1,5 +1,6 @@
 // The logger of the process: JSON lines on standard output.
 import { type DestinationStream, type Logger, type LoggerOptions, pino } from 'pino';
+import { standardOutput } from './log-output.ts';
 
 export type { Logger };
 
@@ -44,10 +45,7 @@ export class LineGatherer implements DestinationStream {
  * each request and state change. Never log secrets or anything that a client posted. Call `flush` before the process
  * ends.
  */
-export function createLogger(
-  level: string,
-  destination: DestinationStream = new LineGatherer(pino.destination({ dest: 1, sync: true })),
-): Logger {
+export function createLogger(level: string, destination: DestinationStream = new LineGatherer(standardOutput)): Logger {
   const options: LoggerOptions = {
     level,
     base: { pid: process.pid },

@@ -16,6 +16,17 @@ export class MetricSet {
     return counter;
   }
 
+  /** For a count that is kept elsewhere. `read` returns it before each scrape. */
+  counterOf(name: string, help: string, read: () => number): void {
+    const counter: Counter = new Counter({
+      ...this.#described(name, help, {}),
+      collect() {
+        counter.reset();
+        counter.inc(read());
+      },
+    });
+  }
+
   /** `collect` updates the gauge before each scrape. */
   gauge<L extends string = never>(
     name: string,

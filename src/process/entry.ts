@@ -28,6 +28,8 @@ export async function runAsProcess<C extends ProcessSettings>(
   const config = readProcessConfig(readConfig);
   const logger = createLogger(config.LOG_LEVEL);
   process.once('exit', () => logger.flush());
+  // Node prints its warnings there, and a write that fails would be an unhandled error.
+  process.stderr.on('error', () => {});
   const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
     version: string;
   };

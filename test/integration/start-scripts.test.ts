@@ -7,7 +7,7 @@ import { runWith } from '../support/fake-programs.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /** Starts a node with an answer of the other nodes, or Sentinels, that takes some seconds. */
-function start(script: string, answer: string, programs = {}, env = {}, files = {}) {
+function start(script: string, answer: string, programs = {}, env = {}, files = {}, redirection = '') {
   const dir = temporaryFolder('start');
   const all = { 'secrets/password': 'secret', 'secrets/users': 'replication #0\n', ...files };
   for (const folder of ['secrets', 'data/appendonlydir']) mkdirSync(join(dir, folder), { recursive: true });
@@ -15,7 +15,7 @@ function start(script: string, answer: string, programs = {}, env = {}, files = 
   return runWith(
     { 'redis-cli': `sleep 2; printf '${answer}'`, 'redis-server': ':', ...programs },
     dir,
-    ['sh', join(OPS, script)],
+    ['sh', '-c', `exec sh "$0" ${redirection}`, join(OPS, script)],
     { ANNOUNCE: '10.0.0.1', REDIS_DIR: join(dir, 'data'), SECRETS: join(dir, 'secrets'), ...env },
   );
 }
@@ -61,6 +61,15 @@ test.each([
 ])('the small set-up does not start with %s', (_what, files, env, reason) => {
   const { status, stderr } = start('start-small.sh', '', {}, env, files);
   expect([status, stderr]).toEqual([1, expect.stringContaining(reason)]);
+});
+
+test.each([
+  ['start-small.sh', {}],
+  ['start-sentinel.sh', { INITIAL_MASTER: '10.0.0.2', SENTINEL_DIR: 'data' }],
+])('%s starts its server although its log cannot be written', (script, env) => {
+  const programs = { 'redis-server': '[ "$1" = --version ] || echo runs >&2', sync: ':' };
+  const { status, stderr } = start(script, '', programs, env, {}, '1</dev/null');
+  expect([status, stderr]).toEqual([0, expect.stringMatching(/^runs$/m)]);
 });
 
 /** A line of CLUSTER NODES. */

@@ -1,5 +1,6 @@
 // Logs and measures each request.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { PUSH_CALLER } from '../../access/keyring.ts';
 import type { Logger } from '../../observability/logger.ts';
 import type { CommonMetrics } from '../../observability/common-metrics.ts';
 import type { BatchCounts } from '../save/batch-result.ts';
@@ -98,6 +99,8 @@ function labelsOf(method: string, route: string, status: number) {
 function levelFor(request: FastifyRequest, status: number, isProbe: boolean): 'debug' | 'info' | 'warn' | 'error' {
   if (isProbe) return 'debug';
   if (isBug(request, status)) return 'error';
+  // The push workers ask all the time, also without events, and log their failed pushes themselves.
+  if (request.caller === PUSH_CALLER && status < 400) return 'debug';
   return status > 500 ? 'warn' : 'info';
 }
 

@@ -1,10 +1,11 @@
 // One log line for each request with its outcome, and without data of the client.
 import { describe, expect, test } from 'vitest';
+import { PUSH_CALLER } from '../../../../src/access/keyring.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { itemAt } from '../../../../src/items/item.ts';
 import type { SaveOutcome } from '../../../../src/items/save.ts';
 import { identityOfContent, newItem } from '../../../support/new-item.ts';
-import { type LogLine, sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, type LogLine, sharedTestApp } from '../../../support/test-app.ts';
 
 const service = await sharedTestApp();
 
@@ -141,4 +142,16 @@ describe('nothing that a client sent is in the log', () => {
     expect(service.lines()).toHaveLength(8);
     expect(service.log()).not.toContain(MARK);
   });
+});
+
+test('of the requests of the push workers, only failures are logged above the level debug', async () => {
+  const keys = { areRequired: () => false, isStillValid: () => true, callerOf: () => PUSH_CALLER };
+  await using own = await createTestApp({ keys });
+  for (const url of ['/v1/items', '/v1/items/1-0-0']) await own.app.inject({ url, headers: { authorization: 'Bearer a' } });
+  await own.app.inject({ url: '/v1/items' });
+  expect(own.lines()).toMatchObject([
+    { client: 'push', status: 200, level: 'debug' },
+    { client: 'push', status: 404, level: 'info' },
+    { status: 200, level: 'info' },
+  ]);
 });
