@@ -23,9 +23,15 @@ type Written = { readonly body: string; readonly headers?: Readonly<Record<strin
 const SLACK_ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 const linesOf = (...lines: readonly (string | null)[]): string => lines.filter((line) => line !== null).join('\n');
 
-const WRITERS: Readonly<Record<ChatFormat, (message: Message) => Written>> = {
-  slack({ title, text, link }) {
-    const escaped = linesOf(`${title}: ${text}`, link).replaceAll(/[&<>]/g, (sign) => SLACK_ESCAPES[sign] ?? sign);
+/** Mattermost takes the format of Slack, but ignores `mrkdwn`: it always reads Markdown and mentions. */
+const MATTERMOST_PATH = /\/hooks\/[a-z\d]{26}$/;
+const withoutMarkdown = (text: string): string =>
+  text.replaceAll(/[\\*_~`[\]$]/g, String.raw`\$&`).replaceAll('@', '@\u200b');
+
+const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Written>> = {
+  slack({ title, text, link }, url) {
+    const plain = MATTERMOST_PATH.test(url.pathname) ? withoutMarkdown(text) : text;
+    const escaped = linesOf(`${title}: ${plain}`, link).replaceAll(/[&<>]/g, (sign) => SLACK_ESCAPES[sign] ?? sign);
     return { body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
   },
   discord({ title, text, link }) {
@@ -74,7 +80,7 @@ export function withDiscordVersion(url: URL, as: string): URL {
 /** `item` is one of the service's own. `nowMs` is the time of day. */
 export function chatRequestFor(format: ChatFormat, item: PulledItem, to: Destination, nowMs: number): Prepared {
   const { content } = JSON.parse(item.json.toString()) as { readonly content: Notice };
-  const { body, headers } = WRITERS[format](messageOf(content));
+  const { body, headers } = WRITERS[format](messageOf(content), to.url);
   const url = new URL(to.url);
   // Otherwise Discord also answers with a success if it has not kept the message.
   if (format === 'discord') url.searchParams.set('wait', 'true');

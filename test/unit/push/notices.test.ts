@@ -13,10 +13,10 @@ const ORIGIN = 'https://hooks.example';
 const LINK = `${ORIGIN}/console/sources/my_shop`;
 const MARKUP = '<!channel> @everyone *a* [b](c) & {{DATE(x)}}\n# ü';
 
-function requestIn(format: ChatFormat, text: string, origin: string | null = ORIGIN) {
+function requestIn(format: ChatFormat, text: string, origin: string | null = ORIGIN, path = '/hook?thread_id=7') {
   const subject = { kind: 'setup', name: null, sinceMs: 0, text, path: '/console/sources/my_shop' } as const;
   const json = Buffer.from(JSON.stringify({ content: noticeOf(subject, 'open', origin) }));
-  const url = new URL('https://chat.example/hook?thread_id=7');
+  const url = new URL(path, 'https://chat.example');
   const to = { url, keys: [], headers: { authorization: 'Bearer t' }, signerOf: () => null };
   const { body, ...rest } = chatRequestFor(format, { id: '1-0-0', source: 'notices', json }, to, 0);
   return { ...rest, body: body.toString(), json: () => JSON.parse(body.toString()) as Record<string, unknown> };
@@ -27,6 +27,11 @@ test('Slack gets its three signs escaped, and no markup', () => {
   const text = `Problem: &lt;!channel&gt; @everyone *a* [b](c) &amp; {{DATE(x)}} # ü\n${LINK}`;
   expect(json()).toEqual({ text, mrkdwn: false, unfurl_links: false });
   expect(headers).toMatchObject({ 'content-type': 'application/json', authorization: 'Bearer t' });
+});
+
+test('Mattermost gets the format of Slack with escaped Markdown, and no mention', () => {
+  const { text } = requestIn('slack', '@all my_*shop* [a](b)', ORIGIN, `/hooks/${'a1'.repeat(13)}`).json();
+  expect(text).toBe(`Problem: @\u200ball ${String.raw`my\_\*shop\* \[a\](b)`}\n${LINK}`);
 });
 
 test('Discord gets escaped Markdown and no mentions, and is asked to confirm', () => {
