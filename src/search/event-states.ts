@@ -29,14 +29,17 @@ export type VisibleSubscriptions = {
 
 export const IDS_PER_READ = 8;
 
-/** For each item. An unread one has the outcome `filtered` already if it will never be delivered. */
+/** Whether the subscription has never applied its filter to the item: it has not reached it, or began after it. */
+export const isUndecided = ({ state, outcome }: ItemState): boolean => state === 'unread' || outcome === 'skipped';
+
+/** For each item. An undecided one has the outcome `filtered` if the subscription does not want it. */
 export async function statesOf(visible: VisibleSubscriptions | null, items: readonly Item[]): Promise<ItemState[][]> {
   if (visible === null || visible.names.length === 0 || items.length === 0) return items.map(() => []);
   const states = await visible.deliveries.statesOf(visible.names, items);
   return items.map((item, i) =>
     (states[i] ?? []).map((one) => {
       const subscription = visible.inFile.get(one.subscription);
-      const isUnwanted = one.state === 'unread' && subscription !== undefined && !wants(subscription, item);
+      const isUnwanted = isUndecided(one) && subscription !== undefined && !wants(subscription, item);
       return isUnwanted ? { ...one, outcome: 'filtered' } : one;
     }),
   );

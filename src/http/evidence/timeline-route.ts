@@ -6,6 +6,7 @@ import { isCredentialParameter } from '../../items/credentials.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
+import { isUndecided } from '../../search/event-states.ts';
 import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
@@ -47,7 +48,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
     const shown = states.map((state, index) => {
       const consumer = consumers().get(state.subscription);
-      const isUnwanted = state.state === 'unread' && consumer && !('contentExpired' in item) && !wants(consumer, item);
+      const isUnwanted = isUndecided(state) && consumer && !('contentExpired' in item) && !wants(consumer, item);
       return {
         subscription: state.subscription,
         state: state.state,

@@ -141,6 +141,21 @@ test.each([
   expect(events).toMatchObject([{ deliveries: [{ state, outcome }] }]);
 });
 
+test.each([
+  ['billing', 'filtered'],
+  ['former', 'skipped'],
+])(
+  'an event from before its start is not skipped by a subscription that does not want it: %s',
+  async (name, outcome) => {
+    const statesOf = async () => [[{ subscription: name, state: 'finished', outcome: 'skipped', isFailing: false }]];
+    const visible = {
+      ...subscriptionsWith({ [name]: 'finished' }),
+      deliveries: { statesOf },
+    } as unknown as VisibleSubscriptions;
+    expect((await pageOf([itemOf(1)], { visible })).events).toMatchObject([{ deliveries: [{ outcome }] }]);
+  },
+);
+
 test('an event is in a state if it is in any subscription, or in the one that is named', async () => {
   const visible = subscriptionsWith({ crm: 'leased', erp: 'waiting' });
   const countIn = async (subscription?: string) =>
