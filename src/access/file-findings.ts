@@ -1,7 +1,8 @@
 // Gives the mistakes of a file their lines, and finds what is valid but may not be what its author meant.
 import { dirname, resolve } from 'node:path';
 import { childrenOf, lineAt, type Node, type Remark, syntaxOf } from './json-syntax.ts';
-import { headerDoubtsIn, secretLinesIn } from './secret-file.ts';
+import { doubtAboutUrl } from './pasted-url.ts';
+import { headerDoubtsIn, onlyLineIn, secretLinesIn } from './secret-file.ts';
 
 /** Without a line, it is about the whole file. */
 export type Finding = { readonly path: string; readonly line?: number; readonly message: string };
@@ -71,7 +72,12 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
       const secretPath = resolve(dirname(path), String(value.value));
       secretFiles.set(secretPath, [...(secretFiles.get(secretPath) ?? []), at.join('.')]);
     }
-    if (doubts.length === MAX_WARNINGS) break;
+    if (at.at(-1) === 'urlFile') {
+      const urlPath = resolve(dirname(path), String(value.value));
+      const ofUrl = doubtAboutUrl(onlyLineIn(texts.get(urlPath) ?? ''));
+      if (ofUrl !== undefined) doubts.push({ path: urlPath, message: `the URL ${ofUrl} (${at.join('.')})` });
+    }
+    if (doubts.length >= MAX_WARNINGS) break;
   }
   for (const [secretPath, members] of secretFiles) {
     const doubtsIn = members.some((member) => member.endsWith('.secretFile')) ? secretDoubts : headerDoubtsIn;
@@ -86,7 +92,11 @@ const secretDoubts = (text: string): readonly Remark[] =>
   text.includes('-----BEGIN ') ? [] : secretLinesIn(text).doubts;
 
 /** Their spaces are sent or compared on purpose. */
-const MAY_HAVE_SPACES = new Set(['prefix', 'response', 'signs']);
+const MAY_HAVE_SPACES = new Set(['prefix', 'signs']);
+const BLANK = /[\p{Cc}\u00a0]/u;
+/** Not the joiners, which emoji and some scripts need. */
+const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/;
+const QUOTED = /^["'`“„‘].*["'`”“’],?$/;
 
 function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string): string | null {
   if (twin !== undefined) {
@@ -95,7 +105,12 @@ function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string)
   const name = at.at(-1) ?? '';
   const words = value.type === 'string' ? [name, String(value.value)] : [name];
   if (words.some((word) => word.includes('\uFFFD'))) return 'has a letter that is not UTF-8; save the file as UTF-8';
-  if (at.some((step) => MAY_HAVE_SPACES.has(step))) return null;
-  const hasInvisible = words.some((word) => word !== word.trim() || /[\p{Cc}\u00a0\u200b\u2060\ufeff]/u.test(word));
-  return hasInvisible ? 'has a space at one end or an invisible character, which counts; remove it' : null;
+  const [, given = ''] = words;
+  if (name === 'url' && at.at(-2) === 'push') return doubtAboutUrl(given) ?? null;
+  if (at.includes('response')) return null;
+  const mayHaveSpaces = at.some((step) => MAY_HAVE_SPACES.has(step));
+  if (words.some((word) => INVISIBLE.test(word) || (!mayHaveSpaces && (word !== word.trim() || BLANK.test(word)))))
+    return 'has a space at one end or an invisible character, which counts; remove it';
+  const isCompared = at.includes('where') || at.includes('verify');
+  return isCompared && QUOTED.test(given) ? 'has quotes around its value, which count; remove them' : null;
 }

@@ -1,4 +1,5 @@
 // What a changed entry must meet besides its schema, because of the other entries and the operator's settings.
+import { doubtsAbout } from '../access/file-findings.ts';
 import { inSpace } from '../items/space.ts';
 import { MAX_SOURCES } from '../sources/source-schema.ts';
 import type { Source } from '../sources/source.ts';
@@ -32,6 +33,16 @@ const LIMITS = { sources: MAX_SOURCES, subscriptions: MAX_SUBSCRIPTIONS };
 
 /** Returns the warnings. `former` is the last source under this name. Throws `SetupRefusal` and `ServiceFailure`. */
 export async function judge(next: OpenEntry, former: Source | undefined, around: Surroundings): Promise<string[]> {
+  const { action, entry } = next.record;
+  // As in a file, but not again when only the secrets change.
+  const doubts = action === 'secrets' ? [] : doubtsAbout({ path: '', texts: new Map([['', JSON.stringify(entry)]]) });
+  return [
+    ...doubts.map(({ message }) => `${message.replace(/^(.*?): /, 'The field $1 ')}.`),
+    ...(await applyRules(next, former, around)),
+  ];
+}
+
+async function applyRules(next: OpenEntry, former: Source | undefined, around: Surroundings): Promise<string[]> {
   const { record, source, consumer } = next;
   const { kind, name } = record;
   const present = around.known.find(kind, name);

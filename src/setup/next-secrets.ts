@@ -3,7 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { FileError } from '../access/json-file.ts';
+import { doubtAboutUrl } from '../access/pasted-url.ts';
 import { headerDoubtsIn, secretLinesIn } from '../access/secret-file.ts';
+import { doubtAboutForm } from '../sources/mistaken-secrets.ts';
 import { addressWithLoginIn, headerIn, signingSecretsIn } from '../subscriptions/receiver-secrets.ts';
 import { addressOf, needsSigningSecret, objectIn, schemeOf, secretsText } from './definition.ts';
 import { invalid } from './refusal.ts';
@@ -77,7 +79,7 @@ export function secretsWith(given: NewSecrets, subject: Subject, present: Secret
   const kept = isReplaced ? present.secrets.slice(Math.max(0, present.secrets.length - (keep ?? 0))) : present.secrets;
   const secrets = [...new Set([...kept, ...(given.secrets ?? []), ...(generate ? [generated()] : [])])];
   const isDropped = present.secrets.some((secret) => !secrets.includes(secret));
-  const doubts = doubtsAbout(given);
+  const doubts = doubtsAbout(given, schemeOf(subject.entry));
   if (subject.kind === 'sources') {
     if (schemeOf(subject.entry) === undefined) throw invalid('', 'this source has no verify that needs a secret');
     for (const member of ['generate', 'url', 'authorization', 'headers'] as const)
@@ -134,15 +136,20 @@ function check(pointer: string, read: () => unknown): void {
 }
 
 /** What was probably copied by mistake. Throws if a file would have read a secret as another one. */
-function doubtsAbout({ secrets = [], url, authorization, headers }: NewSecrets): string[] {
+function doubtsAbout({ secrets = [], url, authorization, headers }: NewSecrets, scheme: unknown): string[] {
   const ofSecrets = secrets.flatMap((secret, i) => {
     if (secret.startsWith('-----BEGIN ')) return [];
     const read = secretLinesIn(secretsText([secret]));
-    if (isDeepStrictEqual(read.secrets, [secret])) return read.doubts;
+    if (isDeepStrictEqual(read.secrets, [secret]))
+      return read.doubts[0]?.message ?? doubtAboutForm(scheme, secret) ?? [];
     throw invalid(`/secrets/${i}`, 'must be one secret, on one line and without a comment');
   });
   const values = [authorization ?? '', ...Object.values(headers ?? {})];
   if ([url ?? '', ...values].some((value) => /[\r\n]/.test(value))) throw invalid('', 'a value has a line break');
-  const messages = [...ofSecrets, ...values.flatMap(headerDoubtsIn)].map(({ message }) => message);
-  return [...new Set(messages)].map((message) => `A secret may be wrong: ${message}.`);
+  const messages = [...ofSecrets, ...values.flatMap(headerDoubtsIn).map(({ message }) => message)];
+  const ofUrl = doubtAboutUrl(url ?? '');
+  return [
+    ...[...new Set(messages)].map((message) => `A secret may be wrong: ${message}.`),
+    ...(ofUrl === undefined ? [] : [`The URL ${ofUrl}.`]),
+  ];
 }

@@ -4,6 +4,7 @@ import { isCredentialName } from '../items/credentials.ts';
 import { type FieldSelector, selectorText } from '../items/field-selector.ts';
 import type { AddressCheck } from './address-check.ts';
 import type { KeyPlace } from './dedup-key.ts';
+import { mistakenSecrets } from './mistaken-secrets.ts';
 import type { ResponseTemplate } from './response-template.ts';
 import type { Sender } from './senders.ts';
 import { publicKeysIn } from './signing/public-keys.ts';
@@ -224,7 +225,7 @@ function warningsOf(entry: SourceEntry, signer: Verifier | null, headers: readon
   const { ways = [], secrets = [] } = signer ?? {};
   const isBasic = ways[0]?.kind === 'basic';
   const passwords = isBasic ? secrets.map((secret) => secret.slice(secret.indexOf(':') + 1)) : secrets;
-  const warnings: string[] = [];
+  const warnings = mistakenSecrets(entry.preset?.name, secrets);
   if (passwords.some(({ length }) => length < MIN_SECRET_LENGTH))
     warnings.push(`its secret can be guessed, because it has fewer than ${MIN_SECRET_LENGTH} characters`);
   if (ways[0]?.kind === 'hmac' && !secrets.every((secret) => ways.some((way) => fits(way, secret))))

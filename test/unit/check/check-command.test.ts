@@ -340,3 +340,20 @@ test.each([
 ])('a push as %s without a secret of its own gives %s', (as, line) => {
   expect(project(pushTo({ url: PUSH.url, as, secretFile: undefined })).check().lines[0]).toMatch(line);
 });
+
+test('the wrong kind of secret, and what was copied along with a URL, get warnings', () => {
+  const { lines } = project({
+    'sources.json': '{"sources":{"pay":{"verify":{"scheme":"stripe","secretFile":"pay.secret"}}}}',
+    'pay.secret': 'we_1MadeUp7Qk2Vb9Xw4Zr8LnAbC',
+    'subscriptions.json': JSON.stringify({
+      subscriptions: {
+        crm: { push: { as: 'original', url: 'https://crm.example/hooks,' } },
+        erp: { push: { as: 'original', urlFile: 'erp.url' } },
+      },
+    }),
+    'erp.url': 'https://erp.example/hooks/****\n',
+  }).check();
+  expect(lines.join('\n')).toMatch(/sources\.pay: a secret looks like the id of the webhook/);
+  expect(lines.join('\n')).toMatch(/subscriptions\.crm\.push\.url: ends with a quote/);
+  expect(lines.join('\n')).toMatch(/erp\.url: warning: the URL looks masked/);
+});

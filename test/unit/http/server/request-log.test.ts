@@ -147,7 +147,8 @@ describe('nothing that a client sent is in the log', () => {
 test('of the requests of the push workers, only failures are logged above the level debug', async () => {
   const keys = { areRequired: () => false, isStillValid: () => true, callerOf: () => PUSH_CALLER };
   await using own = await createTestApp({ keys });
-  for (const url of ['/v1/items', '/v1/items/1-0-0']) await own.app.inject({ url, headers: { authorization: 'Bearer a' } });
+  for (const url of ['/v1/items', '/v1/items/1-0-0'])
+    await own.app.inject({ url, headers: { authorization: 'Bearer a' } });
   await own.app.inject({ url: '/v1/items' });
   expect(own.lines()).toMatchObject([
     { client: 'push', status: 200, level: 'debug' },

@@ -67,6 +67,56 @@ test('an API key of Stripe is not taken for its signing secret', async () => {
   expect((await put('/sources/other/secrets', { secrets })).status).toBe(200);
 });
 
+test.each([
+  ['stripe', 'we_1MadeUp7Qk2Vb9Xw4Zr8LnAbC', 'looks like the id of the webhook; enter the signing secret'],
+  ['stripe', '0123456789abcdef0123456789abcdef', 'which begins with whsec_'],
+  ['stripe', '"whsec_0123456789abcdef0123"', 'the quotes count'],
+  ['stripe', 'whsec_your_signing_secret_here', 'a placeholder'],
+  ['paddle', 'ntfset_01made0up0000000000000000a', 'the id of the webhook'],
+  ['slack', 'xoxb-made-up-token-of-a-bot', 'an API key or access token; enter the signing secret of the app'],
+  ['shopify', 'shpat_made_up_token_of_a_shop', 'an API key or access token'],
+  ['twilio', `AC${'0'.repeat(32)}`, 'the SID'],
+  ['zoom', 'https://items.example/v1/sources/zoom', 'looks like a URL'],
+  ['github', `sha256=${'a1'.repeat(32)}`, 'the signature of one request'],
+])('for %s, %s as the secret gets one warning that does not quote it', async (scheme, secret, warning) => {
+  const { put } = await openSetupApp();
+  await put('/sources/shop', { verify: { scheme } });
+  const { body } = await put('/sources/shop/secrets', { secrets: [secret] });
+  expect(body['warnings']).toEqual([expect.stringContaining(warning)]);
+  expect(JSON.stringify(body)).not.toContain(secret);
+});
+
+test.each([
+  ['https://shop.example/hooks', undefined],
+  ['https://shop.example/a(1)?ids[]=1&at=2', undefined],
+  ['https://shop.example/hooks\u200b', 'invisible character'],
+  ['https://shop.example/hooks or', 'has a space'],
+  ['https://shop.example/hooks",', 'ends with a quote'],
+  ['https://shop.example/hooks)', 'ends with a quote'],
+  ['https://shop.example/${A}', 'placeholder'],
+  ['https://shop.example/ho…', 'shortened'],
+  ['https://shop.example/?a=1&amp;b=2', 'as in HTML'],
+  ['https://https://shop.example/', 'protocol twice'],
+  ['https://discord.com/channels/1/2', 'a page for people'],
+])('the URL %j gets the warning %j, in the entry and as a secret', async (url, warning) => {
+  const { put } = await openSetupApp();
+  const expected = [warning ?? []].flat().map((text): unknown => expect.stringContaining(text));
+  const tried = await put('/subscriptions/shop?dryRun=true', { push: { url } });
+  await put('/subscriptions/shop', { push: {} });
+  const { body } = await put('/subscriptions/shop/secrets', { url });
+  expect([tried.body['warnings'], body['warnings']]).toEqual([expected, expected]);
+});
+
+test.each([
+  ['/subscriptions/a', { where: { '/type': '"paid"' } }, 'The field where./type has quotes'],
+  ['/subscriptions/a', { where: { '/type': ['new', 'paid '] } }, 'has a space at one end'],
+  ['/subscriptions/a', { where: { '/type': { prefix: '\u200bpaid' } } }, 'invisible character'],
+  ['/sources/a', { ...STRIPE, dedupKey: 'body:/id\u200e' }, 'The field dedupKey has'],
+])('what was copied along with a value gets a warning: %s %j', async (path, entry, warning) => {
+  const { put } = await openSetupApp();
+  expect((await put(path, entry)).body['warnings']).toEqual([expect.stringContaining(warning)]);
+});
+
 test('a mistake gets the message that it gets in a file, and its place', async () => {
   const { put } = await openSetupApp();
   const entry = { leaseSeconds: 0, retryAftr: [] };

@@ -1,0 +1,29 @@
+// Finds what was probably copied along with a URL, or in its place. The messages never quote it, because it can be a secret.
+
+const DOUBTS: readonly (readonly [RegExp, string])[] = [
+  [/[\p{Cf}\p{Cc}]/u, 'has an invisible character; type or copy it again'],
+  [/\s/, 'has a space in it; remove it, and any text that was copied along'],
+  [/^https?:\/\/https?:?\/\//i, 'begins with its protocol twice; remove one'],
+  [/\*{4}|•{4}|…|\.{3}/, 'looks masked or shortened; copy all of it'],
+  [/\{[^{}/]+\}|<[^<>/]+>|\$[A-Z]+_[A-Z\d_]+/, 'has a placeholder, which is not replaced; write its value'],
+  [
+    /["'`“”‘’«»>,;.]$|^[^(]*\)$|^[^[]*\]$/,
+    'ends with a quote, bracket or punctuation mark; remove it if it was copied along',
+  ],
+  [/&amp;/, 'has &amp; in it, as in HTML; write & instead'],
+  [
+    /^https:\/\/(?:dashboard\.stripe\.com|admin\.shopify\.com|app\.slack\.com|api\.slack\.com\/apps|[\w-]+\.slack\.com\/archives|discord\.gg|discord\.com\/(?:channels|invite)|teams\.microsoft\.com)\//,
+    'is a page for people, which takes no webhooks; copy the URL of your handler, or the webhook URL of the chat',
+  ],
+];
+
+/** No URL is longer, and the patterns would take long. */
+const MAX_EXAMINED_LENGTH = 4_096;
+
+/** The rest of a sentence about the URL; undefined if it looks right. */
+export function doubtAboutUrl(text: string): string | undefined {
+  const url = text.trim();
+  // A host can end with a dot.
+  const examined = url.length > MAX_EXAMINED_LENGTH ? '' : url.replace(/^(\w+:\/\/[^/?]+)\.$/, '$1');
+  return DOUBTS.find(([pattern]) => pattern.test(examined))?.[1];
+}
