@@ -11,7 +11,9 @@ const WRONG = 'This key is not valid. It may be mistyped, expired or revoked.';
 export function SignIn({ wasRejected, onSession }: Props) {
   const [problem, setProblem] = useState(wasRejected ? 'The service no longer accepts your key. Sign in again.' : null);
   async function signIn(form: FormData): Promise<void> {
-    const key = (form.get('key') as string).trim();
+    const pasted = (form.get('key') as string).replaceAll(/\p{Cf}/gu, '').trim();
+    // Without quotes, "Bearer" or a variable's name that were copied along.
+    const key = /items_[a-z\d]{12}_[\w-]+/.exec(pasted)?.[0] ?? pasted;
     // Other characters cannot be sent in a header.
     if (!/^[!-~]+$/.test(key)) return setProblem(WRONG);
     try {

@@ -168,7 +168,7 @@ test('instances that have never reached Redis show held webhooks, and the timeli
   expect(await main.innerText()).not.toMatch(/No problems|turns webhooks away/);
   await page.getByRole('link', { name: 'Events', exact: true }).click();
   await expectText(page.getByRole('heading', { level: 1 }), 'Events');
-  await expectText(main, held);
+  await expectText(main.locator('.notice'), new RegExp(`^Redis is not responding[^\\n]*${held}[^\\n]*$`));
   expect(await flawsOf(page)).toEqual([]);
 
   away.start();

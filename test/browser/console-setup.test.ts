@@ -79,6 +79,7 @@ const tracesIn = (page: Page): Promise<string> =>
 const fieldOf = (page: Page, label: string) => page.getByLabel(label, { exact: true });
 const dialogOf = (page: Page) => page.getByRole('dialog');
 const entryOf = async (name: string) => (await client.setup.get('subscriptions', name)).entry;
+const focusOf = (page: Page) => page.evaluate<string | null>('document.activeElement.ariaLabel');
 async function expectNoFlaws(page: Page): Promise<void> {
   await expect.poll(() => page.locator('.loading').count()).toBe(0);
   expect(await flawsOf(page)).toEqual([]);
@@ -96,11 +97,20 @@ test('an empty service leads from Stripe to an unchanged handler, with the keybo
   await buttonOf(page, 'Copy the address').click();
   await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/payments`);
   await expectText(cardOf(page, 'Give it the address'), `stripe listen --forward-to ${url}/v1/sources/payments`);
+  await expectText(
+    cardOf(page, 'Give it the address'),
+    /existing destination[^]*your handler needs its secret[^]*Create an API key/,
+  );
+  await fieldOf(page, 'Secret').fill('sk_test_the_key_of_an_account');
+  await page.keyboard.press('Enter');
+  await expectText(page.getByRole('alert'), /^The secret is an API key of Stripe/m);
+  seen.errors.length = 0;
   await fieldOf(page, 'Secret').fill(` ${SECRET} `);
   await expectNoFlaws(page);
   await page.keyboard.press('Enter');
   const arrival = cardOf(page, 'Receive the first event');
   await expectText(arrival, 'Waiting for the first event');
+  await expect.poll(() => focusOf(page)).toBe('Receive the first event');
   expect(await tracesIn(page)).not.toContain(SECRET);
   await expectNoFlaws(page);
   await playStripe('evt_1', '4711');
@@ -117,6 +127,7 @@ test('an empty service leads from Stripe to an unchanged handler, with the keybo
   await fieldOf(page, 'Address of your handler').fill(`http://127.0.0.1:${port}`);
   await page.keyboard.press('Enter');
   await expectText(cardOf(page, 'Connect your handler'), /has accepted charge\.succeeded[^]*HTTP 200/);
+  await expect.poll(() => focusOf(page)).toBe('Connect your handler');
   await expect.poll(() => printed).toBe('evt_1: charge.succeeded for order 4711\n');
   await expectNoFlaws(page);
 
@@ -140,11 +151,11 @@ test('a form builds a filter, and shows which events it would take', async () =>
   await fieldOf(page, 'Place of condition 1').fill('/tpye');
   await fieldOf(page, 'Value of condition 1').fill('charge.succeeded');
   await expectText(cardOf(page, 'Recent events'), /take 0 of 2[^]*"\/tpye": none of the newest/);
-  await fieldOf(page, 'Place of condition 1').fill('/type');
+  await fieldOf(page, 'Place of condition 1').fill('type');
   await expectText(cardOf(page, 'Recent events'), /1 of 2[^]*Taken\s+charge.succeeded[^]*Left out\s+item_integration/);
   await page.getByLabel('Pulled by my workers').check();
   await fieldOf(page, 'Begin with').selectOption('beginning');
-  await fieldOf(page, 'Keep the order for each').fill('/data/object/id');
+  await fieldOf(page, 'Keep the order for each').fill('data.object.id');
   await page.getByLabel('If an event is older').selectOption('skip');
   await fieldOf(page, 'Place of its version').fill('/created');
   await expectText(page.locator('form.stack'), 'would never be booked');
@@ -195,10 +206,47 @@ test('on a phone, a wrong secret and a wrong address are explained and corrected
   await buttonOf(step, 'Change it').click();
   await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks?token=${wrong}`);
   await buttonOf(step, 'Save').click();
-  await buttonOf(page, 'Save anyway').click();
   await expectText(step, /has accepted ping[^]*thank you/);
   expect(received.at(-1)).toMatchObject({ path: `/hooks?token=${wrong}`, body: '{"zen":"Keep it simple"}' });
   expect(await tracesIn(page)).not.toContain(wrong);
+});
+
+test('after Back, the source without a secret is offered, named in the list, and can be deleted', async () => {
+  const { page } = await openPage(`${url}/console/connect`);
+  await fieldOf(page, 'Name').fill('payments');
+  await buttonOf(page, 'Continue').click();
+  await expectText(page.getByRole('alert'), 'This name is taken');
+  await fieldOf(page, 'Name').fill('stripe');
+  await expect.poll(() => page.getByRole('alert').count()).toBe(0);
+  await buttonOf(page, 'Continue').click();
+  await fieldOf(page, 'Secret').waitFor();
+  await page.goBack();
+  await page.getByRole('link', { name: 'Continue with it' }).waitFor();
+  expect(await fieldOf(page, 'Name').inputValue()).toBe('stripe');
+  await expectNoFlaws(page);
+  await page.getByRole('link', { name: 'Sources', exact: true }).click();
+  await expectText(page.getByRole('row', { name: /^stripe/ }), 'No secret yet');
+  await page.goBack();
+  await buttonOf(page, 'Delete it…').click();
+  await buttonOf(dialogOf(page), 'Delete').click();
+  await expect.poll(async () => (await client.sources()).map(({ name }) => name)).not.toContain('stripe');
+});
+
+test('a wrong secret is corrected beside the kept webhooks, and a pasted token is questioned', async () => {
+  const [right, wrong] = [randomBytes(16).toString('hex'), randomBytes(16).toString('hex')];
+  await client.setup.put('sources', 'issues', { verify: { scheme: 'github' } });
+  await client.setup.setSecrets('sources', 'issues', { secrets: [wrong] });
+  expect(await postAsGitHub('issues', right)).toBe(401);
+  const { page } = await openPage(`${url}/console/sources/issues`);
+  await buttonOf(page, 'Correct the secret…').click();
+  await fieldOf(page, 'Correct secret').fill(`ghp_${wrong}`);
+  await buttonOf(page, 'Save the secret').click();
+  await expectText(dialogOf(page), 'looks like an API key or access token');
+  await buttonOf(dialogOf(page), 'Cancel').click();
+  await fieldOf(page, 'Correct secret').fill(right);
+  await buttonOf(page, 'Save the secret').click();
+  await buttonOf(page, 'Accept 1 webhook').click();
+  await expectText(cardOf(page, 'Set-up'), 'One is stored');
 });
 
 test('a secret is rolled without a rejected webhook, and a source is deleted after a warning', async () => {

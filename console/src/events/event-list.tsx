@@ -1,7 +1,8 @@
 // A page of events. The first one is live.
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EventFilter, EventPage, EventSummary, ItemsClient } from '../../../client/index.ts';
 import { counted } from '../format.ts';
+import { isRedisDown } from '../overview/holding.tsx';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { connectPath } from '../setup/use-setup.tsx';
@@ -32,10 +33,12 @@ type Props = {
   readonly filter: EventFilter;
   readonly cursor: string | undefined;
   readonly isLive: boolean;
+  /** Gets null when the list works again. An outage of Redis is not shown here. */
+  readonly onError: (error: unknown) => void;
   readonly onSources: (names: readonly string[]) => void;
 };
 
-export function EventList({ filter, cursor, isLive, onSources }: Props) {
+export function EventList({ filter, cursor, isLive, onError, onSources }: Props) {
   const { client } = useSession();
   async function load(signal: AbortSignal): Promise<EventPage> {
     const page = await loadPage(client, { ...filter, cursor, signal });
@@ -43,7 +46,15 @@ export function EventList({ filter, cursor, isLive, onSources }: Props) {
     return page;
   }
   const data = useData('page', load, isLive ? LIVE_MS : null);
-  return <Loaded data={data}>{(page) => <Page fresh={page} filter={filter} isFirst={cursor === undefined} />}</Loaded>;
+  useEffect(() => onError(data.error), [data.error]);
+  useEffect(() => () => onError(null), []);
+  const isExplained = isRedisDown(data.error);
+  if (isExplained && data.value === undefined) return null;
+  return (
+    <Loaded data={isExplained ? { ...data, error: null } : data}>
+      {(page) => <Page fresh={page} filter={filter} isFirst={cursor === undefined} />}
+    </Loaded>
+  );
 }
 
 type PageProps = { readonly fresh: EventPage; readonly filter: EventFilter; readonly isFirst: boolean };

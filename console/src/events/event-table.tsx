@@ -2,6 +2,7 @@
 import { useEffect } from 'preact/hooks';
 import type { EventDelivery, EventSummary, FoundEvent, Unreadable } from '../../../client/index.ts';
 import { pathTo } from '../router.ts';
+import { isOwn } from '../setup/use-setup.tsx';
 import { Badge, Notice } from '../ui/parts.tsx';
 import { byUrgency, isConcerned, lookOf, statusOf } from '../ui/status.tsx';
 import { Clock } from '../ui/time.tsx';
@@ -102,11 +103,14 @@ const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
 );
 
 function Deliveries({ deliveries }: { readonly deliveries: readonly EventDelivery[] }) {
-  const wanted = deliveries
+  const all = deliveries
     .filter(isConcerned)
     .map((delivery) => ({ name: delivery.subscription, status: statusOf(delivery) }))
     .filter(({ status }) => status !== 'filtered')
     .toSorted(byUrgency);
+  // The example of `npm run up` has no worker, so it would be pending for ever beside a real subscription.
+  const own = all.filter((one) => isOwn(one) || one.status !== 'pending');
+  const wanted = own.length > 0 ? own : all;
   if (wanted.length === 0) return <span class="muted">No subscription wants it</span>;
   return (
     <div class="badges">

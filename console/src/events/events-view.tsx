@@ -1,23 +1,21 @@
 // Events: the live list, or the results of a search.
 import { useState } from 'preact/hooks';
-import type { SourceState, SubscriptionState } from '../../../client/index.ts';
-import { counted } from '../format.ts';
-import { HeldNotice } from '../overview/holding.tsx';
-import { problemsIn, problemsOfService } from '../overview/problems.ts';
+import { HeldNotice, isRedisDown, RedisDownNotice } from '../overview/holding.tsx';
+import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
-import { eventsPath, pathTo, type Route, SEARCH_AGAIN } from '../router.ts';
+import { eventsPath, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { connectPath, isOwn } from '../setup/use-setup.tsx';
-import { Heading, Notice } from '../ui/parts.tsx';
+import { Heading } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
+import { Attention } from './attention.tsx';
 import { EventList } from './event-list.tsx';
 import { moveFocus } from './event-table.tsx';
 import { filterIn, Filters } from './filters.tsx';
 import { SearchResults } from './search-results.tsx';
 
 const MAX_QUOTED = 60;
-const MAX_TROUBLED = 3;
 
 export function EventsView({ place: { query, searched } }: { readonly place: Route }) {
   const { client, access } = useSession();
@@ -28,6 +26,8 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
   // API clients are sources of events too, but no route lists them.
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
   const [isLive, setLive] = useState(true);
+  const [listError, setListError] = useState<unknown>(null);
+  const lacksRedis = isRedisDown(listError);
   const [round, setRound] = useState(0);
   useWindowEvent('keydown', moveFocus);
   useWindowEvent(SEARCH_AGAIN, () => setRound((last) => last + 1));
@@ -49,14 +49,18 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
             </a>
           )}
           {cursor === undefined && (
-            <button class="button live" aria-pressed={isLive} onClick={() => setLive(!isLive)}>
+            <button
+              class={listError === null ? 'button live' : 'button live stalled'}
+              aria-pressed={isLive}
+              onClick={() => setLive(!isLive)}
+            >
               Live
             </button>
           )}
         </Heading>
       )}
-      <HeldNotice snapshot={status.value} />
-      {!isSearch && query.size === 0 && (
+      {lacksRedis ? <RedisDownNotice snapshot={status.value} /> : <HeldNotice snapshot={status.value} />}
+      {!lacksRedis && !isSearch && query.size === 0 && (
         <Attention
           subscriptions={subscriptions}
           sources={sources}
@@ -84,38 +88,10 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
           filter={filter}
           cursor={cursor}
           isLive={isLive && cursor === undefined}
+          onError={setListError}
           onSources={(names) => setSeenSources((seen) => [...new Set([...seen, ...names])])}
         />
       )}
     </>
-  );
-}
-
-type AttentionProps = {
-  readonly subscriptions: readonly SubscriptionState[];
-  readonly sources: readonly SourceState[];
-  readonly serviceProblems: number;
-};
-
-/** The first thing that somebody sees should be what waits for them. The service and sources come first: they can lose events. */
-function Attention({ subscriptions, sources, serviceProblems }: AttentionProps) {
-  // These two stay for a day or for ever, so they are only in the overview.
-  const troubled = [...problemsIn(sources), ...problemsIn(subscriptions.toSorted((a, b) => b.parked - a.parked))]
-    .filter(({ kind }) => kind !== 'source-repeats' && kind !== 'items-missed')
-    .map(({ summary, path }) => ({ text: summary, href: path }));
-  if (troubled.length + serviceProblems === 0) return null;
-  return (
-    <Notice tone="warn">
-      <div class="row wide">
-        <b>Needs attention</b>
-        {serviceProblems > 0 && <a href={pathTo('overview')}>The service has {counted(serviceProblems, 'problem')}</a>}
-        {troubled.slice(0, MAX_TROUBLED).map(({ text, href }) => (
-          <a key={text} href={href}>
-            {text}
-          </a>
-        ))}
-        {troubled.length > MAX_TROUBLED && <a href={pathTo('overview')}>and {troubled.length - MAX_TROUBLED} more</a>}
-      </div>
-    </Notice>
   );
 }

@@ -1,6 +1,8 @@
 // Webhooks that wait on disk for Redis.
+import { ProblemError } from '../../../client/index.ts';
 import type { Snapshot } from '../../../src/status/report.ts';
 import { counted } from '../format.ts';
+import { pathTo } from '../router.ts';
 import { Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 
@@ -15,6 +17,26 @@ export function HeldNotice({ snapshot }: Props) {
         {counted(webhooks, 'webhook')} held on disk since <Clock at={since} />.
       </b>{' '}
       Held webhooks are saved as soon as Redis can take them. Until then, no list or search finds them.
+    </Notice>
+  );
+}
+
+/** The code has other reasons too, such as a site that is a standby. */
+export const isRedisDown = (error: unknown): boolean =>
+  error instanceof ProblemError && error.code === 'store-unavailable' && /did not respond/.test(error.message);
+
+/** In place of all other notices, which would only say the same. */
+export function RedisDownNotice({ snapshot }: Props) {
+  const { webhooks = 0, since = null } = snapshot?.holding ?? {};
+  return (
+    <Notice tone="bad">
+      <b>Redis is not responding, so this page is out of date.</b>{' '}
+      {since !== null && (
+        <>
+          {counted(webhooks, 'webhook')} held on disk since <Clock at={since} /> will be saved when it is back.{' '}
+        </>
+      )}
+      <a href={pathTo('overview')}>See the overview</a>
     </Notice>
   );
 }

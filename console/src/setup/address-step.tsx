@@ -2,11 +2,13 @@
 import { useState } from 'preact/hooks';
 import type { SetupEntry } from '../../../client/index.ts';
 import { capitalised } from '../format.ts';
+import { useSession } from '../session.ts';
 import { Action, announce, copy, Copyable, good } from '../ui/actions.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { Cancel, guideFor, SecretForm } from './secrets.tsx';
 import { guideOf, isLocalHost } from './sender-guides.ts';
 import { needsSecret, schemeOf } from './source-fields.tsx';
+import { CREATE_KEY } from './use-setup.tsx';
 
 export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
   !needsSecret(entry) || (problem === null && secrets?.count !== 0);
@@ -22,6 +24,7 @@ export function AddressStep({ source, sender, isConnected }: Props) {
   const isStripe = schemeOf(source.entry) === 'stripe';
   return (
     <>
+      {!isConnected && <ExistingHandler source={source} sender={sender} />}
       <div class="stack tight">
         <div class="address">
           <code>{address}</code>
@@ -45,6 +48,25 @@ export function AddressStep({ source, sender, isConnected }: Props) {
         </p>
       )}
     </>
+  );
+}
+
+/** A new webhook usually has a new secret, which the handler would reject. */
+function ExistingHandler({ source, sender }: Omit<Props, 'isConnected'>) {
+  const hasOne = needsSecret(source.entry);
+  const webhook = ['stripe', 'paddle'].includes(schemeOf(source.entry)) ? 'destination' : 'webhook';
+  return (
+    <div class="stack tight">
+      <p>
+        <strong>If your handler already gets events from {sender}:</strong>{' '}
+        {hasOne && 'save the secret that it uses today below, then '}change the URL of the existing {webhook} to this
+        one. Events wait here until you connect the handler in step 4.
+      </p>
+      <p>
+        <strong>If you create a new {webhook} instead:</strong> {hasOne && 'your handler needs its secret, too. '}
+        {hasOne ? 'Turn' : 'turn'} off the old one, or the handler gets every event twice.
+      </p>
+    </div>
   );
 }
 
@@ -78,7 +100,7 @@ const LocalAddress = ({ address, sender, isStripe }: LocalProps) => (
       <p>
         <strong>{capitalised(sender)} cannot reach this address from the internet.</strong>{' '}
         {isStripe
-          ? 'Let the Stripe CLI forward its events. It prints the secret to paste below:'
+          ? 'Let the Stripe CLI forward its events. It prints a secret of its own, for the field below and for your handler:'
           : `Start a tunnel, and give ${sender} the tunnel’s host in place of ${location.host}:`}
       </p>
       <Copyable
@@ -90,6 +112,15 @@ const LocalAddress = ({ address, sender, isStripe }: LocalProps) => (
           Or start a tunnel, and use its host in place of {location.host}. {guideOf('stripe').address}
         </p>
       )}
+      <TunnelWarning />
     </div>
   </Notice>
 );
+
+const TunnelWarning = () =>
+  useSession().access.needsKey ? null : (
+    <p>
+      <strong>Create an API key before you start a tunnel,</strong> or everybody who finds its URL may be able to read
+      your events: <code>{CREATE_KEY.replace(' \\\n ', '')}</code>
+    </p>
+  );

@@ -37,6 +37,28 @@ export function rowsOf(where: unknown): Row[] {
   });
 }
 
+/** People write `type`, `data.object.amount` or `$.lines[0].sku` for a JSON pointer. Any other text stays as it is. */
+export function placeOf(typed: string): string {
+  const text = typed.trim();
+  if (text === '' || text === 'path' || /[/:]/.test(text)) return text;
+  const steps = text
+    .replace(/^\$(?=[.[])/, '')
+    .replaceAll(/\[(\d+|\*)\]/g, '.$1')
+    .replace(/^\./, '')
+    .split('.');
+  return `/${steps.map((step) => step.replaceAll('~', '~0')).join('/')}`;
+}
+
+/** The same for a part of `dedupKey`. */
+export function keyPlaceOf(typed: string): string {
+  const place = ['body', 'delivery'].includes(typed) ? typed : placeOf(typed);
+  return place.startsWith('/') ? `body:${place}` : place;
+}
+
+/** The service words its advice for the JSON of a filter. */
+export const inWordsOfForm = (warning: string): string =>
+  warning.replace('use {"prefix": "…"}', `choose “${TESTS.prefix}”, and leave out the *`);
+
 function wantedBy({ test, text }: Row): unknown {
   if (test === 'json') return parsed(text);
   if (test === 'is') return oneOrListIn(text);
@@ -48,7 +70,7 @@ function wantedBy({ test, text }: Row): unknown {
 export function whereOf(rows: readonly Row[]): { where: EntryDefinition; mistakes: string[] } {
   const where = new Map<string, unknown>();
   const mistakes = rows.map((row) => {
-    const place = row.place.trim();
+    const place = placeOf(row.place);
     if (place === '' || (needsValue(row) && listIn(row.text).length === 0))
       return 'Complete this condition, or remove it.';
     let wanted: unknown;

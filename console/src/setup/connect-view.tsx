@@ -10,19 +10,21 @@ import { Empty, Heading, Notice } from '../ui/parts.tsx';
 import { useData } from '../use-data.ts';
 import { AddressStep, hasSecret } from './address-step.tsx';
 import { NameField } from './draft-fields.tsx';
-import { freeName } from './draft.ts';
+import { differences, freeName } from './draft.ts';
 import { EventStep, isOfSender } from './event-step.tsx';
 import { HandlerStep } from './handler-step.tsx';
+import { unlessChanged } from './push-address.ts';
 import { WATCHED_MS } from './receiver-answer.tsx';
 import { GUIDES } from './sender-guides.ts';
 import { schemeOf, SenderFields, withScheme } from './source-fields.tsx';
 import { Step } from './step.tsx';
-import { type Apply, ChangeForm, isConflict, useChange } from './use-change.tsx';
+import { type Apply, ChangeForm, Failure, isConflict, useChange } from './use-change.tsx';
 import { connectPath, entryIn, isOwn, WithSetup } from './use-setup.tsx';
 
 const TITLES = ['Choose the sender', 'Give it the address', 'Receive the first event', 'Connect your handler'] as const;
 const OTHER = 'other';
 const SHOWN_EVENTS = 3;
+const SHOWN_UNFINISHED = 3;
 
 /** The first page of a service without sources and events is this one. */
 export function useFirstVisit(): void {
@@ -63,17 +65,28 @@ function FirstStep({ list }: { readonly list: SetupList }) {
   const [entry, setEntry] = useState<EntryDefinition>(withScheme({}, tile));
   const [typed, setTyped] = useState<string | null>(null);
   const scheme = schemeOf(entry);
-  const name = typed ?? freeName(list.senders.includes(scheme) ? scheme : 'webhooks', list.sources);
+  const unfinished = list.sources.filter(({ problem }) => problem?.code === 'secret-missing');
+  // After Back, the same choice goes on with the source that it has made.
+  const begun = unfinished.filter((one) => differences(one.entry, entry).length === 0);
+  const name = typed ?? begun[0]?.name ?? freeName(list.senders.includes(scheme) ? scheme : 'webhooks', list.sources);
+  function rename(to: string): void {
+    setTyped(to);
+    change.forgetError();
+  }
   function choose(chosen: string): void {
     setTile(chosen);
     setEntry(withScheme({}, chosen === OTHER ? 'standard-webhooks' : chosen));
   }
   async function create(apply: Apply): Promise<void> {
-    await apply((call) => client.setup.put('sources', name, entry, { ...call, ifNew: true }));
+    if (!begun.some((one) => one.name === name))
+      await apply((call) => client.setup.put('sources', name, entry, { ...call, ifNew: true }));
     go(connectPath(name));
   }
   return (
     <>
+      {unfinished.slice(0, SHOWN_UNFINISHED).map((one) => (
+        <Unfinished key={one.name} {...one} />
+      ))}
       <Step number={1} title={TITLES[0]}>
         <ChangeForm
           change={change}
@@ -88,16 +101,37 @@ function FirstStep({ list }: { readonly list: SetupList }) {
             onChange={choose}
           />
           {tile === OTHER && <SenderFields entry={entry} onChange={setEntry} senders={list.senders} />}
-          <NameField
-            value={name}
-            onChange={setTyped}
-            hint="It is a part of the address, and cannot be changed later."
-          />
+          <NameField value={name} onChange={rename} hint="It is a part of the address, and cannot be changed later." />
         </ChangeForm>
       </Step>
       {TITLES.slice(1).map((title, index) => (
         <Step key={title} number={index + 2} title={title} />
       ))}
+    </>
+  );
+}
+
+function Unfinished({ name, etag }: SetupEntry) {
+  const { setup } = useSession().client;
+  const change = useChange();
+  const remove = (apply: Apply) =>
+    apply((call) => setup.delete('sources', name, { ...call, ...unlessChanged(etag) }), {
+      title: `Delete ${name}?`,
+      verb: 'Delete',
+    });
+  return (
+    <>
+      <Notice tone="info">
+        <div class="row wide">
+          The source {name} has no secret yet, so it rejects every webhook.
+          <a href={connectPath(name)}>Continue with it</a>
+          <button class="button" onClick={() => change.run(remove)}>
+            Delete it…
+          </button>
+        </div>
+      </Notice>
+      <Failure error={change.error} />
+      {change.dialog}
     </>
   );
 }

@@ -79,6 +79,10 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
     announce(good(`Saved ${name}.`));
     go(pathTo(kind, name));
   }
+  function rename(to: string): void {
+    setName(to);
+    change.forgetError();
+  }
   function show(wanted: typeof view): void {
     // What cannot be read would be lost.
     const fields = [...document.querySelectorAll<HTMLInputElement>('.condition input, textarea')];
@@ -101,7 +105,7 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
             </a>
           }
         >
-          {stored === null && <NameField value={name} onChange={setName} hint="It cannot be changed later." />}
+          {stored === null && <NameField value={name} onChange={rename} hint="It cannot be changed later." />}
           {view === 'json' && <JsonField {...draft} kind={kind} />}
           {view === 'form' && kind === 'sources' && <SourceFields {...draft} senders={list.senders} />}
           {view === 'form' && kind === 'subscriptions' && (

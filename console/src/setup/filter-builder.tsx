@@ -9,7 +9,7 @@ import { Icon } from '../ui/icon.tsx';
 import { Badge, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { useData } from '../use-data.ts';
-import { needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
+import { inWordsOfForm, needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
 import type { DraftProps } from './draft-fields.tsx';
 import { withValue } from './draft.ts';
 
@@ -57,7 +57,7 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
               id={`${id}-${index}`}
               ref={(field) => field?.setCustomValidity(mistakes[index] ?? '')}
               aria-label={label('Place')}
-              placeholder="/type"
+              placeholder="data.object.status"
               list={places}
               value={row.place}
               onInput={(event) => set({ place: event.currentTarget.value })}
@@ -144,7 +144,7 @@ export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
       </p>
       {matches?.warnings.map((warning) => (
         <Notice key={warning} tone="warn">
-          {warning}.
+          {inWordsOfForm(warning)}.
         </Notice>
       ))}
       {matches && matches.examined > 0 && (

@@ -8,9 +8,11 @@ import { Copyable } from '../ui/actions.tsx';
 import { TextField, Tiles } from '../ui/fields.tsx';
 import { hasSecret } from './address-step.tsx';
 import { freeName, textOf, valueAt, withValue } from './draft.ts';
-import { mayHaveSecret, saveSubscription, withProtocol } from './push-address.ts';
+import { mayHaveSecret, NEW_URL_HINT, saveSubscription, withProtocol } from './push-address.ts';
 import { ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
 import { Cancel } from './secrets.tsx';
+import { signsWithPrivateKey } from './sender-guides.ts';
+import { needsSecret, schemeOf } from './source-fields.tsx';
 import { Step } from './step.tsx';
 import { PULL, waysFor } from './subscription-fields.tsx';
 import { type Apply, ChangeForm, useChange } from './use-change.tsx';
@@ -35,7 +37,16 @@ function adviceFor(status: number | null, isOriginal: boolean): string {
   if (status === 404 || status === 405) return 'Check the path of its address.';
   if (status < 400) return 'Redirects are not followed, so enter the final address.';
   if (![400, 401, 403].includes(status)) return 'Its log should say why.';
-  return `Check that it verifies with ${isOriginal ? 'the secret of step 2' : 'the secret that was shown once'}.`;
+  return isOriginal
+    ? 'Check that it verifies with the secret of step 2. A new webhook at the sender usually has a new secret.'
+    : 'Check that it verifies with the secret that was shown once.';
+}
+
+function signatureOf({ entry }: SetupEntry): string {
+  if (!needsSecret(entry)) return 'With the same body and headers. This service adds no signature.';
+  return signsWithPrivateKey(schemeOf(entry))
+    ? 'With the sender’s own signature. A handler that checks its time rejects an event that has waited.'
+    : 'Re-signed with the secret of step 2. Your handler needs that same secret, and no other change.';
 }
 
 export function HandlerStep(props: Props) {
@@ -51,12 +62,15 @@ export function HandlerStep(props: Props) {
   const attempt = useAttempt(handler?.name, event?.id);
   const isDelivered = attempt?.result === 'delivered';
   const isPulled = handler?.entry['push'] === undefined;
-  if (!hasSecret(source)) return <Step number={4} title={title} />;
-  if (handler === undefined || handler.problem !== null || isEditing) {
+  if (!hasSecret(source) || handler === undefined || handler.problem !== null || isEditing) {
+    // The same shape as below, so that the step stays in the page, and can take the focus.
     return (
-      <Step number={4} title={title}>
-        <HandlerForm {...props} handler={handler} onEditing={setEditing} />
-      </Step>
+      <>
+        <Step number={4} title={title}>
+          {hasSecret(source) && <HandlerForm {...props} handler={handler} onEditing={setEditing} />}
+        </Step>
+        {null}
+      </>
     );
   }
   const link = <a href={pathTo('subscriptions', handler.name)}>{handler.name}</a>;
@@ -153,14 +167,18 @@ function HandlerForm({ list, source, sender, since, handler, onEditing }: FormPr
         <TextField
           label="Address of your handler"
           placeholder="https://shop.example/webhooks"
-          hint="It gets every event of this source, also those that have arrived already."
+          hint={
+            handler === undefined
+              ? `It gets every event of this source, also those that have arrived already. Make sure that ${sender} no longer posts to it directly.`
+              : NEW_URL_HINT
+          }
           inputMode="url"
           required
           value={typed}
           onChange={setTyped}
         />
       )}
-      <Tiles label="Events are" options={waysFor(sender)} value={way} onChange={setWay} />
+      <Tiles label="Events are" options={waysFor(sender, signatureOf(source))} value={way} onChange={setWay} />
     </ChangeForm>
   );
 }

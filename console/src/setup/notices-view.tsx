@@ -167,7 +167,7 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
         label="Address"
         hint={
           hasAddress
-            ? 'Leave it empty to keep the present one.'
+            ? 'Leave it empty to keep the present one. Notices that wait go to a new one.'
             : 'That of an incoming webhook in Slack, a channel’s webhook in Discord, a workflow in Teams, or a topic in ntfy. It is stored encrypted, and never shown again.'
         }
       >

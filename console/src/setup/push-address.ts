@@ -9,9 +9,14 @@ export function mayHaveSecret(address: string): boolean {
   return url !== null && url.username + url.password + url.search !== '';
 }
 
-/** People leave out the protocol. */
+export const NEW_URL_HINT = 'After a change, waiting events go to the new URL, and delivered ones are not sent again.';
+
+/** People leave out the protocol, and copy quotes or invisible characters along. */
 export function withProtocol(typed: string): string {
-  const address = typed.trim();
+  const address = typed
+    .replaceAll(/\p{Cf}/gu, '')
+    .trim()
+    .replace(/^["'`“‘<](.*)["'`”’>][,;]?$/, '$1');
   if (address === '' || address.includes('://')) return address;
   return `${/^(?:localhost|[\d.]+|\[::1\])(?:[:/]|$)/.test(address) ? 'http' : 'https'}://${address}`;
 }

@@ -9,7 +9,7 @@ import { textOf, valueAt } from './draft.ts';
 import { unlessChanged } from './push-address.ts';
 import { guideOf } from './sender-guides.ts';
 import { schemeOf } from './source-fields.tsx';
-import { type Apply, ChangeForm, Failure, useChange } from './use-change.tsx';
+import { type Apply, ChangeForm, CORRECTION, Failure, useChange } from './use-change.tsx';
 
 type Entry = { readonly stored: SetupEntry };
 
@@ -48,7 +48,7 @@ export function SecretForm(props: FormProps) {
   async function save(apply: Apply): Promise<void> {
     const input = field.current!;
     const send = setting(secretsOf(input.value.trim()));
-    await (isCorrection ? send({}) : apply(send));
+    await apply(send, isCorrection ? CORRECTION : undefined);
     input.value = '';
     onSaved();
   }

@@ -14,7 +14,8 @@ export type Guide = {
 /** These are offered first, in this order. */
 export const GUIDES: Readonly<Record<string, Guide>> = {
   stripe: {
-    address: 'In Stripe, open Workbench → Webhooks, and create a destination of the type “Webhook endpoint”.',
+    address:
+      'In Stripe, open Workbench → Webhooks, and create a destination of the type “Webhook endpoint”. Choose snapshot events, unless your handler is written for thin ones.',
     secret:
       'It begins with whsec_. Stripe shows it on the page of the destination, and “stripe listen” prints its own.',
     trigger: 'Make a test payment, or run “stripe trigger payment_intent.succeeded”.',
@@ -34,7 +35,8 @@ export const GUIDES: Readonly<Record<string, Guide>> = {
   paddle: {
     address: 'In Paddle, open Notifications, and create a destination with this URL.',
     secret: 'Open the destination in Paddle again, and copy its secret key.',
-    trigger: 'Run a simulation in Paddle, or make a payment in its sandbox.',
+    trigger:
+      'Make a payment in Paddle’s sandbox, or run a simulation. For that, the usage type of the destination must include simulations.',
   },
   slack: {
     address: 'In the settings of your Slack app, enter it under Event Subscriptions as “Request URL”.',
@@ -71,6 +73,8 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   adyen: the('HMAC key, or user:password'),
   asana: the('X-Hook-Secret that Asana returns when you create the webhook'),
   basic: { secret: 'The user and the password, as user:password.' },
+  bitbucket: OWN,
+  calendly: OWN,
   discord: the('public key of the app'),
   'discord-interactions': the('public key of the app'),
   dropbox: the('app secret'),
@@ -78,6 +82,7 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   google: the('token of the channel'),
   hubspot: the('client secret of the app'),
   intercom: the('client secret of the app'),
+  jira: OWN,
   meta: the('app secret'),
   'microsoft-graph': the('clientState of the subscription'),
   monday: inAddress('token'),
@@ -90,6 +95,8 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   telegram: OWN,
   token: OWN,
   twilio: the('auth token of the account'),
+  twitch: OWN,
+  typeform: OWN,
   x: the('consumer secret of the app'),
   zoom: the('secret token of the app'),
 };
@@ -99,6 +106,10 @@ export function guideOf(scheme: string, tokenPlace = ''): Guide {
   const [, query] = /^query:(.+)/.exec(tokenPlace) ?? [];
   return GUIDES[scheme] ?? { ...USUAL, ...(scheme === 'token' && query ? inAddress(query) : SECRETS[scheme]) };
 }
+
+/** Only they can sign, so a push has their own signature. */
+export const signsWithPrivateKey = (scheme: string): boolean =>
+  ['discord', 'discord-interactions', 'public-key', 'sendgrid'].includes(scheme);
 
 /** No sender on the internet reaches such a host. */
 export const isLocalHost = (hostname: string): boolean =>

@@ -3,8 +3,9 @@ import type { EntryDefinition } from '../../../client/index.ts';
 import { senderName } from '../sources/source-texts.ts';
 import { type Options, SelectField } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
+import { keyPlaceOf } from './conditions.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
-import { oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
+import { listIn, oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
 
 const API_KEY = 'api-key';
 const OTHERS: Options = [
@@ -80,7 +81,7 @@ export const SourceFields = ({ senders, ...draft }: Props) => (
     <Member
       {...draft}
       path="dedupKey"
-      read={oneOrListIn}
+      read={(text) => oneOrListIn(listIn(text).map(keyPlaceOf).join())}
       label="Recognise repeats by"
       hint="Such as body:/id or header:x-request-id. If empty, the id of a listed sender decides, or else the content."
     />

@@ -3,20 +3,19 @@ import { useId } from 'preact/hooks';
 import type { EntryDefinition, SetupEntry } from '../../../client/index.ts';
 import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
+import { placeOf } from './conditions.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
 import { Conditions, type Trial, usePlaces } from './filter-builder.tsx';
-import { withProtocol } from './push-address.ts';
+import { NEW_URL_HINT, withProtocol } from './push-address.ts';
 
 export const PULL = 'pull';
 
-/** `sender` is like `Stripe`, or `the sender`. */
-export const waysFor = (sender: string): Options => [
-  [
-    'original',
-    sender === 'the sender' ? 'Pushed as they came' : `Pushed as ${sender} sent them`,
-    'Signed anew with the secret of the source, so an existing handler works unchanged.',
-  ],
+const RESIGNED = 'Re-signed with the secret of the source. A handler that has the same secret works unchanged.';
+
+/** `sender` is like `Stripe`, or `the sender`. `original` says how such a push is signed. */
+export const waysFor = (sender: string, original = RESIGNED): Options => [
+  ['original', sender === 'the sender' ? 'Pushed as they came' : `Pushed as ${sender} sent them`, original],
   ['item', 'Pushed as JSON', 'One form for all sources, signed by this service with a new secret.'],
   [PULL, 'Pulled by my workers', 'Your program asks for events, and needs no address.'],
 ];
@@ -65,7 +64,10 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
             inputMode="url"
             required={secretOrigin === null}
             placeholder={secretOrigin === null ? 'https://shop.example/webhooks' : `${secretOrigin}/…`}
-            hint={secretOrigin !== null && 'It is stored as a secret. Leave this empty to keep it.'}
+            hint={
+              stored !== null &&
+              `${secretOrigin === null ? '' : 'It is stored as a secret. Leave this empty to keep it. '}${NEW_URL_HINT}`
+            }
           />
           <Checkbox
             label="The address has a secret in it: encrypt it, and never show it again"
@@ -164,6 +166,7 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
       <Member
         {...draft}
         path="orderKey"
+        read={placeOf}
         label="Keep the order for each"
         list={places}
         hint="A place such as /data/object/id. Events with the same value there come one after the other. If empty, none waits for another."
@@ -180,7 +183,7 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
             <Member
               {...draft}
               path="outdated.version"
-              read={oneOrListIn}
+              read={(text) => oneOrListIn(listIn(text).map(placeOf).join())}
               label="Place of its version"
               list={places}
               required={valueAt(entry, 'outdated.steps') === undefined}

@@ -7,13 +7,24 @@ import { messageOf } from '../session.ts';
 import { Copyable, Dialog } from '../ui/actions.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { refreshAll } from '../use-data.ts';
+import { inWordsOfForm } from './conditions.ts';
+import { useFocusAfterForm } from './step.tsx';
 
 /** With `text`, it is asked even without warnings. */
-type Question = { readonly title: string; readonly verb: string; readonly text?: string };
+type Question = {
+  readonly title: string;
+  readonly verb: string;
+  readonly text?: string;
+  /** A warning that only says what the person means to do. */
+  readonly expected?: RegExp;
+};
 /** Rejects if the change fails or is cancelled. */
 export type Apply = (send: (call: SetupCall) => Promise<SetupResult>, question?: Question) => Promise<SetupResult>;
 
-const USUAL: Question = { title: 'Before you save', verb: 'Save anyway' };
+/** The forms say beside a URL what its change does. */
+const USUAL: Question = { title: 'Before you save', verb: 'Save anyway', expected: /^Events that wait go to the new / };
+/** For a secret that replaces one that has never verified a webhook. */
+export const CORRECTION: Question = { ...USUAL, expected: /^A present secret is removed/ };
 const CANCELLED = new Error('cancelled');
 
 export const isConflict = (error: unknown): boolean =>
@@ -25,6 +36,7 @@ export type Change = {
   /** Render it outside of forms. */
   readonly dialog: ComponentChildren;
   run(task: (apply: Apply) => Promise<unknown>): void;
+  forgetError(): void;
 };
 
 export function useChange(): Change {
@@ -37,7 +49,7 @@ export function useChange(): Change {
     return isYes;
   }
   const apply: Apply = async (send, question = USUAL) => {
-    const { warnings } = await send({ dryRun: true });
+    const warnings = (await send({ dryRun: true })).warnings.filter((one) => question.expected?.test(one) !== true);
     const needsAnswer = warnings.length > 0 || question.text !== undefined;
     if (needsAnswer && !(await ask((answer) => <Confirmation {...question} warnings={warnings} onAnswer={answer} />)))
       throw CANCELLED;
@@ -57,7 +69,7 @@ export function useChange(): Change {
         refreshAll();
       });
   }
-  return { isBusy, error, dialog, run };
+  return { isBusy, error, dialog, run, forgetError: () => setError(null) };
 }
 
 type ConfirmationProps = Question & {
@@ -70,7 +82,7 @@ const Confirmation = ({ title, verb, text, warnings, onAnswer }: ConfirmationPro
     {text && <p>{text}</p>}
     {warnings.map((warning) => (
       <Notice key={warning} tone="warn">
-        {sentence(warning)}
+        {sentence(inWordsOfForm(warning))}
       </Notice>
     ))}
     <div class="row end">
@@ -111,13 +123,23 @@ export function Failure({ error }: { readonly error: unknown }) {
     <Notice tone="bad">
       <strong>This was not saved.</strong>
       {error.errors.map(({ pointer, detail }) => (
-        <p key={`${pointer} ${detail}`}>
-          {pointer && <code>{memberAt(pointer)} </code>}
-          {detail}
-        </p>
+        <p key={`${pointer} ${detail}`}>{errorText(pointer ?? '', detail)}</p>
       ))}
     </Notice>
   );
+}
+
+/** What a form has one field for needs no path. */
+const SUBJECTS = [
+  [/^\/secrets(?:\/\d+)?$/, 'The secret'],
+  [/^(?:\/push)?\/url$/, 'The URL'],
+  [/^\/authorization$/, 'The header'],
+] as const;
+
+function errorText(pointer: string, detail: string): ComponentChildren {
+  const [, subject] = SUBJECTS.find(([pattern]) => pattern.test(pointer)) ?? [];
+  if (pointer !== '' && subject === undefined) return [<code key="field">{memberAt(pointer)} </code>, detail];
+  return sentence(subject && /^(?:is|must|can|needs) /.test(detail) ? `${subject} ${detail}` : detail);
 }
 
 const memberAt = (pointer: string): string =>
@@ -137,6 +159,7 @@ type FormProps = {
 /** Its fields, what went wrong, and its button. */
 export function ChangeForm({ change, task, verb, others, failure, children }: FormProps) {
   const buttons = useRef<HTMLDivElement>(null);
+  const onUse = useFocusAfterForm();
   // Enter can send the form from a field far above the message.
   useEffect(() => {
     if (change.error !== null) buttons.current?.scrollIntoView({ block: 'nearest' });
@@ -145,6 +168,7 @@ export function ChangeForm({ change, task, verb, others, failure, children }: Fo
     <>
       <form
         class="stack"
+        onFocusIn={({ currentTarget }) => onUse(currentTarget)}
         onSubmit={(event) => {
           event.preventDefault();
           change.run(task);

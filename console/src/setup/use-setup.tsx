@@ -8,7 +8,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Notice } from '../ui/parts.tsx';
 import { type Data, SLOW_MS, useData } from '../use-data.ts';
 
-const CREATE_KEY = 'npm run key -- create --client admin \\\n  --scopes setup,items:read,subscriptions:manage';
+export const CREATE_KEY = 'npm run key -- create --client admin \\\n  --scopes setup,items:read,subscriptions:manage';
 
 export const connectPath = (source?: string): string => pathTo('connect', source);
 /** Without a name, the form makes a new entry. */

@@ -4,9 +4,13 @@ import type { Acceptance, KeptWebhooks, SourceState } from '../../../client/inde
 import { notKeptText } from '../../../client/not-kept.ts';
 import { counted, number } from '../format.ts';
 import { useSession } from '../session.ts';
+import { SourceSecret } from '../setup/address-step.tsx';
+import { needsSecret } from '../setup/source-fields.tsx';
+import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Card, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
+import { SLOW_MS, useData } from '../use-data.ts';
 import { validText } from './source-texts.ts';
 
 type Props = { readonly name: string; readonly kept: KeptWebhooks };
@@ -40,6 +44,7 @@ export function KeptCard({ name, kept, title }: Props & { readonly title: string
   return (
     <Card title={title} note={note} actions={actions}>
       {count > 0 && <Verdict {...kept} mayAccept={mayAccept} />}
+      {count > 0 && valid === 0 && <SecretCorrection name={name} />}
       {notKept.length > 0 && (
         <Notice tone={notKept.every(({ reason }) => reason === 'no-signature') ? 'plain' : 'warn'}>
           <strong>Not kept. Only their sender can send them again:</strong>
@@ -52,6 +57,36 @@ export function KeptCard({ name, kept, title }: Props & { readonly title: string
       )}
       {isDiscarding && <DiscardDialog name={name} kept={kept} onClose={() => setDiscarding(false)} />}
     </Card>
+  );
+}
+
+/** Unlike a rotation, it replaces the wrong secret. */
+function SecretCorrection({ name }: { readonly name: string }) {
+  const { client } = useSession();
+  const list = useSetup().value;
+  const state = useData(
+    name,
+    async (signal) => (await client.sources({ signal })).find((one) => one.name === name),
+    SLOW_MS,
+  );
+  const [isOpen, setOpen] = useState(false);
+  const source = entryIn(list, 'sources', name);
+  if (!list?.available || source?.origin !== 'stored' || !needsSecret(source.entry)) return null;
+  return (
+    <div class="below-notice">
+      {isOpen ? (
+        <SourceSecret
+          source={source}
+          isConnected={state.value?.lastEventAt !== null}
+          label="Correct secret"
+          onEnd={() => setOpen(false)}
+        />
+      ) : (
+        <button class="button" onClick={() => setOpen(true)}>
+          Correct the secret…
+        </button>
+      )}
+    </div>
   );
 }
 

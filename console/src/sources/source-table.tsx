@@ -2,6 +2,7 @@
 import type { SourceState } from '../../../client/index.ts';
 import { number, rate } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
+import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
@@ -20,6 +21,7 @@ const count = (value: number, href: string, isBad = false) => (
 );
 
 export function SourceTable({ sources }: { readonly sources: readonly SourceState[] }) {
+  const list = useSetup().value;
   const rows = sources.map((source) => {
     const { name, lastEventAt, lastHour, savedPerMinute } = source;
     const page = pathTo('sources', name);
@@ -30,7 +32,13 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
         <a class="name" href={page}>
           {name}
         </a>
-        <p class="muted small">{checkText(source)}</p>
+        <p class="muted small">
+          {entryIn(list, 'sources', name)?.problem?.code === 'secret-missing' ? (
+            <Badge tone="warn">No secret yet</Badge>
+          ) : (
+            checkText(source)
+          )}
+        </p>
       </>,
       <Copyable key="address" text={addressOf(source)} what={`the address of ${name}`} />,
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>

@@ -1,7 +1,16 @@
 // The rows of the filter builder mean the same as the filter that they come from.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { placesIn, type Row, rowsOf, whereOf } from '../../../console/src/setup/conditions.ts';
+import {
+  inWordsOfForm,
+  keyPlaceOf,
+  placeOf,
+  placesIn,
+  type Row,
+  rowsOf,
+  whereOf,
+} from '../../../console/src/setup/conditions.ts';
+import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { meets, where } from '../../../src/subscriptions/item-filter.ts';
 
 const value = fc.constantFrom('a', 'a.b', 'a,b', ' a', '', '17', 17, 2.5, true);
@@ -58,4 +67,22 @@ test('suggests the places of an event that have a value', () => {
     '/type',
     '/data/lines/*/a~1b',
   ]);
+});
+
+test.each([
+  ['type', '/type', 'body:/type'],
+  ['data.object.amount', '/data/object/amount', 'body:/data/object/amount'],
+  ['$.lines[0].sku', '/lines/0/sku', 'body:/lines/0/sku'],
+  ['.lines[*].a~b', '/lines/*/a~0b', 'body:/lines/*/a~0b'],
+  ['/a.b', '/a.b', 'body:/a.b'],
+  ['header:x.y', 'header:x.y', 'header:x.y'],
+  ['path', 'path', 'path'],
+  ['delivery', '/delivery', 'delivery'],
+])('%s is the field path %s, and %s in a deduplication key', (typed, place, keyPlace) => {
+  expect([placeOf(typed), keyPlaceOf(typed)]).toEqual([place, keyPlace]);
+});
+
+test('the advice for a * names the choice in the form', () => {
+  const [warning = ''] = warningsOf({ where: where.parse({ '/type': 'payment_intent.*' }) }, []);
+  expect(inWordsOfForm(warning)).toMatch(/choose “begins with”, and leave out the \*$/);
 });

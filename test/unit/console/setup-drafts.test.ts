@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { chatFormatOf } from '../../../console/src/setup/chat-address.ts';
 import { differences, parsed, withValue } from '../../../console/src/setup/draft.ts';
-import { guideOf, isLocalHost } from '../../../console/src/setup/sender-guides.ts';
+import { withProtocol } from '../../../console/src/setup/push-address.ts';
+import { guideOf, isLocalHost, signsWithPrivateKey } from '../../../console/src/setup/sender-guides.ts';
 import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
 import { senderSources } from '../../support/senders.ts';
 
@@ -46,3 +47,14 @@ test('only hosts that the internet cannot reach get the advice of a tunnel', () 
   const local = ['localhost', '127.0.0.1', '[::1]', '192.168.1.5', 'items.internal', 'laptop'];
   expect([...local, 'hooks.example.com', '10.example.com', '203.0.113.7'].filter(isLocalHost)).toEqual(local);
 });
+
+test('no new signature is promised for exactly those senders that sign with a private key', () => {
+  const sources = senderSources();
+  for (const name of SENDER_NAMES)
+    expect(signsWithPrivateKey(name), name).toBe(sources.get(name)?.signer?.ways[0]?.kind === 'public-key');
+});
+
+test.each(['shop.example/a', ' "https://shop.example/a", ', '<https://shop.example/a>', '\u200bshop.example/a\u200e'])(
+  '%j is pasted as one URL',
+  (pasted) => expect(withProtocol(pasted)).toBe('https://shop.example/a'),
+);

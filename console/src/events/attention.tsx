@@ -1,0 +1,36 @@
+// What waits for somebody, above the list of events.
+import type { SourceState, SubscriptionState } from '../../../client/index.ts';
+import { counted } from '../format.ts';
+import { pathTo } from '../router.ts';
+import { Notice } from '../ui/parts.tsx';
+import { byUrgency } from './urgent-problems.ts';
+
+const MAX_LINES = 5;
+
+type Props = {
+  readonly subscriptions: readonly SubscriptionState[];
+  readonly sources: readonly SourceState[];
+  readonly serviceProblems: number;
+};
+
+export function Attention({ subscriptions, sources, serviceProblems }: Props) {
+  const problems = byUrgency(
+    subscriptions.toSorted((a, b) => b.parked - a.parked),
+    sources,
+  );
+  if (problems.length + serviceProblems === 0) return null;
+  return (
+    <Notice tone="warn">
+      <b>Needs attention</b>
+      {serviceProblems > 0 && line(`The service has ${counted(serviceProblems, 'problem')}`, pathTo('overview'))}
+      {problems.slice(0, MAX_LINES).map(({ summary, path }) => line(summary, path))}
+      {problems.length > MAX_LINES && line(`and ${problems.length - MAX_LINES} more`, pathTo('overview'))}
+    </Notice>
+  );
+}
+
+const line = (text: string, href: string) => (
+  <p key={text} class="attention">
+    <a href={href}>{text}</a>
+  </p>
+);

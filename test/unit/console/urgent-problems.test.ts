@@ -1,0 +1,19 @@
+// The order of the problems above the list of events.
+import { expect, test } from 'vitest';
+import type { OpenProblem } from '../../../client/index.ts';
+import { byUrgency } from '../../../console/src/events/urgent-problems.ts';
+
+const having = (...kinds: string[]) => kinds.map((kind) => ({ problems: [{ kind } as OpenProblem] }));
+
+test('a handler that is down comes first, and rejected requests last', () => {
+  const subscriptions = having('items-parked', 'items-missed', 'items-failing', 'subscription-stopped');
+  const sources = having('source-rejections', 'source-quiet', 'source-rejected', 'source-repeats');
+  expect(byUrgency(subscriptions, sources).map(({ kind }) => kind)).toEqual([
+    'subscription-stopped',
+    'items-parked',
+    'items-failing',
+    'source-rejected',
+    'source-quiet',
+    'source-rejections',
+  ]);
+});
