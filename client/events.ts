@@ -6,7 +6,7 @@ export type EventDelivery = {
   readonly subscription: string;
   /** `unread`, `leased`, `waiting`, `parked` or `finished`. */
   readonly state: string;
-  /** As in `ItemDelivery`. Also `filtered` for an unread event that the subscription does not want. */
+  /** As in `ItemDelivery`. Also `filtered` for an unread or skipped event that the subscription does not want. */
   readonly outcome: string | null;
   /** An attempt has failed, and more will follow. */
   readonly isFailing: boolean;

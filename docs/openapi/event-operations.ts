@@ -17,7 +17,7 @@ const delivery = z.strictObject({
   state: described(z.string(), '`unread`, `leased`, `waiting`, `parked` or `finished`.'),
   outcome: described(
     z.string().nullable(),
-    'How it finished: `done`, `filtered`, `dropped`, `skipped`, `expired` or `outdated`. Also `filtered` for an unread event that the subscription does not want.',
+    'How it finished: `done`, `filtered`, `dropped`, `skipped`, `expired` or `outdated`. Also `filtered` for an unread or skipped event that the subscription does not want.',
   ),
   isFailing: described(z.boolean(), 'An attempt has failed, and more will follow.'),
   isRemoved: described(z.literal(true).optional(), 'The subscription is no longer in the file, and delivers nothing.'),
