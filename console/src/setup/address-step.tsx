@@ -59,8 +59,9 @@ function ExistingHandler({ source, sender }: Omit<Props, 'isConnected'>) {
     <div class="stack tight">
       <p>
         <strong>If your handler already gets events from {sender}:</strong>{' '}
-        {hasOne && 'save the secret that it uses today below, then '}change the URL of the existing {webhook} to this
-        one. Events wait here until you connect the handler in step 4.
+        {hasOne && 'paste the secret that it already uses, then '}change the URL of the existing {webhook} to this one
+        {isLocalHost(location.hostname) && ', once the internet can reach it'}. Events wait here until you connect the
+        handler in step 4.
       </p>
       <p>
         <strong>If you create a new {webhook} instead:</strong> {hasOne && 'your handler needs its secret, too. '}

@@ -15,7 +15,7 @@ export type Guide = {
 export const GUIDES: Readonly<Record<string, Guide>> = {
   stripe: {
     address:
-      'In Stripe, open Workbench → Webhooks, and create a destination of the type “Webhook endpoint”. Choose snapshot events, unless your handler is written for thin ones.',
+      'In Stripe, open Workbench → Webhooks, and edit or create a destination of the type “Webhook endpoint”. Choose snapshot events, unless your handler is written for thin ones.',
     secret:
       'It begins with whsec_. Stripe shows it on the page of the destination, and “stripe listen” prints its own.',
     trigger: 'Make a test payment, or run “stripe trigger payment_intent.succeeded”.',
