@@ -1,6 +1,7 @@
 // What waits for somebody, above the list of events.
 import type { SourceState, SubscriptionState } from '../../../client/index.ts';
 import { counted } from '../format.ts';
+import { rooted } from '../root.ts';
 import { pathTo } from '../router.ts';
 import { Notice } from '../ui/parts.tsx';
 import { byUrgency } from './urgent-problems.ts';
@@ -23,7 +24,7 @@ export function Attention({ subscriptions, sources, serviceProblems }: Props) {
     <Notice tone="warn">
       <b>Needs attention</b>
       {serviceProblems > 0 && line(`The service has ${counted(serviceProblems, 'problem')}`, pathTo('overview'))}
-      {problems.slice(0, MAX_LINES).map(({ summary, path }) => line(summary, path))}
+      {problems.slice(0, MAX_LINES).map(({ summary, path }) => line(summary, rooted(path)))}
       {problems.length > MAX_LINES && line(`and ${problems.length - MAX_LINES} more`, pathTo('overview'))}
     </Notice>
   );

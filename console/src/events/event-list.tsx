@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EventFilter, EventPage, EventSummary, ItemsClient } from '../../../client/index.ts';
 import { counted } from '../format.ts';
 import { isRedisDown } from '../overview/holding.tsx';
+import { SERVICE_URL } from '../root.ts';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { connectPath } from '../setup/use-setup.tsx';
@@ -149,7 +150,7 @@ function NoEvents({ page, filter, isFirst }: { readonly page: EventPage } & Omit
         <a href={connectPath()}>Connect a sender</a>, or post an event yourself. It appears here at once.
       </p>
       <pre class="command">
-        {`curl ${location.origin}/v1/items${key} \\\n  -H 'content-type: application/json' -d '{"content":{"order":17}}'`}
+        {`curl ${SERVICE_URL}/v1/items${key} \\\n  -H 'content-type: application/json' -d '{"content":{"order":17}}'`}
       </pre>
     </Empty>
   );

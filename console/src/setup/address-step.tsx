@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { SetupEntry } from '../../../client/index.ts';
 import { capitalised } from '../format.ts';
+import { publicUrlOf } from '../root.ts';
 import { useSession } from '../session.ts';
 import { Action, announce, copy, Copyable, good } from '../ui/actions.tsx';
 import { Notice } from '../ui/parts.tsx';
@@ -19,8 +20,9 @@ type Props = { readonly source: SetupEntry; readonly sender: string; readonly is
 export function AddressStep({ source, sender, isConnected }: Props) {
   const [isReplacing, setReplacing] = useState(false);
   const guide = guideFor(source);
-  const address = `${location.origin}/v1/sources/${source.name}${guide.query ? `?${guide.query}=SECRET` : ''}`;
-  const isLocal = isLocalHost(location.hostname);
+  const base = publicUrlOf(useSession().access);
+  const address = `${base}/v1/sources/${source.name}${guide.query ? `?${guide.query}=SECRET` : ''}`;
+  const isLocal = isLocalHost(new URL(base).hostname);
   const isStripe = schemeOf(source.entry) === 'stripe';
   return (
     <>
@@ -53,6 +55,7 @@ export function AddressStep({ source, sender, isConnected }: Props) {
 
 /** A new webhook usually has a new secret, which the handler would reject. */
 function ExistingHandler({ source, sender }: Omit<Props, 'isConnected'>) {
+  const { hostname } = new URL(publicUrlOf(useSession().access));
   const hasOne = needsSecret(source.entry);
   const webhook = ['stripe', 'paddle'].includes(schemeOf(source.entry)) ? 'destination' : 'webhook';
   return (
@@ -60,8 +63,8 @@ function ExistingHandler({ source, sender }: Omit<Props, 'isConnected'>) {
       <p>
         <strong>If your handler already gets events from {sender}:</strong>{' '}
         {hasOne && 'paste the secret that it already uses, then '}change the URL of the existing {webhook} to this one
-        {isLocalHost(location.hostname) && ', once the internet can reach it'}. Events wait here until you connect the
-        handler in step 4.
+        {isLocalHost(hostname) && ', once the internet can reach it'}. Events wait here until you connect the handler in
+        step 4.
       </p>
       <p>
         <strong>If you create a new {webhook} instead:</strong> {hasOne && 'your handler needs its secret, too. '}

@@ -1,6 +1,7 @@
 // Leads from a sender to a handler. All that it shows is read from the service, so a reload continues at the same step.
 import { useEffect, useState } from 'preact/hooks';
 import type { EntryDefinition, ItemsClient, SetupEntry, SetupList } from '../../../client/index.ts';
+import { ownSegments } from '../root.ts';
 import { go, pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { senderName } from '../sources/source-texts.ts';
@@ -30,14 +31,14 @@ const SHOWN_UNFINISHED = 3;
 export function useFirstVisit(): void {
   const { client, access } = useSession();
   async function isEmpty(signal: AbortSignal): Promise<boolean> {
-    if (location.pathname !== '/' || !access.may.setup) return false;
+    if (ownSegments().length > 0 || !access.may.setup) return false;
     if ((await client.sources({ signal })).some(isOwn)) return false;
     return (await client.events({ limit: 1, signal })).events.length === 0;
   }
   useEffect(() => {
     const stop = new AbortController();
     isEmpty(stop.signal).then(
-      (is) => is && location.pathname === '/' && go(connectPath(), 'replace'),
+      (is) => is && ownSegments().length === 0 && go(connectPath(), 'replace'),
       () => {},
     );
     return () => stop.abort();

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { EventDelivery, EventSummary, SetupEntry, SetupList } from '../../../client/index.ts';
 import { titleOf } from '../events/event-table.tsx';
+import { SERVICE_URL } from '../root.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Copyable } from '../ui/actions.tsx';
@@ -122,7 +123,7 @@ export function HandlerStep(props: Props) {
 
 function PullCommand({ name }: { readonly name: string }) {
   const key = useSession().access.needsKey ? ' -H "authorization: Bearer $ITEMS_API_KEY"' : '';
-  const command = `curl ${location.origin}/v1/subscriptions/${name}/pull${key} -H 'content-type: application/json' -d '{}'`;
+  const command = `curl ${SERVICE_URL}/v1/subscriptions/${name}/pull${key} -H 'content-type: application/json' -d '{}'`;
   return (
     <p class="command">
       <Copyable text={command} what="the command" />

@@ -1,15 +1,17 @@
 // Sources as rows.
-import type { SourceState } from '../../../client/index.ts';
+import type { Access, SourceState } from '../../../client/index.ts';
 import { number, rate } from '../format.ts';
+import { publicUrlOf } from '../root.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { entryIn, useSetup } from '../setup/use-setup.tsx';
+import { useSession } from '../session.ts';
 import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { minuteAgo } from '../events/filters.tsx';
 import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
 
-export const addressOf = ({ path }: SourceState): string => `${location.origin}${path}`;
+export const addressOf = ({ path }: SourceState, access: Access): string => publicUrlOf(access) + path;
 
 export const lastHourPath = ({ name }: SourceState): string =>
   eventsPath({ source: name, since: minuteAgo(3_600_000) });
@@ -22,6 +24,7 @@ const count = (value: number, href: string, isBad = false) => (
 
 export function SourceTable({ sources }: { readonly sources: readonly SourceState[] }) {
   const list = useSetup().value;
+  const { access } = useSession();
   const rows = sources.map((source) => {
     const { name, lastEventAt, lastHour, savedPerMinute } = source;
     const page = pathTo('sources', name);
@@ -40,7 +43,7 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
           )}
         </p>
       </>,
-      <Copyable key="address" text={addressOf(source)} what={`the address of ${name}`} />,
+      <Copyable key="address" text={addressOf(source, access)} what={`the address of ${name}`} />,
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
         {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
       </a>,

@@ -93,7 +93,7 @@ const NoSources = () => (
 );
 
 export function SourceView({ name, place }: { readonly name: string; readonly place: Route }) {
-  const { client } = useSession();
+  const { client, access } = useSession();
   const data = useSources();
   const list = useSetup().value;
   const setup = { kind: 'sources', name, list } as const;
@@ -105,7 +105,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
   const source = data.value?.find((one) => one.name === name);
   const about = source && (
     <span class="row wide">
-      <Copyable text={addressOf(source)} what="the address" />
+      <Copyable text={addressOf(source, access)} what="the address" />
       {checkText(source)}
     </span>
   );
