@@ -144,7 +144,9 @@ const state = z
       .meta({ description: 'The client of the API key that paused it. Null without keys.' }),
     warnings: z
       .array(z.string())
-      .meta({ description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`.' }),
+      .meta({
+        description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`, and a loss of versions.',
+      }),
     problems: openProblems,
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
@@ -164,7 +166,7 @@ const state = z
         skipped: count('Outdated items that were not delivered.'),
         marked: count('Items that were confirmed with the freshness `outdated`.'),
         tied: count('Items that were confirmed with the freshness `tied`.'),
-        unversioned: count('Items that were confirmed with the freshness `unknown`.'),
+        unversioned: count('Items that were confirmed without a version that could be compared.'),
         objects: count('Objects whose version is remembered now.'),
         forgottenEarly: count('Objects that were forgotten within 30 days, because there were too many.'),
       })
