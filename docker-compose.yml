@@ -178,6 +178,8 @@ services:
       SUBSCRIPTIONS_FILE: /keys/subscriptions.json
       PUSH_KEY_FILE: /run/secrets/push-key
       SETUP_KEY_FILE: /run/secrets/setup.key
+      # Docker keeps all named volumes on one disk, so this one shows the free space of Redis, without access to its data.
+      REDIS_DISK_PATH: /run/secrets
       PUBLISH: ${PUBLISH:-127.0.0.1}
       # From .env as they are; empty is unset.
       AUTH: ${AUTH:-}

@@ -30,6 +30,8 @@ export type Item = {
   readonly hasRawBytes?: true;
   /** ISO 8601 in UTC. */
   readonly createdAt: string;
+  /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
+  readonly savedAt?: string;
   readonly contentExpired?: undefined;
 };
 
@@ -66,6 +68,7 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly dedupKey?: undefined;
   readonly headers?: undefined;
   readonly hasRawBytes?: undefined;
+  readonly savedAt?: undefined;
 };
 
 /**

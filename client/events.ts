@@ -18,6 +18,8 @@ export type EventSummary = {
   /** Of the item. */
   readonly id: string;
   readonly createdAt: string;
+  /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
+  readonly savedAt?: string;
   readonly source: string;
   /** As its sender names it, such as `orders/paid`. Null if it has none. */
   readonly type: string | null;

@@ -78,6 +78,7 @@ async function run(flags: UpFlags): Promise<void> {
     for (const finding of files.findings) console.error(finding);
     const env = {
       SHUTDOWN_GRACE_MS: '5000',
+      REDIS_DISK_PATH: resolve(dir, 'redis'),
       ...settings,
       ...settingsFor(files),
       ...archiveFolders(settings),

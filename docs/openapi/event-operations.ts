@@ -26,6 +26,7 @@ const delivery = z.strictObject({
 const eventMembers = {
   id: itemId,
   createdAt: time,
+  savedAt: described(time.optional(), 'As in the item.'),
   source: z.string(),
   type: described(z.string().nullable(), 'As its sender names it in a header or a member, such as `orders/paid`.'),
   dedupKey: z.string().nullable(),

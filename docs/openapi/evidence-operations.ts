@@ -514,7 +514,11 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok(
           'What this instance knows. The list is empty while notices can be saved.',
-          z.strictObject({ problems: openProblems, consoleOrigin: text('Where links in notices lead.').nullable() }),
+          z.strictObject({
+            problems: openProblems,
+            consoleOrigin: text('Where links in notices lead.').nullable(),
+            isPassive: z.literal(true).optional().meta({ description: 'Another site is the active one.' }),
+          }),
           { problems: [], consoleOrigin: 'https://hooks.example.com' },
         ),
         ...problemResponses('store-unavailable', 'draining'),

@@ -14,6 +14,7 @@ services:
       REDIS_TLS_CA_FILE: ${REDIS_TLS_CA_FILE:-}
       METRICS_TARGETS: items=api:9464${ARCHIVE_URL:+,archiver=archiver:3000}
       REDIS_SENTINELS: ''
+      REDIS_DISK_PATH: ''
       REDIS_USERNAME: ''
       REDIS_PASSWORD_FILE: ''
       SENTINEL_USERNAME: ''

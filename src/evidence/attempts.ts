@@ -36,5 +36,5 @@ export function recordAttempts(recorder: Recorder, subscription: Named, ended: r
     if (isSuccess) delivered++;
     else if (isCorrection !== true) failed++;
   }
-  if (delivered + failed > 0) recorder.count(seriesOf(subscription), [delivered, failed]);
+  if (delivered + failed > 0) recorder.count(seriesOf(subscription), [delivered, failed], delivered > 0);
 }

@@ -6,13 +6,13 @@ import type { EvidenceStore, Series } from './store.ts';
  * `recovered`: a rejected webhook verified, and was accepted. `retried`: a person sent items again. `skipped`: a person
  * dropped items, or moved the subscription.
  */
-type Mark = 'recovered' | 'retried' | 'skipped';
+export type Mark = 'recovered' | 'retried' | 'skipped';
 
 /** No source or subscription has a colon in its name. */
 const seriesFor = ({ kind, name }: Series, mark: Mark): Series => ({ kind, name: `${name}:${mark}` });
 
-export const setMark = (recorder: Pick<Recorder, 'count'>, series: Series, mark: Mark): void =>
-  recorder.count(seriesFor(series, mark), [], true);
+export const setMark = (recorder: Pick<Recorder, 'count'>, series: Series, mark: Mark, atMs?: number): void =>
+  recorder.count(seriesFor(series, mark), [], true, atMs);
 
 /** In ms since 1970; null if it is not known to have happened. Throws `ServiceFailure`. */
 export const readMark = async (store: Pick<EvidenceStore, 'read'>, series: Series, mark: Mark) =>

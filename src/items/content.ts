@@ -38,6 +38,8 @@ export type ItemDetails = {
   readonly headers?: Readonly<Record<string, string>>;
   /** Some bytes of a webhook were not text, and the content has one character for each of them. */
   readonly hasRawBytes?: true;
+  /** The store adds the true time, if that in the id is from a clock that was ahead. */
+  readonly savedAt?: string;
 };
 
 /** The request of a webhook as it came, without credentials. It is stored as JSON, and has no part in the item's identity. */

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { counted, durationText, webhooksHeld } from '../status/problems.ts';
 import type { Problem, ProblemKind } from '../status/report.ts';
+import type { Ending, Gone } from './endings.ts';
 import { type Notice, noticeOf } from './notice.ts';
 
 const MINUTE_MS = 60_000;
@@ -21,7 +22,9 @@ const TOLD_AFTER_MS: Partial<Record<ProblemKind, number>> = {
   'subscription-stopped': 2 * MINUTE_MS,
   setup: 2 * MINUTE_MS,
   'redis-node': 2 * MINUTE_MS,
+  'redis-disk': 25_000,
   memory: 2 * MINUTE_MS,
+  'clock-ahead': 25_000,
   archive: 2 * MINUTE_MS,
   holding: 2 * MINUTE_MS,
   backup: 2 * MINUTE_MS,
@@ -52,7 +55,7 @@ export type Outgoing = { readonly notice: Notice; readonly dedupKey: string };
 /** It is stored as JSON, and changes only if a problem does. */
 export type Ledger = {
   readonly open: Readonly<Record<string, Entry>>;
-  /** Recently resolved problems, and how often each has returned. */
+  /** Recently ended problems, and how often each has returned. */
   readonly closed: Readonly<Record<string, { readonly atMs: number; readonly returns: number }>>;
   /** Notices that may not be saved yet. */
   readonly outbox: readonly Outgoing[];
@@ -65,6 +68,8 @@ export const EMPTY_LEDGER: Ledger = { open: {}, closed: {}, outbox: [], consoleO
 
 export type Round = {
   readonly problems: readonly Problem[];
+  /** Of the problems that `goneIn` has named, by their key. */
+  readonly endings: ReadonlyMap<string, Ending>;
   /** Held webhooks that were saved since the last round. They can have come and gone unseen. */
   readonly handedIn: { readonly webhooks: number; readonly sinceMs: number } | null;
   /** The subscriptions that get notices. */
@@ -74,6 +79,14 @@ export type Round = {
 
 export const keyOf = ({ kind, name }: Pick<Notice, 'kind' | 'name'>): string => `${kind}:${name ?? ''}`;
 
+/** The reported problems that neither this round nor the last one has found. */
+export function goneIn({ open }: Ledger, problems: readonly Problem[]): Gone[] {
+  const present = new Set(problems.map(keyOf));
+  return Object.values(open).flatMap(({ goneMs, ...entry }) =>
+    goneMs === undefined || entry.toldDay === undefined || present.has(keyOf(entry)) ? [] : [{ ...entry, goneMs }],
+  );
+}
+
 export function nextLedger(ledger: Ledger, round: Round): Ledger {
   const { problems, nowMs } = round;
   const present = Map.groupBy(
@@ -82,7 +95,9 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
   );
   const open = { ...ledger.open };
   for (const [key, [first]] of present) {
-    if (first !== undefined) open[key] = { ...(open[key] ?? entryOf(first, nowMs)), goneMs: undefined };
+    // A problem from a clock that was ahead would not be due until that time.
+    const known = (open[key]?.sinceMs ?? 0) > nowMs + MINUTE_MS ? undefined : open[key];
+    if (first !== undefined) open[key] = { ...(known ?? entryOf(first, nowMs)), goneMs: undefined };
   }
   if (round.handedIn !== null) {
     const { webhooks, sinceMs } = round.handedIn;
@@ -91,7 +106,7 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
     open[keyOf(held)] = { ...known, handedIn: (known.handedIn ?? 0) + webhooks };
   }
   const closed = Object.fromEntries(
-    Object.entries(ledger.closed).filter(([key, { atMs }]) => key in open || nowMs - atMs < CALM.soonMs),
+    Object.entries(ledger.closed).filter(([key, { atMs }]) => key in open || Math.abs(nowMs - atMs) < CALM.soonMs),
   );
 
   const due: Outgoing[] = [];
@@ -104,18 +119,22 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
     const isTold = entry.toldDay !== undefined;
     if (same !== undefined) {
       const day = Math.floor((nowMs - entry.sinceMs) / DAY_MS);
+      // Only time ends it, so a reminder would ask for nothing.
+      if (isTold && entry.kind === 'clock-ahead') continue;
       if (isTold ? day <= (entry.toldDay ?? 0) : !isDue(entry, round)) continue;
       const told = (open[key] = { ...entry, summary: same[0]?.summary ?? entry.summary, toldDay: day });
       const texts = same.slice(0, MAX_TEXTS).map(({ text }) => text);
       tell(told, isTold ? 'reminder' : 'open', texts.join(' '));
     } else if (isTold || entry.handedIn !== undefined) {
-      const goneMs = entry.goneMs ?? nowMs;
+      const goneMs = Math.min(entry.goneMs ?? nowMs, nowMs);
       const returns = Math.min(CALM.maxReturns, (closed[key]?.returns ?? -1) + 1);
       open[key] = { ...entry, goneMs };
       if (nowMs - goneMs < (isTold ? CALM.toldMs : CALM.untoldMs) * CALM.factor ** returns) continue;
+      const ending = endingIn(round, { ...entry, goneMs });
+      if (ending === null) continue;
       delete open[key];
       closed[key] = { atMs: nowMs, returns };
-      tell(entry, 'resolved', resolvedText(entry, goneMs));
+      tell(entry, ending.state, ending.text);
     } else {
       delete open[key];
     }
@@ -147,10 +166,23 @@ function isConsequence({ kind, name }: Entry, { problems, listeners }: Round): b
   return isAboutNodes && problems.some((one) => one.kind === 'redis-node');
 }
 
-function resolvedText({ summary, sinceMs, handedIn }: Entry, goneMs: number): string {
-  if (handedIn === undefined) return `This is over after ${durationText(goneMs - sinceMs)}: ${summary}`;
-  const held = `${counted(handedIn, 'webhook was', 'webhooks were')} held on disk, because Redis could not save them in time`;
-  return `${held}. All are saved now. If you did not expect that, read the log of Redis.`;
+function endingIn({ endings, nowMs }: Round, entry: Entry & Gone): Ending {
+  const { summary, sinceMs, goneMs, handedIn } = entry;
+  if (handedIn !== undefined) {
+    const held = `${counted(handedIn, 'webhook was', 'webhooks were')} held on disk, because Redis could not save them in time`;
+    return {
+      state: 'resolved',
+      text: `${held}. They are saved now. If you did not expect that, read the log of Redis.`,
+    };
+  }
+  const ending = endings.get(keyOf(entry)) ?? null;
+  if (ending?.state === 'resolved')
+    return { ...ending, text: `${ending.text} The problem lasted ${durationText(Math.max(0, goneMs - sinceMs))}.` };
+  if (ending !== null || nowMs - goneMs < DAY_MS) return ending;
+  return {
+    state: 'closed',
+    text: `This was not found for a day, but nothing shows that its cause is gone: ${summary}`,
+  };
 }
 
 function summarised(due: readonly Outgoing[], consoleOrigin: string | null): Outgoing[] {

@@ -13,7 +13,8 @@ const MAX_TEXT_LENGTH = 1_000;
 export type Notice = {
   readonly kind: ProblemKind | 'test' | 'heartbeat';
   readonly name: string | null;
-  readonly state: 'open' | 'reminder' | 'resolved';
+  /** `closed`: the problem is no longer found, but nothing shows that its cause is gone. */
+  readonly state: 'open' | 'reminder' | 'resolved' | 'closed';
   /** When the problem was first seen, as in RFC 3339. */
   readonly since: string;
   /** The same in all notices about one problem. */
@@ -48,4 +49,6 @@ export type Outage = {
   /** Empty while notices can be saved. Otherwise the first one is the outage itself. */
   readonly problems: readonly Problem[];
   readonly consoleOrigin: string | null;
+  /** Another site is the active one, so this one does not use its Redis. */
+  readonly isPassive?: true;
 };

@@ -12,7 +12,8 @@ import { wants } from '../subscriptions/selection.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 import { withTimeout } from '../timeout.ts';
 import { bestOrigin, isLoopbackOrigin } from './console-origin.ts';
-import { EMPTY_LEDGER, keyOf, type Ledger, nextLedger, type Outgoing, type Round } from './ledger.ts';
+import type { Ending, Gone } from './endings.ts';
+import { EMPTY_LEDGER, goneIn, keyOf, type Ledger, nextLedger, type Outgoing, type Round } from './ledger.ts';
 import { HEARTBEAT, itemOf, NOTICES, noticeOf, type Outage } from './notice.ts';
 
 export const ROUND_MS = 15_000;
@@ -36,11 +37,14 @@ export interface NoticeStore {
   exclude(position: ItemPosition): Promise<void>;
 }
 
+type Look = { readonly problems: readonly Problem[]; readonly endingOf: (gone: Gone) => Promise<Ending> };
+const NO_LOOK: Look = { problems: [], endingOf: async () => null };
+
 export type ReporterDeps = {
   readonly store: NoticeStore;
   readonly consumers: () => ReadonlyMap<string, Consumer>;
-  /** Those of all instances. Null during a shutdown. Throws unless Redis has answered. */
-  readonly problems: () => Promise<readonly Problem[] | null>;
+  /** The problems of all instances, and how others have ended. Null during a shutdown. Throws unless Redis has answered. */
+  readonly look: () => Promise<Look | null>;
   /** Those that this instance knows without Redis. Rejections count from this time. */
   readonly ownProblems: (sinceMs: number) => readonly Problem[];
   readonly canSave: () => boolean;
@@ -94,8 +98,8 @@ export class Reporter {
 
   outage(): Outage {
     const consoleOrigin = this.#consoleOrigin;
-    const isWell = this.#deps.canSave() && this.#failure === null;
-    if (isWell || this.#deps.isPassive?.() === true) return { problems: [], consoleOrigin };
+    if (this.#deps.isPassive?.() === true) return { problems: [], consoleOrigin, isPassive: true };
+    if (this.#deps.canSave() && this.#failure === null) return { problems: [], consoleOrigin };
     const { open, outbox } = this.#ledger;
     const isTold = (one: Problem): boolean =>
       open[keyOf(one)]?.toldDay !== undefined &&
@@ -145,9 +149,9 @@ export class Reporter {
     const { store, intervalMs } = this.#deps;
     const names = [...listeners, ...monitors];
     const isOurs = (await store.takeTurn(TURN_SHARE * intervalMs)) || this.#handedIn !== null;
-    const problems = isOurs && listeners.length > 0 ? await this.#deps.problems() : [];
+    const look = isOurs && listeners.length > 0 ? await this.#deps.look() : NO_LOOK;
     const stored = await store.read(names);
-    if (stored === null || problems === null) return;
+    if (stored === null || look === null) return;
     let { version, text } = stored;
     this.#ledger = { ...EMPTY_LEDGER, ...(text !== '' && (JSON.parse(text) as Partial<Ledger>)) };
     const write = async (next: Ledger): Promise<boolean> => {
@@ -171,9 +175,13 @@ export class Reporter {
     }
     // First, so that the outbox cannot grow while nothing is saved.
     if (this.#ledger.outbox.length > 0 && !(await flush())) return;
+    const { problems, endingOf } = look;
+    const gone = goneIn(this.#ledger, problems);
+    const endings = new Map(await Promise.all(gone.map(async (one) => [keyOf(one), await endingOf(one)] as const)));
     const [handedIn, nowMs] = [this.#handedIn, Date.now()];
     const before = { ...this.#ledger, consoleOrigin: this.#consoleOrigin };
-    const next = listeners.length === 0 ? before : nextLedger(before, { problems, handedIn, listeners, nowMs });
+    const next =
+      listeners.length === 0 ? before : nextLedger(before, { problems, endings, handedIn, listeners, nowMs });
     if (!(await write(monitors.length === 0 ? next : withHeartbeat(next, nowMs)))) return;
     this.#operatorOrigin = null;
     const left = (this.#handedIn?.webhooks ?? 0) - (handedIn?.webhooks ?? 0);

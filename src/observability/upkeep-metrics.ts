@@ -7,17 +7,23 @@ import type { MetricSet } from './metric-set.ts';
 type Upkeep = {
   /** A folder with certificates (`*.crt`). */
   readonly certificates?: string | undefined;
+  /** A folder on the disk of Redis. */
+  readonly disk?: string | undefined;
   /** When the last backup was made, in seconds since 1970; 0 if there was none. */
   readonly lastBackup: () => number;
 };
 
-export function addUpkeepMetrics(set: MetricSet, { certificates, lastBackup }: Upkeep): void {
-  // In a container, this is Docker's disk, which also holds the volumes.
-  set.gauge('disk_free_ratio', 'Free share of the disk that this process runs on.', {}, async (gauge) => {
-    // As `df` calculates it: some blocks are for root only.
-    const { bavail, bfree, blocks } = await statfs('/');
-    gauge.set(bavail / (blocks - bfree + bavail));
-  });
+export function addUpkeepMetrics(set: MetricSet, { certificates, disk = '/', lastBackup }: Upkeep): void {
+  set.gauge(
+    'disk_free_ratio',
+    'Free share of the disk of REDIS_DISK_PATH, or else of the one that this process runs on.',
+    {},
+    async (gauge) => {
+      // As `df` calculates it: some blocks are for root only.
+      const { bavail, bfree, blocks } = await statfs(disk).catch(() => statfs('/'));
+      gauge.set(bavail / (blocks - bfree + bavail));
+    },
+  );
   set.gauge('backup_timestamp_seconds', 'When the last backup was made; 0 if there was none.', {}, (gauge) =>
     gauge.set(lastBackup()),
   );

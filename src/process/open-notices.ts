@@ -11,7 +11,7 @@ import type { Config } from './config.ts';
 /** Longer than one failed ping. */
 const SILENT_STORE_MS = 2_000;
 
-type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'problems'> &
+type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'look'> &
   Pick<AppDeps, 'readiness' | 'logger' | 'submit' | 'sourceWatch'> & {
     readonly counts: () => readonly SubscriptionCounts[];
     readonly heldWebhooks: () => number;

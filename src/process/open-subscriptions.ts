@@ -6,13 +6,15 @@ import { PollLoop } from '../poll-loop.ts';
 import type { SubscriptionCounts } from '../status/report.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { type Consumer, NO_ORDER_IN_CLUSTER, readSubscriptions } from '../subscriptions/subscription-file.ts';
-import { countsOf } from '../subscriptions/subscription-status.ts';
+import { countsOf, NO_PUSH_WORKERS } from '../subscriptions/subscription-status.ts';
 import { type BothOrigins, openBothOrigins } from './both-origins.ts';
 import type { Config } from './config.ts';
 import type { FileReporting } from './open-file.ts';
 
 const INTERVAL_MS = 10_000;
 const RETRY_MS = 1_000;
+/** Without a measurement for so long, Redis is down. */
+const STALE_MS = 1.5 * INTERVAL_MS;
 
 const OTHER_SPACE =
   'this subscription is not used, because its waiting and parked items belong to another space; choose another name, or delete it with a key of that space';
@@ -30,6 +32,8 @@ export function openSubscriptions(
   const created = new WeakSet<Consumer>();
   const refused = new Set<Consumer>();
   let counts: readonly SubscriptionCounts[] = [];
+  let measured = { atMs: Infinity, isAfterOutage: false };
+  const isStale = (): boolean => performance.now() - measured.atMs > STALE_MS;
 
   const read = (path: string, readFile: ReadFile): ReadonlyMap<string, Consumer> => {
     const consumers = readSubscriptions(readFile(path));
@@ -65,6 +69,7 @@ export function openSubscriptions(
   async function measure(): Promise<void> {
     const states = await Promise.all([...entries().keys()].map((name) => deliveries.state(name)));
     counts = states.flatMap((state) => (state === null ? [] : [countsOf(state, entries().get(state.name))]));
+    measured = { atMs: performance.now(), isAfterOutage: isStale() };
     metrics.subscriptionItems.reset();
     metrics.subscriptionBehind.reset();
     metrics.subscriptionStopped.reset();
@@ -96,7 +101,11 @@ export function openSubscriptions(
   return {
     ...file,
     entries,
-    counts: () => counts,
+    // Push workers report through Redis, so their silence during an outage and right after it says nothing.
+    counts: () =>
+      measured.isAfterOutage || isStale()
+        ? counts.map((one) => (one.problem === NO_PUSH_WORKERS ? { ...one, problem: null } : one))
+        : counts,
     stop() {
       file.stop();
       polls.close();

@@ -132,6 +132,11 @@ export const settingsSchema = z.object({
   REPLICA_GRACE_MS: integerOr(REPLICA_GRACE_MS, 0, 3_600_000).describe(
     'With REDIS_URL: how long saves wait for a replica that has dropped out.',
   ),
+  REDIS_DISK_PATH: nonEmpty
+    .optional()
+    .describe(
+      'A folder on the same disk as the data of Redis. The instance reports when that disk is nearly full. Unset: it is not watched.',
+    ),
   DURABILITY: z
     .enum(['memory', 'disk'])
     .default('memory')

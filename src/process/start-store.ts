@@ -16,6 +16,7 @@ import { openStore } from '../redis/store.ts';
 import { StatusAggregator } from '../status/aggregator.ts';
 import { withCommit } from './commit.ts';
 import { Findings, findingsOf } from './findings.ts';
+import { lookForNotices } from './look-for-notices.ts';
 import { findLostFile } from './open-file.ts';
 import { openHolding } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
@@ -24,6 +25,7 @@ import { openRecorder } from './open-recorder.ts';
 import { openSetup } from './open-setup.ts';
 import { type OpenSite, openSite } from './open-site.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
+import { watchRedisDisk } from './redis-disk.ts';
 import type { Start, StartedFiles } from './start-files.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
 import { storeSettings } from './store-settings.ts';
@@ -49,7 +51,11 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   undo.defer(() => store.close(REDIS_GRACE_MS));
   site = openSite(config, { store: store.site, files: holdingPlace, readiness, metrics, logger });
   undo.defer(() => site?.close());
-  addUpkeepMetrics(metrics.set, { certificates: config.TLS, lastBackup: store.lastBackup });
+  addUpkeepMetrics(metrics.set, {
+    certificates: config.TLS,
+    disk: config.REDIS_DISK_PATH,
+    lastBackup: store.lastBackup,
+  });
 
   const changes = new EventEmitter();
   const checkFiles = async (): Promise<string | null> => {
@@ -114,6 +120,10 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   findings.addUnlogged(() => fileProblems(metrics));
   findings.addUnlogged(() => findingsOf('archive', store.archiveProblems()));
   addStoreFindings(findings, store, readiness);
+  const disk = watchRedisDisk(config.REDIS_DISK_PATH);
+  undo.defer(disk.stop);
+  findings.add(() => findingsOf('redis-disk', disk.problems()));
+  findings.add(() => findingsOf('clock-ahead', store.clockProblems()));
   findings.add(() => findingsOf('holding', holding?.state().problems));
   findings.add(() => findingsOf('setup', setup.problems()));
   findings.add(() => site?.problems() ?? []);
@@ -151,7 +161,15 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     store: store.notices,
     consumers: subscriptions.entries,
     counts: subscriptions.counts,
-    problems: () => status.problems(),
+    look: () =>
+      lookForNotices(config, {
+        status,
+        sources: sources.entries,
+        sourceHealth,
+        consumers: subscriptions.entries,
+        evidence: store.evidence,
+        readiness,
+      }),
     heldWebhooks: () => holding?.state().webhooks ?? 0,
     readiness,
     logger,

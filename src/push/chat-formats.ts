@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<Notice['state'], string>> = {
   open: 'Problem',
   reminder: 'Still a problem',
   resolved: 'Resolved',
+  closed: 'Closed',
 };
 
 /** `link` is null while the address of the console is unknown. The text then names the path. */

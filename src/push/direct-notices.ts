@@ -60,16 +60,17 @@ export class DirectNotices {
   /** Call it for each item that the receiver has taken. */
   delivered({ json }: PulledItem): void {
     const { content } = JSON.parse(json.toString()) as { readonly content: Notice };
-    if (content.state === 'resolved') this.#delivered.delete(keyOf(content));
+    if (content.state === 'resolved' || content.state === 'closed') this.#delivered.delete(keyOf(content));
     else if (this.#delivered.size < MAX_DELIVERED) this.#delivered.add(keyOf(content));
   }
 
   /** What the receiver has not taken is due again in the next poll. */
   async #poll(): Promise<void> {
     const askedMs = Date.now();
-    const { problems, consoleOrigin } = (await this.#deps.outage()) ?? { problems: [NO_INSTANCE], consoleOrigin: null };
+    const outage: Outage = (await this.#deps.outage()) ?? { problems: [NO_INSTANCE], consoleOrigin: null };
+    const { problems, consoleOrigin, isPassive = false } = outage;
     this.#consoleOrigin = consoleOrigin ?? this.#consoleOrigin;
-    if (problems.length === 0) return this.#recovered(askedMs);
+    if (problems.length === 0) return this.#recovered(askedMs, isPassive);
     const episode = (this.#episode ??= { sinceMs: askedMs, told: new Map<string, number>(), goneMs: null });
     const { sinceMs, told } = episode;
     episode.goneMs = null;
@@ -85,7 +86,7 @@ export class DirectNotices {
   }
 
   /** The other problems of the outage are saved as usual from now on. */
-  async #recovered(nowMs: number): Promise<void> {
+  async #recovered(nowMs: number, isPassive: boolean): Promise<void> {
     if (this.#episode?.told.size === 0) this.#episode = null;
     if (this.#episode === null) return;
     const { sinceMs } = this.#episode;
@@ -93,8 +94,10 @@ export class DirectNotices {
     const isSoon = sinceMs - this.#last.endMs < CALM.soonMs;
     const calmMs = isSoon ? Math.min(CALM.maxMs, 2 * this.#last.calmMs) : CALM.firstMs;
     if (nowMs - goneMs < calmMs) return;
-    const text = `Redis and the instances are back after ${durationText(goneMs - sinceMs)}. Items are saved and delivered again.`;
-    if (!(await this.#post({ ...NO_INSTANCE, sinceMs, text }, 'resolved'))) return;
+    const text = isPassive
+      ? 'Another site has taken over, so this one no longer uses its Redis, which may still be down.'
+      : `Redis and the instances are back after ${durationText(goneMs - sinceMs)}. Items are saved and delivered again.`;
+    if (!(await this.#post({ ...NO_INSTANCE, sinceMs, text }, isPassive ? 'closed' : 'resolved'))) return;
     this.#episode = null;
     this.#last = { endMs: nowMs, calmMs };
   }

@@ -19,6 +19,7 @@ import type { ConnectionName } from './connection/connection-options.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
+import { ClockAhead } from './data/clock-ahead.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisSetupStore } from './stored-setup/setup-store.ts';
@@ -80,6 +81,8 @@ export type RedisStore = OpenStore & {
   readonly lastBackup: () => number;
   /** What keeps the archive from working, one sentence each. */
   readonly archiveProblems: () => readonly string[];
+  /** A sentence while new items are dated in the future. */
+  readonly clockProblems: () => readonly string[];
   /** Why Redis would reject the commands of subscriptions, or null. */
   readonly subscriptionProblem: () => Promise<StoreProblem | null>;
   /** Why an earlier release must not get this data. */
@@ -114,6 +117,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const archive = openArchive(shards, settings.archive ?? null, observers);
   const { logs, trimmedKeys } = archive;
   const changes = new ChangeCheck();
+  const clock = new ClockAhead(shards);
   let hasAllRights = false;
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
@@ -133,7 +137,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     saves: {
       shardOf: (identity) => saves.shardOf(identity),
       async commit(commands) {
-        const verdicts = await saves.commit(commands);
+        const verdicts = await saves.commit(clock.dated(commands));
+        clock.acknowledged(verdicts);
         loss?.acknowledged(verdicts);
         return verdicts;
       },
@@ -171,6 +176,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       channel: topology.statusChannel,
     },
     archiveProblems: () => archive.health?.problems ?? [],
+    clockProblems: () => clock.problems,
     lastBackup: () => data.noted?.backup ?? 0,
     async subscriptionProblem() {
       // While nothing is written, nothing is delivered either.
@@ -189,11 +195,14 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     async checkDataVersion() {
       // A rejected write is no obstacle to the next one.
       if (!checks.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
-      if (keyspace.layout !== null)
-        return (await changes.isDue(shards.all.map(({ commands }) => commands))) ? data.check() : null;
+      if (keyspace.layout !== null) {
+        if (!(await changes.isDue(shards.all.map(({ commands }) => commands)))) return null;
+        return (await Promise.all([data.check(), clock.check()]))[0];
+      }
       try {
         const mismatch = await data.check();
         if (mismatch !== null) return mismatch;
+        await clock.check();
         checks.hasLayout(null);
         expiry?.run();
         evidence.run(expiry !== null);

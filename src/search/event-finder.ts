@@ -46,6 +46,7 @@ export type PageRequest = {
 };
 
 export type EventSummary = Pick<Item, 'id' | 'createdAt' | 'source'> & {
+  readonly savedAt?: string;
   readonly type: string | null;
   readonly dedupKey: string | null;
   readonly sizeBytes: number;
@@ -141,6 +142,7 @@ export class EventFinder {
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
+        ...(item.details.savedAt !== undefined && { savedAt: item.details.savedAt }),
         source: nameIn(item.source),
         type,
         dedupKey: item.details.dedupKey ?? null,

@@ -115,15 +115,15 @@ export class StatusAggregator {
     };
   }
 
-  /** The problems of all instances and of Redis. Null during a shutdown. Throws unless Redis answers. */
-  async problems(): Promise<readonly Problem[] | null> {
+  /** A snapshot with the figures of all instances and of Redis. Null during a shutdown. Throws unless Redis answers. */
+  async current(): Promise<Snapshot | null> {
     const watch = this.watch();
     if (watch === null) return null;
     try {
       this.#storageAskedMs = performance.now();
       // By the second snapshot, every instance has sent its figures.
       await Promise.all([this.#readStore(), watch.next()]);
-      return (await watch.next())?.openProblems ?? null;
+      return await watch.next();
     } finally {
       watch.close();
     }

@@ -26,6 +26,7 @@ export const problem = (kind: ProblemKind, name: string | null, path: string, su
 });
 
 export const sourcePath = (name: string): string => `/console/sources/${name}`;
+export const subscriptionPath = (name: string): string => `/console/subscriptions/${name}`;
 
 type Figures = Pick<Snapshot, 'instances' | 'at' | 'backup' | 'subscriptions' | 'holding' | 'sets' | 'storage'> & {
   readonly findings: readonly Finding[];
@@ -148,7 +149,7 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
   const { name, problem: why, behindSeconds, waiting, parked, missed, pausedSeconds, hasFailed = false } = backlog;
   const problems: Problem[] = [];
   const add = (kind: ProblemKind, what: string, cure: string): void =>
-    void problems.push(problem(kind, name, `/console/subscriptions/${name}`, `Subscription ${name}: ${what}`, cure));
+    void problems.push(problem(kind, name, subscriptionPath(name), `Subscription ${name}: ${what}`, cure));
   const isFailing = waiting > 0 && hasFailed && pausedSeconds === undefined;
   if (why !== null) add('subscription-stopped', why, 'Its items wait, and are delivered once you have corrected that.');
   const { own = 0, ofProxy = 0 } = backlog.timeouts ?? {};

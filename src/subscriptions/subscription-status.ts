@@ -13,6 +13,8 @@ type SubscriptionStatus = {
 export const GONE =
   'The endpoint wants no more items (410), so only one is tried every hour. To continue now, resend an item, or pause and resume the subscription.';
 
+export const NO_PUSH_WORKERS = 'No push workers run.';
+
 /** The push workers report much more often. */
 const SILENT_AFTER_MS = 60_000;
 
@@ -26,7 +28,7 @@ export function statusOf(
   if (known?.blockedBy) return { state: 'blocked', problem: problemOf(known.blockedBy) };
   if (consumer.push === undefined) return { state: 'active', problem: null };
   const { ageMs = Infinity, problem = '' } = known?.receiver ?? {};
-  if (ageMs > SILENT_AFTER_MS) return { state: 'stopped', problem: 'No push workers run.' };
+  if (ageMs > SILENT_AFTER_MS) return { state: 'stopped', problem: NO_PUSH_WORKERS };
   return problem === '' ? { state: 'active', problem: null } : { state: 'stopped', problem };
 }
 

@@ -107,6 +107,25 @@ async function idsIn(own: typeof store): Promise<[number, number][]> {
   return (await saved(own, ...some)).map(({ ms, seq }: ItemPosition) => [ms, seq]);
 }
 
+test('while ids are ahead of the clock, the store says so, and new items have their true time', async () => {
+  await using own = await openTestStore(DECIDES_AT_ONCE);
+  const [before] = await saved(own, command('before'));
+  expect([own.clockProblems(), (await own.items.find(before!))?.createdAt]).toEqual([[], expect.any(String)]);
+  expect(await own.items.find(before!)).not.toHaveProperty('details.savedAt');
+
+  const [startMs, aheadMs] = [Date.now(), Date.UTC(2100, 0, 1)];
+  await redis.hset(countsKey(own.keyspace, 0), 'clock', `${aheadMs}-0`);
+  await using restarted = await openTestStore({ ...DECIDES_AT_ONCE, keyspace: own.keyspace });
+  expect(restarted.clockProblems()).toEqual([expect.stringContaining('Until 2100-01-01T00:00:00Z')]);
+  const [after] = await saved(restarted, command('after'));
+  const isNow = (time: string): boolean => Date.parse(time) >= startMs && Date.parse(time) <= Date.now() + 1_000;
+  expect(await restarted.items.find(after!)).toMatchObject({
+    createdAt: '2100-01-01T00:00:00.000Z',
+    details: { savedAt: expect.toSatisfy(isNow) },
+  });
+  expect(await decided(restarted, [command('after')])).toMatchObject([{ kind: 'duplicate', position: after }]);
+});
+
 describe('ids go on in order', () => {
   const aheadMs = Date.now() + 3_600_000;
 

@@ -171,5 +171,5 @@ test('a rebuild from the archive tells no problem again, and still tells its end
   await parkIn('shipping');
   await expect.poll(() => told('shipping'), PATIENT).toEqual(['open']);
   await client.subscription('billing').drop([item.id]);
-  await expect.poll(() => told('billing'), PATIENT).toEqual(['resolved', 'open']);
+  await expect.poll(() => told('billing'), PATIENT).toEqual(['closed', 'open']);
 }, 900_000);

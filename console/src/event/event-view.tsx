@@ -98,12 +98,12 @@ function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
   return copy(curlFor(requestOf(event, needsKey)), `the request as a curl command${missing}`);
 }
 
-function EventFacts({ summary: { id, source, createdAt, dedupKey }, webhookSource }: StoredEvent) {
+function EventFacts({ summary: { id, source, createdAt, savedAt, dedupKey }, webhookSource }: StoredEvent) {
   const saved = (
     <>
-      {dateAndTime(Date.parse(createdAt))}{' '}
+      {dateAndTime(Date.parse(savedAt ?? createdAt))}{' '}
       <span class="muted">
-        <Ago at={createdAt} />
+        <Ago at={savedAt ?? createdAt} />
       </span>
     </>
   );
@@ -114,6 +114,7 @@ function EventFacts({ summary: { id, source, createdAt, dedupKey }, webhookSourc
         facts={[
           ['Source', sender],
           ['Saved', saved],
+          ['Dated by a wrong clock', savedAt !== undefined && dateAndTime(Date.parse(createdAt))],
           ['Deduplication key', dedupKey !== null && <Copyable text={dedupKey} what="the key" />],
           ['Id', <Copyable key="id" text={id} what="the id" />],
         ]}

@@ -60,7 +60,7 @@ export function EventTable({ events, searched = '' }: Props) {
         {events.map((event) => (
           <tr key={event.id}>
             <td class="muted">
-              <Clock at={event.createdAt} />
+              <Clock at={event.savedAt ?? event.createdAt} />
             </td>
             <td>{event.source}</td>
             <td>

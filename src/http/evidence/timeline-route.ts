@@ -36,7 +36,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
       evidence.store.notesOf(position).catch(() => null),
     ]);
     const { entries, gap } = timelineOf({
-      createdMs: position.ms,
+      createdMs: Date.parse(('details' in item ? item.details.savedAt : undefined) ?? item.createdAt),
       receivedMs: 'contentExpired' in item ? undefined : item.original?.receivedMs,
       nowMs: Date.now(),
       hasExpired: 'contentExpired' in item,

@@ -70,7 +70,7 @@ function failureDetail({ code }: ServiceFailure): string {
     case 'store-unavailable':
       return 'the store did not respond in time; repeat the request';
     case 'not-replicated':
-      return 'not all replicas confirmed it in time; repeat the request';
+      return 'Redis did not confirm it in time; repeat the request';
     case 'overloaded':
       return 'too many requests are waiting; repeat the request later';
     case 'draining':

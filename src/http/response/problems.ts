@@ -108,7 +108,7 @@ export const PROBLEMS = {
   'not-replicated': kindOf(
     503,
     'Not replicated',
-    'Not all replicas confirmed in time. The item may or may not be saved or erased. Repeating the request is safe.',
+    'Redis, or one of its replicas, did not confirm in time. The item may or may not be saved or erased. Repeating the request is safe.',
   ),
   overloaded: kindOf(
     503,

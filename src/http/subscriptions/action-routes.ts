@@ -1,5 +1,6 @@
 // Operators: send items again, park and drop them, and pause, move or delete a subscription. Each action is in the audit log.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { type Mark, setMark } from '../../evidence/marks.ts';
 import type { Action } from '../../evidence/store.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { nameIn } from '../../items/space.ts';
@@ -117,6 +118,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     const acting = await actingFor(request);
     acting.audit('seek');
     await deliveries.seek(acting.subscription, to);
+    acting.mark('skipped');
     await continueAfterGone(acting.subscription, deps);
     return sendFresh(reply, await stateOf(request, deps, acting.subscription));
   });
@@ -180,6 +182,11 @@ class Acting {
     const by = caller && nameIn(caller.client);
     const note = { kind: 'action', subscription: this.subscription, atMs: this.#atMs, action, by } as const;
     for (const position of positions) this.#deps.evidence.recorder.note(position, note);
+    if (positions.length > 0 && action !== 'park') this.mark(action === 'drop' ? 'skipped' : 'retried');
+  }
+
+  mark(mark: Mark): void {
+    setMark(this.#deps.evidence.recorder, { kind: 'subscription', name: this.subscription }, mark, this.#atMs);
   }
 
   /** Whoever has acted looks at the timeline next. */

@@ -1,6 +1,15 @@
 // Which notices are due, over hours and days.
 import { expect, test } from 'vitest';
-import { EMPTY_LEDGER, type Ledger, nextLedger, type Outgoing, type Round } from '../../../src/notices/ledger.ts';
+import type { Ending } from '../../../src/notices/endings.ts';
+import {
+  EMPTY_LEDGER,
+  goneIn,
+  keyOf,
+  type Ledger,
+  nextLedger,
+  type Outgoing,
+  type Round,
+} from '../../../src/notices/ledger.ts';
 import { problem, webhooksHeld } from '../../../src/status/problems.ts';
 import type { Problem, ProblemKind } from '../../../src/status/report.ts';
 
@@ -10,13 +19,19 @@ const one = (kind: ProblemKind, name = 'crm'): Problem => problem(kind, name, '/
 const PARKED = one('items-parked');
 
 /** Runs a round every 15 s, and returns the notices with their second. */
-function run(seconds: number, at: (second: number) => Problem[] | Partial<Round>) {
+function run(
+  seconds: number,
+  at: (second: number) => Problem[] | Partial<Round>,
+  endingAt = (_second: number): Ending => ({ state: 'resolved', text: 'It works.' }),
+) {
   let ledger: Ledger = { ...EMPTY_LEDGER, consoleOrigin: 'https://hooks.example' };
   const told: (Outgoing['notice'] & { second: number; dedupKey: string })[] = [];
   for (let second = 0; second <= seconds; second += 15) {
     const given = at(second);
     const round = { problems: [], handedIn: null, listeners: ['ops'], nowMs: START_MS + 1_000 * second };
-    const next = nextLedger(ledger, { ...round, ...(Array.isArray(given) ? { problems: given } : given) });
+    const whole = { ...round, ...(Array.isArray(given) ? { problems: given } : given) };
+    const endings = new Map(goneIn(ledger, whole.problems).map((gone) => [keyOf(gone), endingAt(second)]));
+    const next = nextLedger(ledger, { ...whole, endings });
     told.push(...next.outbox.map(({ notice, dedupKey }) => ({ ...notice, second, dedupKey })));
     ledger = JSON.parse(JSON.stringify({ ...next, outbox: [] })) as Ledger;
   }
@@ -37,15 +52,40 @@ test('a problem is told once, then daily, and when it is over', () => {
     text: 'It is wrong. Mend it.',
     url: 'https://hooks.example/console/x',
   });
-  expect(told.at(-1)?.text).toBe('This is over after 2 days: It is wrong.');
+  expect(told.at(-1)?.text).toBe('It works. The problem lasted 2 days.');
   expect([new Set(told.map((it) => it.problem)).size, new Set(told.map((it) => it.dedupKey)).size]).toEqual([1, 4]);
   expect([ledger.open, ledger.closed]).toEqual([{}, {}]);
+});
+
+const forAMinute = (second: number) => (second < MINUTE ? [PARKED] : []);
+
+test('a problem that is gone stays open until it is known how it has ended', () => {
+  const { told } = run(2 * HOUR, forAMinute, (second) =>
+    second < HOUR ? null : { state: 'closed', text: 'Dropped.' },
+  );
+  expect(told).toMatchObject([{ state: 'open' }, { state: 'closed', second: HOUR, text: 'Dropped.' }]);
+});
+
+test('if that is still unknown after a day, it is closed, and not resolved', () => {
+  expect(run(2 * DAY, forAMinute, () => null).brief).toEqual([
+    '30 items-parked open',
+    `${DAY + MINUTE} items-parked closed`,
+  ]);
+});
+
+test('a problem that was first seen while the clock was ahead is told in time', () => {
+  const { brief } = run(MINUTE, (second) => ({ problems: [PARKED], ...(second === 0 && { nowMs: 2 * START_MS }) }));
+  expect(brief).toEqual(['45 items-parked open']);
 });
 
 const parked = (second: number) => [{ ...PARKED, summary: `${second} items`, text: `${second} items` }];
 
 test('the ledger stays the same while the figures of a problem change, so that the archive writes nothing', () => {
   expect(run(HOUR, parked).ledger).toEqual(run(MINUTE, parked).ledger);
+});
+
+test('a clock that was ahead is told once, without reminders', () => {
+  expect(run(2 * DAY, () => [one('clock-ahead')]).brief).toEqual(['30 clock-ahead open']);
 });
 
 test('short problems, and those that are only shown, are not told', () => {
@@ -74,6 +114,7 @@ test.each<[Problem, Problem]>([
   [one('subscription-stopped'), one('subscription-behind')],
   [one('subscription-slow'), one('subscription-behind')],
   [one('source-rejected'), one('source-quiet')],
+  [one('source-rejected'), one('source-partly-rejected')],
   [one('redis-node', 'a:1'), one('setup', 'replicas')],
   [one('items-parked', 'ops'), one('subscription-behind', 'ops')],
 ])('$kind is told, and its consequence only if it stays', (cause, consequence) => {

@@ -47,7 +47,11 @@ function world(subscriptions: object = OPS) {
         exclude: () => call('exclude', () => {}),
       },
       consumers: () => consumers,
-      problems: () => call('problems', () => state.problems),
+      look: () =>
+        call('look', () => ({
+          problems: state.problems,
+          endingOf: async () => ({ state: 'resolved', text: 'Done.' }),
+        })),
       ownProblems: () => state.problems,
       canSave: () => true,
       save: ({ identity, item, source }) =>

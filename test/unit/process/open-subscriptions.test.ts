@@ -144,3 +144,18 @@ test('the gauges count outdated items only for a subscription that compares vers
   });
   expect(Object.keys(await gauges())).not.toContain('subscription_items{subscription="plain",state="outdated"}');
 });
+
+test('push workers do not count as missing while Redis is down, or before they could report again', async () => {
+  useFakeTime();
+  const deliveries = new MemoryDeliveries();
+  const { opened } = open({ pushed: { push: { url: 'https://a.example', as: 'original' } } }, deliveries);
+  const problemAfter = async (ms: number) => {
+    await vi.advanceTimersByTimeAsync(ms);
+    return opened.counts()[0]?.problem;
+  };
+  expect(await problemAfter(5_000)).toBe('No push workers run.');
+  const state = vi.spyOn(deliveries, 'state').mockRejectedValue(new Error('frozen'));
+  expect(await problemAfter(20_000)).toBeNull();
+  state.mockRestore();
+  expect([await problemAfter(10_000), await problemAfter(10_000)]).toEqual([null, 'No push workers run.']);
+});

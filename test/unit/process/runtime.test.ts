@@ -59,6 +59,7 @@ function memoryStore() {
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
     lastBackup: () => 1_234,
     archiveProblems: () => ['No archiver is working.'],
+    clockProblems: () => [],
     subscriptionProblem: async () => null,
     ping: vi.fn<() => Promise<boolean>>(async () => true),
     checkDataVersion: async () => null,

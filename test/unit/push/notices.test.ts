@@ -151,6 +151,14 @@ describe('without Redis', () => {
     expect(state.posted.map(({ name }) => name)).toEqual([null, 'again']);
   });
 
+  test('an outage that ends because another site takes over is closed, and not resolved', async () => {
+    const { state, told } = watching(outageOf(redisAway()));
+    await seconds(600);
+    state.outage = { ...outageOf(), isPassive: true };
+    await seconds(600);
+    expect(told()).toEqual(['redis-away open', 'redis-away closed']);
+  });
+
   test('the filter of the subscription applies', async () => {
     const { told } = watching(outageOf(redisAway(), webhooksHeld(1)), { '/kind': 'webhooks-held' });
     await seconds(600);

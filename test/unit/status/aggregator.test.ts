@@ -255,16 +255,19 @@ test('the problems of another instance keep their kind and name, and those of ve
   open('b', () => ({ findings: [finding] }));
   const aggregator = open('a');
   await vi.advanceTimersByTimeAsync(0);
-  const problems = aggregator.problems();
+  const current = aggregator.current();
   channel.publish(reportOf('old', { problems: ['Redis evicts keys.'] }));
   await vi.advanceTimersByTimeAsync(2_000);
-  expect(await problems).toMatchObject([finding, { kind: 'setup', name: null, text: 'Redis evicts keys.' }]);
+  expect((await current)?.openProblems).toMatchObject([
+    finding,
+    { kind: 'setup', name: null, text: 'Redis evicts keys.' },
+  ]);
   expect(aggregator.viewers).toBe(0);
 });
 
 test('without Redis there is no list for notices, because its problems would seem to be over', async () => {
   const aggregator = open('a', undefined, { problemsOfSources: () => Promise.reject(new Error('away')) });
-  await expect(aggregator.problems()).rejects.toThrow('away');
+  await expect(aggregator.current()).rejects.toThrow('away');
   expect(aggregator.viewers).toBe(0);
 });
 

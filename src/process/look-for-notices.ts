@@ -1,0 +1,50 @@
+// Gathers what a round of notices needs: the problems of now, and the facts that show how the others have ended.
+import { seriesOf } from '../evidence/attempts.ts';
+import { readMark } from '../evidence/marks.ts';
+import type { EvidenceStore } from '../evidence/store.ts';
+import type { SourceHealth } from '../http/evidence/source-health.ts';
+import { endingOf, type Seen } from '../notices/endings.ts';
+import type { ReporterDeps } from '../notices/reporter.ts';
+import type { Readiness } from '../observability/readiness.ts';
+import type { Source } from '../sources/source.ts';
+import type { StatusAggregator } from '../status/aggregator.ts';
+import type { Config } from './config.ts';
+
+export type LookNeeds = Pick<ReporterDeps, 'consumers'> & {
+  readonly status: Pick<StatusAggregator, 'current'>;
+  readonly sources: () => ReadonlyMap<string, Source>;
+  readonly sourceHealth: Pick<SourceHealth, 'read'>;
+  readonly evidence: Pick<EvidenceStore, 'read'>;
+  readonly readiness: Pick<Readiness, 'site'>;
+};
+
+export async function lookForNotices(config: Config, needs: LookNeeds): ReturnType<ReporterDeps['look']> {
+  const { status, sources, sourceHealth, consumers, evidence, readiness } = needs;
+  const snapshot = await status.current();
+  if (snapshot === null) return null;
+  const seen: Seen = {
+    ...snapshot,
+    problems: snapshot.openProblems ?? [],
+    site: readiness.site?.() ?? null,
+    hasArchive: config.ARCHIVE_URL !== undefined,
+    watchesDisk: config.REDIS_DISK_PATH !== undefined,
+    async source(name) {
+      const source = sources().get(name);
+      return source === undefined
+        ? null
+        : { ...(await sourceHealth.read(source)).facts, hasEventId: source.hasEventId };
+    },
+    async subscription(name) {
+      const consumer = consumers().get(name);
+      if (consumer === undefined) return null;
+      const [{ lastEventMs: deliveredMs }, retriedMs, skippedMs] = await Promise.all([
+        evidence.read(seriesOf(consumer), 'hour', Date.now()),
+        readMark(evidence, { kind: 'subscription', name }, 'retried'),
+        readMark(evidence, { kind: 'subscription', name }, 'skipped'),
+      ]);
+      const counts = snapshot.subscriptions.find((one) => one.name === name);
+      return { counts, isPushed: consumer.push !== undefined, deliveredMs, retriedMs, skippedMs };
+    },
+  };
+  return { problems: seen.problems, endingOf: (gone) => endingOf(gone, seen) };
+}
