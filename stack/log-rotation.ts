@@ -6,12 +6,12 @@ import { PollLoop } from '../src/poll-loop.ts';
 const MAX_BYTES = 10_000_000;
 const POLL_MS = 5_000;
 
-export function rotateLogs(paths: ReadonlySet<string>): Disposable {
-  const loop = new PollLoop(async () => {
+/** Goes on until the process ends, and does not keep it alive. */
+export function rotateLogs(paths: ReadonlySet<string>): PollLoop {
+  return new PollLoop(async () => {
     // A log that cannot be rotated, as on a full disk, must not stop the service.
     for (const path of paths) await rotateLog(path, MAX_BYTES).catch(() => {});
   }, POLL_MS);
-  return { [Symbol.dispose]: () => loop.close() };
 }
 
 /**

@@ -11,6 +11,7 @@ import { checkDataKind } from './data-kind.ts';
 import { announce } from './demo/running-stack.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
+import { rotateLogs } from './log-rotation.ts';
 import { applyNewFiles } from './new-files.ts';
 import { PartError } from './part.ts';
 import { isFree } from './ports.ts';
@@ -29,6 +30,8 @@ const AGREEMENT_MS = 8_000;
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
+// Its own output can go to a file on a full disk, and its end would stop all programs.
+for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 process.exitCode = await main();
 
 async function main(): Promise<number> {
@@ -62,6 +65,7 @@ async function run(flags: UpFlags): Promise<void> {
     if (grows) say('The small set-up becomes a Sentinel set. Its Redis is the first master.');
     const logDir = join(dir, 'logs');
     const launcher = new LocalLauncher(logDir);
+    rotateLogs(launcher.logPaths);
     if (keep === undefined) launcher.removeWhenKilled(dir);
     stopOnSignals(() => {
       launcher.killAll();
