@@ -83,9 +83,13 @@ const namesAt = async (url: string): Promise<string[]> =>
 const roleAt = async (url: string): Promise<unknown> =>
   ((await (await fetch(`${url}/readyz`)).json()) as { site?: { role: string } }).site?.role;
 
+/** From the status page, because without API keys, a site that has not been active since its start opens no console. */
 async function siteProblemsAt(url: string): Promise<string> {
-  const response = await fetch(`${url}/v1/status`);
-  const { openProblems } = (await response.json()) as { openProblems: { kind: string; text: string }[] };
+  let events = '';
+  for await (const chunk of (await fetch(`${url}/status/events`)).body?.pipeThrough(new TextDecoderStream()) ?? [])
+    if (/^data: .*\n/m.test((events += chunk))) break;
+  const snapshot = /^data: (.*)/m.exec(events)?.[1] ?? events;
+  const { openProblems } = JSON.parse(snapshot) as { openProblems: { kind: string; text: string }[] };
   return openProblems.flatMap(({ kind, text }) => (['site', 'standby-lag'].includes(kind) ? text : [])).join('\n');
 }
 
