@@ -12,6 +12,8 @@ export const findProgram = (program: string): string | undefined =>
     .map((dir) => join(dir, program))
     .find((path) => existsSync(path));
 
-/** The program in REDIS_SERVER, or else the first one in PATH; null if there is none. */
-export const engineProgram = (): string | null =>
-  process.env['REDIS_SERVER'] || (NAMES.map(findProgram).find((path) => path !== undefined) ?? null);
+/** The program that REDIS_SERVER names, by its path or its name in PATH, or else the first one in PATH; null if there is none. */
+export function engineProgram(named = process.env['REDIS_SERVER']): string | null {
+  if (named) return named.includes('/') ? named : (findProgram(named) ?? named);
+  return NAMES.map(findProgram).find((path) => path !== undefined) ?? null;
+}
