@@ -7,7 +7,7 @@ LAST_BACKUP=.last-backup
 RESTORING=.restoring
 MAX_OWN_KB=100000
 
-backup_step() { compose run --rm --no-deps -T --user "$user" --volume "$target:$target" api node "$STEPS" "$@" </dev/null; }
+backup_step() { compose run --rm --no-deps -T --user "$user" --cap-add DAC_OVERRIDE --volume "$target:$target" api node "$STEPS" "$@" </dev/null; }
 remember_backup() { say "$backup" >"$LAST_BACKUP" || true; }
 # The first master is the last choice.
 redis_nodes() { running | grep -E '^redis-[0-9]+(-[0-9]+)?$' | sort -r; }

@@ -65,7 +65,8 @@ need_image() {
 }
 
 # in_image DOCKER_OPTION… IMAGE COMMAND…: as the user, and unable to write outside the folders that it gets.
-in_image() { docker run --rm --init --read-only --cap-drop ALL --security-opt no-new-privileges --no-healthcheck --user "$user" "$@"; }
+# Only root gets the capability: it can use the files of other users, as on the host.
+in_image() { docker run --rm --init --read-only --cap-drop ALL --cap-add DAC_OVERRIDE --security-opt no-new-privileges --no-healthcheck --user "$user" "$@"; }
 # plain_step FOLDER STEP…: without settings and network. It can read FOLDER.
 plain_step() {
   need_image
@@ -156,7 +157,7 @@ pass_to_archiver() {
       folder=$(absolute "$2")
       shift 2
       (umask 077 && mkdir -p "$folder")
-      compose run --rm --no-deps -T --user "$user" --volume "$folder:/copy" archiver node src/archiver/command.ts copy /copy "$@"
+      compose run --rm --no-deps -T --user "$user" --cap-add DAC_OVERRIDE --volume "$folder:/copy" archiver node src/archiver/command.ts copy /copy "$@"
       ;;
     *) compose run --rm --no-deps -T archiver node src/archiver/command.ts "$@" ;;
   esac </dev/null
