@@ -142,11 +142,9 @@ const state = z
       .string()
       .nullable()
       .meta({ description: 'The client of the API key that paused it. Null without keys.' }),
-    warnings: z
-      .array(z.string())
-      .meta({
-        description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`, and a loss of versions.',
-      }),
+    warnings: z.array(z.string()).meta({
+      description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`, and a loss of versions.',
+    }),
     problems: openProblems,
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
