@@ -56,10 +56,13 @@ export async function serveRelease(release: string, settings: Readonly<Record<st
 const renewExpiries = (commands: string): string =>
   commands.replace(/(PXAT\r\n\$13\r\n)\d{13}/g, `$1${Date.now() + DAY_MS}`);
 
-/** Adds the age of the data to each time that was in the future then, if it is a whole argument of a command. */
+/**
+ * Adds the age of the data to each time that was in the future then, if it is a whole argument of a command. Since 0.4.0, the
+ * end of a lease can have half a millisecond more.
+ */
 function moveDeadlines(commands: string, writtenAtMs: number): string {
   const ageMs = Date.now() - writtenAtMs;
-  return commands.replace(/(?<=\r\n-?)\d{13}(?=\r\n)/g, (time) =>
+  return commands.replace(/(?<=\r\n-?)\d{13}(?=(\.5)?\r\n)/g, (time) =>
     Number(time) > writtenAtMs ? String(Number(time) + ageMs) : time,
   );
 }
