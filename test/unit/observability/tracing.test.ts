@@ -1,4 +1,4 @@
-// Which requests are traced, and what becomes of their spans. test/integration/tracing.test.ts has a whole service.
+// Which requests are traced, and what becomes of their spans. test/system/tracing.test.ts has a whole service.
 import { SpanStatusCode } from '@opentelemetry/api';
 import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
 import { expect, test } from 'vitest';

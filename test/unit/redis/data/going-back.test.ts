@@ -1,4 +1,4 @@
-// Which releases can use which data. test/integration/going-back.test.ts has the data of real releases.
+// Which releases can use which data. test/system/going-back.test.ts has the data of real releases.
 import { expect, test } from 'vitest';
 import { findObstacles } from '../../../../src/redis/data/going-back.ts';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
