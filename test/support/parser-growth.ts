@@ -201,10 +201,10 @@ for (const [name, shapes, parse] of PARSERS) {
   // The first call loads and compiles.
   await parse(shapes[0]?.[1](1) ?? '');
   for (const [label, shape] of shapes) {
-    // The runtime sometimes allocates for itself, as when it compiles. Such noise vanishes beside larger texts, and does not
-    // come again.
+    // Quadratic work shows each time, at both sizes. What the runtime allocates for itself does not come again, and a parser
+    // that works in another way above a limit, such as 1,000 members, makes one step.
     let found = await findGrowth(parse, shape, 250);
-    for (let again = 0; again < 4 && found !== null; again++) found = await findGrowth(parse, shape, 1_000);
+    for (const times of [1_000, 250, 1_000, 250]) found &&= await findGrowth(parse, shape, times);
     if (found !== null) faults[name].push(`${label}: ${found}`);
   }
 }
