@@ -57,6 +57,6 @@ test('says which Node to install if it cannot', () => {
 test('every npm script in the README installs the packages first', () => {
   const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
   const named = new Set([...read('README.md').matchAll(/^(?:\$ )?npm (?:run )?([a-z:]+)/gm)].map(([, name]) => name!));
-  expect([...named]).toContain('key');
+  expect([...named]).toEqual(expect.arrayContaining(['up', 'test']));
   for (const name of named) expect(scripts[name], name).toMatch(/^sh stack\/bootstrap\.sh /);
 });
