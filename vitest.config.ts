@@ -1,4 +1,5 @@
 // Projects follow the folders of test/; CONTRIBUTING.md says which test belongs where, and which command runs it.
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
 
@@ -32,8 +33,12 @@ const SHARED_PROCESS = {
   setupFiles: ['test/support/seed-properties.ts', 'test/support/require-real-timers.ts'],
 };
 
-/** These wait more than they compute, so there are more of them at once than cores. */
-const SIDE_BY_SIDE = { ...WAITS, maxWorkers: 4, sequence: { groupOrder: 1 } };
+/** Tests also wait, so a small machine runs more of them at once than it has cores. */
+const SIDE_BY_SIDE = {
+  ...WAITS,
+  maxWorkers: Math.min(8, Math.max(4, availableParallelism())),
+  sequence: { groupOrder: 1 },
+};
 
 export default defineConfig({
   test: {
@@ -51,8 +56,7 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      // Vitest would leave one core unused.
-      { test: { name: 'unit', include: ['test/unit/**/*.test.ts'], ...SHARED_PROCESS, ...WAITS, maxWorkers: '100%' } },
+      { test: { name: 'unit', include: ['test/unit/**/*.test.ts'], ...SHARED_PROCESS, ...SIDE_BY_SIDE } },
       {
         test: {
           name: 'integration',

@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseChaosFlags } from '../../../chaos/suite/flags.ts';
-import { GATE, GATE_CONTROLS, GATE_SCENARIOS } from '../../../release/gate-parts.ts';
-import { type Part, runParts } from '../../../release/parts.ts';
-import { Results, RESULTS_FILE, type Verdict, worseOf } from '../../../release/results.ts';
-import { ROOT } from '../../../stack/root.ts';
-import { gitRepository } from '../../support/git-repository.ts';
+import { parseChaosFlags } from '../../chaos/suite/flags.ts';
+import { GATE, GATE_CONTROLS, GATE_SCENARIOS } from '../../release/gate-parts.ts';
+import { type Part, runParts } from '../../release/parts.ts';
+import { Results, RESULTS_FILE, type Verdict, worseOf } from '../../release/results.ts';
+import { ROOT } from '../../stack/root.ts';
+import { gitRepository } from '../support/git-repository.ts';
 
 function checkout() {
   const { dir, commit } = gitRepository();
