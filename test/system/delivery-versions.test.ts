@@ -176,6 +176,60 @@ describe('an item outside its queue', () => {
   });
 });
 
+/** Ends the lease of an item, and lets it wait for its next attempt. The returned function makes it due. */
+async function loseLease({ redis, keyOf }: Awaited<ReturnType<typeof start>>, id: string | undefined) {
+  const { partition, ms, seq } = positionAt(id);
+  const open = keyOf('open').replace('{0}', `{${partition}}`);
+  const member = (await redis.zrange(open, 0, '-1')).find((one) => one.startsWith(`${ms}-${seq}`)) ?? '';
+  await redis.zadd(open, 'XX', -Date.now() - 600_000, member);
+  return () => redis.zadd(open, 'XX', -1, member);
+}
+
+// The worker has written its version in time, but a failover has delayed its confirmation beyond the lease.
+describe('a late confirmation leaves its item unfinished if a lower version may have been written since', () => {
+  test('outside its queue', async () => {
+    const started = await start(versions(7), { ...SKIP, ...CONTINUE });
+    const { take, settle, resend, ids, drain, save } = started;
+    await settle(await take(), PARK);
+    await resend(ids[0]);
+    const late = await take();
+    const makeDue = await loseLease(started, ids[0]);
+    await save(versions(6));
+    expect(await drain()).toEqual(['6 newest']);
+    expect(await settle(late, DONE)).toEqual(['taken-over']);
+    await makeDue();
+    expect(await drain()).toEqual(['7 newest']);
+  });
+
+  test('parked', async () => {
+    const { take, settle, resend, ids, drain } = await start(versions(7, 6), { ...SKIP, ...CONTINUE });
+    const late = await take(ENDED);
+    await settle(await take(), PARK);
+    expect(await drain()).toEqual(['6 newest']);
+    expect(await settle(late, DONE)).toEqual(['taken-over']);
+    await resend(ids[0]);
+    expect(await drain()).toEqual(['7 newest']);
+  });
+
+  test.each([
+    [true, 'taken-over', ['7 newest']],
+    [false, 'settled', []],
+  ])('first in its queue, after a resend: %s', async (isResent, outcome, then) => {
+    const started = await start(versions(6, 7), { ...SKIP, ...CONTINUE });
+    const { take, settle, resend, ids, drain } = started;
+    await settle(await take(), PARK);
+    const late = await take();
+    const makeDue = await loseLease(started, ids[1]);
+    if (isResent) {
+      await resend(ids[0]);
+      expect(await drain()).toEqual(['6 newest']);
+    }
+    expect(await settle(late, DONE)).toEqual([outcome]);
+    await makeDue();
+    expect(await drain()).toEqual(then);
+  });
+});
+
 describe('a pull', () => {
   test('goes on after items that are all skipped, and they do not use up the rate', async () => {
     const { take, settle, counts } = await start(versions(50, ...Array.from({ length: 40 }, (_, v) => v), 51), SKIP);

@@ -20,6 +20,14 @@ do
     end
   end
 
+  -- Its last worker may have written it, and confirm that late. It must come again after the version that is handed out now.
+  local function voidLastAttempt(item)
+    local tries = triesOf(item.part, item.id)
+    if item.score == READY or not item.score and not tries.isStored then return end
+    tries.serial, tries.uncounted = tries.serial + 1, tries.uncounted + 1
+    storeTries(item.part, item.id, tries)
+  end
+
   -- Returns false if a worker has another item of the object.
   local function reserve(home, item, one)
     local own = table.concat({ one.object, one.partition, memberOf(item) }, ' ')
@@ -29,6 +37,7 @@ do
     if item.key == one.orderKey then return true end
     local first = firstInQueue(home.name, one.orderKey)
     if first and isLeased(withScore(first)) then return false end
+    if first then voidLastAttempt(first) end
     command('ZADD', home.unqueued, 0, own)
     return true
   end

@@ -62,11 +62,14 @@ local function isReplayed(part, one)
   return one.replay ~= part.replay - 1 or isAfter(one.id, part.sought)
 end
 
+-- Once an item is parked, or has lost its lease outside its queue, a lower version can be written over it. So a late `done`
+-- does not finish an item with a version, and it is written again. `reserve` in compare.lua does the same inside the queue.
 local function settleOne(part, one, holdsKey)
   if isReplayed(part, one) then return TAKEN_OVER end
   local item = openAt(part, one.id, one.key)
   if not item then
     local parked = one.verdict == 'done' and parkedAt(part, one.id)
+    if parked and one.object then return TAKEN_OVER end
     if parked then finishDone(parked, one) end
     return one.verdict == 'extend' and TAKEN_OVER or SETTLED
   end
@@ -74,6 +77,7 @@ local function settleOne(part, one, holdsKey)
   -- Any attempt can finish an item without a key or version. Else the next item would begin while another worker has this one.
   local isLateDone = one.verdict == 'done' and item.key == '' and not one.object
   if tries.serial ~= one.serial and not isLateDone then return TAKEN_OVER end
+  if one.verdict == 'done' and one.object and item.key == '' and not isLeased(item) then return TAKEN_OVER end
   if one.verdict ~= 'extend' then tell(part.name, FREED) end
   -- The reason of a failure can quote the content.
   if tries.isErased and one.verdict ~= 'extend' then return finish(item, nil) end
