@@ -224,7 +224,7 @@ export function InstancesCard({ instances, reporterId, at }: Snapshot) {
     <Card title="Instances" note={linked(meaningPath('instances', 'state'), taking)}>
       <Table titles={['Instance', 'State', '#Saved/s', '#Others/s', '#In progress']} rows={rows} isRoomy />
       <p class="card-foot muted small">
-        Reported by {reporter}. Without a Redis master, each instance knows only itself.
+        Reported by {reporter}. While Redis is down, this list has only that instance.
       </p>
     </Card>
   );

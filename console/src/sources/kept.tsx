@@ -100,7 +100,8 @@ function Verdict({ count, valid, mayAccept }: KeptWebhooks & { readonly mayAccep
           {all} {count === 1 ? 'is kept, and is not' : 'are kept, and none is'} valid with the present secret.
         </strong>
         <p>
-          If the secret is wrong, correct it: you can then accept them here. If it is right, they are not the sender's.
+          If the secret is wrong, correct it. If a second endpoint of the sender posts here, add its secret with “Roll
+          the secret”, and keep both. You can then accept them here. Otherwise they are not the sender's.
         </p>
       </Notice>
     );
