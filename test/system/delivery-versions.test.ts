@@ -220,10 +220,8 @@ describe('a late confirmation leaves its item unfinished if a lower version may 
     await settle(await take(), PARK);
     const late = await take();
     const makeDue = await loseLease(started, ids[1]);
-    if (isResent) {
-      await resend(ids[0]);
-      expect(await drain()).toEqual(['6 newest']);
-    }
+    if (isResent) await resend(ids[0]);
+    expect(await drain()).toEqual(isResent ? ['6 newest'] : []);
     expect(await settle(late, DONE)).toEqual([outcome]);
     await makeDue();
     expect(await drain()).toEqual(then);
