@@ -15,7 +15,7 @@ const REWRITE_MS = 120_000;
 export function whyLocked(site: string, keyIds: readonly string[], records: readonly StoredEntry[]): string | null {
   const locked = [...new Set(lockedWith(keyIds, records).map(fieldOf))];
   if (locked.length === 0) return null;
-  return `The standby ${site} lacks the encryption key of ${listOf(locked)}. Such sources answer 503 there, also after a takeover, and such pushes would wait. Copy the setup.key of the active site to ${site}, see "Change the key" in docs/setup.md.`;
+  return `The standby ${site} lacks the encryption key of ${listOf(locked)}. Such sources answer 503 there, also after a takeover, and such pushes would wait. Copy the setup.key of the active site to ${site}, see "Rotate the encryption key" in docs/setup.md.`;
 }
 
 export class KeyReport {

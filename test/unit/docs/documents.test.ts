@@ -59,7 +59,7 @@ test('no command lets npm fetch a foreign package that has the name of one of ou
 });
 
 test('the table of faults names every scenario, and otherwise only existing test files', () => {
-  const rows = read('docs/guarantees.md').match(/^\| .*(?=\|$)/gm) ?? [];
+  const rows = read('docs/internals/fault-tests.md').match(/^\| .*(?=\|$)/gm) ?? [];
   const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/-]+(?=`)/g) ?? []);
   const scenarios = [...SCENARIOS, ...SITE_SCENARIOS].map(({ name }) => name);
   expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
