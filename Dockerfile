@@ -69,5 +69,5 @@ STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=10s --start-period=5m --retries=3 CMD ["bash", "-c", \
   "exec 3<>\"/dev/tcp/127.0.0.1/${PORT:-3000}\" && printf 'GET /readyz HTTP/1.1\\r\\nhost: localhost\\r\\nconnection: close\\r\\n\\r\\n' >&3 && read -rt 5 _ status _ <&3 && [ \"$status\" = 200 ]"]
 # Exec form: signals reach Node, not a shell.
-# Without the first two flags, V8 keeps several times the memory that is in use, see docs/decisions.md.
+# Without the first two flags, V8 keeps several times the memory that is in use, see docs/internals/decisions.md.
 CMD ["node", "--max-semi-space-size=16", "--heap-growing-percent=100", "--no-allocation-site-pretenuring", "src/main.ts"]

@@ -7,12 +7,12 @@ export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** The path of a program from `ROOT`, such as that of `src/main`. */
 export const programAt = (path: string): string => path + extname(import.meta.url);
 
-/** For the garbage collector of every process of the default deployment, see docs/decisions.md. */
+/** For the garbage collector of every process of the default deployment, see docs/internals/decisions.md. */
 export const COLLECTOR_FLAGS = [
   '--max-semi-space-size=16',
   '--heap-growing-percent=100',
   '--no-allocation-site-pretenuring',
 ];
 
-/** For the one process of the small set-up, which spends CPU to save memory, see docs/decisions.md. */
+/** For the one process of the small set-up, which spends CPU to save memory, see docs/internals/decisions.md. */
 export const SMALL_FLAGS = ['--max-semi-space-size=2', '--heap-growing-percent=30', '--liftoff-only'];

@@ -1,4 +1,4 @@
-// Reads the files of the archive as docs/archive-format.md describes them, without code of the service.
+// Reads the files of the archive as docs/reference/file-formats.md describes them, without code of the service.
 import { hash } from 'node:crypto';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

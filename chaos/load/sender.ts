@@ -11,7 +11,7 @@ const MAX_PER_SECOND = 20;
 const MAX_CONNECTIONS = 1_000;
 /** Longer than real senders wait, to learn the outcome of slow requests, too. */
 const TIMEOUT_MS = 20_000;
-/** What docs/holding.md promises. */
+/** What docs/webhooks.md promises. */
 const IN_TIME_MS = 2_000;
 
 export type SenderStats = {

@@ -99,7 +99,7 @@ export const HAND_INS: readonly Scenario[] = [
       }
       await chaos.start(chaos.stack.nginx);
       await chaos.savedMore(50, RETURN_TIMEOUT_MS);
-      // As docs/holding.md says: what was held during the restore belongs to the empty Redis.
+      // As docs/backup.md says: what was held during the restore belongs to the empty Redis.
       writeFileSync(join(chaos.holdingDisk.path, 'holding.json'), '');
     },
   },

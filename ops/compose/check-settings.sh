@@ -46,7 +46,7 @@ if [ -n "${SHARDS_FILE:-}" ]; then
   [ "$stored" = managed ] || [ "$SHARDS" != managed ] ||
     refuse 'REDIS_URL is set in .env or in the shell, but the items of this project are in its own Redis: unset it, or use another COMPOSE_PROJECT_NAME (docs/managed-redis.md)'
   advice="set SHARDS=$stored"
-  [ -n "${HOSTS:-}" ] || [ "$stored" != 1 ] || advice="$advice, or SHARDS_BEFORE=1 until they have moved (docs/cluster.md)"
+  [ -n "${HOSTS:-}" ] || [ "$stored" != 1 ] || advice="$advice, or SHARDS_BEFORE=1 until they have moved (docs/scaling.md#several-redis-masters)"
   [ "$stored" = "$SHARDS" ] || [ "$stored" = "${SHARDS_BEFORE:-}" ] ||
     refuse "SHARDS in .env is $SHARDS, but the items of this project are in $stored: $advice"
 fi
@@ -70,7 +70,7 @@ if [ -n "${HOSTS:-}" ]; then
   esac
   case "${HOLD_URL:-} ${HOLD_VOLUME:-}" in
     ' ' | s3://* | http://* | https://* | '/holding /'*) ;;
-    *) refuse 'held webhooks of three machines need a bucket in HOLD_URL, or HOLD_URL=/holding and a folder that they share in HOLD_VOLUME (docs/holding.md)' ;;
+    *) refuse 'held webhooks of three machines need a bucket in HOLD_URL, or HOLD_URL=/holding and a folder that they share in HOLD_VOLUME (docs/archive.md#hold-webhooks-during-an-outage)' ;;
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'

@@ -133,7 +133,7 @@ pass_on() {
   case $verb in
     archive) pass_to_archiver "$@" ;;
     shards)
-      [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/cluster.md.'
+      [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/scaling.md#several-redis-masters.'
       compose run --rm -T shards "$@"
       ;;
     check-files) with_user_files --env "KEYS_DIR=$keys_dir" -- node /app/src/check/main.ts "$@" </dev/null ;;

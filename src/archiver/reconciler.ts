@@ -106,7 +106,7 @@ export class ArchiveReconciler {
     if (look.length < store.keyspace.partitions) throw new Interrupted('some partitions are not available');
     if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
       throw refusal(
-        `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "The archive is lost" in docs/archive.md`,
+        `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "Restore the archive" in docs/backup.md`,
       );
     }
     if ((await readNewestParts(files)).length > 0)
@@ -123,7 +123,7 @@ export class ArchiveReconciler {
     const isForeign = states.some(({ status }) => status === 'foreign');
     if (isForeign) return `Redis belongs to another archive than that in ${place}: correct ARCHIVE_URL`;
     return states.some(this.#isLost)
-      ? `${place} has items that Redis does not know: see "Rebuild Redis" in docs/archive.md`
+      ? `${place} has items that Redis does not know: see "Rebuild Redis" in docs/backup.md`
       : null;
   }
 }

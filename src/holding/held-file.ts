@@ -1,4 +1,4 @@
-// The files of held webhooks: one zstd frame, with a JSON line for each webhook. docs/holding.md describes them.
+// The files of held webhooks: one zstd frame, with a JSON line for each webhook. docs/reference/file-formats.md describes them.
 import type { StoredFile } from '../files/file-store.ts';
 import { endingFor, hasChecksumOf } from '../files/checked-name.ts';
 import { type Content, EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';

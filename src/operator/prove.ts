@@ -40,7 +40,7 @@ export const checkArchive: Step = async ([id, bucket = ''], deps) => {
     );
   if (archive === null || (found === null && bucket !== ''))
     throw new Error(
-      `This backup needs its archive${bucket && ` in ${bucket}`}, and ARCHIVE_URL does not name it. Correct ARCHIVE_URL. If the bucket is lost, see "The archive is lost" in docs/archive.md.`,
+      `This backup needs its archive${bucket && ` in ${bucket}`}, and ARCHIVE_URL does not name it. Correct ARCHIVE_URL. If the bucket is lost, see "Restore the archive" in docs/backup.md.`,
     );
   if (!archive.isBucket) return 0;
   if (found === null)

@@ -106,7 +106,7 @@ export const settingsSchema = z.object({
   REDIS_CLUSTER: list(address)
     .optional()
     .describe(
-      'Nodes of a Redis Cluster as host:port,… Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/cluster.md.',
+      'Nodes of a Redis Cluster as host:port,… Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/scaling.md#several-redis-masters.',
     ),
   REDIS_MASTER_NAME: nonEmpty.max(100).default('items').describe('Name of the master in the Sentinels.'),
   REDIS_KEY_PREFIX: z
@@ -170,7 +170,7 @@ export const settingsSchema = z.object({
   HOLD_URL: place
     .optional()
     .describe(
-      'Where webhooks wait while Redis cannot save them: a folder or bucket as for the archive, see docs/holding.md.',
+      'Where webhooks wait while Redis cannot save them: a folder or bucket as for the archive, see docs/archive.md#hold-webhooks-during-an-outage.',
     ),
   HOLD_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
   HOLD_ACCESS_KEY_ID: nonEmpty

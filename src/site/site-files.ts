@@ -1,4 +1,4 @@
-// What sites write into the holding place. docs/second-site.md describes the files.
+// What sites write into the holding place. docs/reference/file-formats.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
 import { FileError, unlessLost } from '../files/errors.ts';
 import { type FileStore, overwrite, type StoredFile, writeVerified } from '../files/file-store.ts';

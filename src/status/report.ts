@@ -59,7 +59,7 @@ const instanceReport = z.strictObject({
   past: z.array(z.array(count).length(OUTCOMES.length + 1)).max(PAST_SECONDS),
 });
 
-/** Programs rely on them: add kinds, and never rename one. docs/notices.md explains each. */
+/** Programs rely on them: add kinds, and never rename one. docs/monitoring.md explains each. */
 export const PROBLEM_KINDS = [
   'redis-away',
   'webhooks-held',

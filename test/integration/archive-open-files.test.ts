@@ -1,4 +1,4 @@
-// The commands of docs/archive-format.md read the files without any code of the service.
+// The commands of docs/reference/file-formats.md read the files without any code of the service.
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
@@ -10,7 +10,7 @@ import { ROOT } from '../../stack/root.ts';
 import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { command, saved } from '../support/open-store.ts';
 
-const page = readFileSync(join(ROOT, 'docs/archive-format.md'), 'utf8');
+const page = readFileSync(join(ROOT, 'docs/reference/file-formats.md'), 'utf8');
 const [withJq = '', withDuckDb = ''] = /```sh\n([^]*?)```/.exec(page)?.[1]?.split('\n\n') ?? [];
 const duckdb = optionalProgram('duckdb');
 const isOfShop = (n: number): boolean => event(n).source === 'shop';

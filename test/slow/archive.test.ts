@@ -158,7 +158,7 @@ test.skipIf(!HAS_GARAGE)(
     const confirmed = await consume(stack.url, 'all', 1_000);
     expect(await archiveCommand(settings, 'verify')).toContain('The archive is whole');
 
-    // As in "Rebuild Redis" of docs/archive.md.
+    // As in "Rebuild Redis" of docs/backup.md.
     for (const part of [...stack.instances, ...stack.archivers]) await part.stop();
     await loseAllData(stack.redis);
     for (const part of [...stack.archivers, ...stack.instances]) await part.start();

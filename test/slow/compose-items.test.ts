@@ -1,4 +1,4 @@
-// The life of a server by docs/items.md, word for word, from an empty folder and the image. A ledger notes every webhook.
+// The life of a server by the manual, word for word, from an empty folder and the image. A ledger notes every webhook.
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -87,9 +87,9 @@ async function openServer() {
     return delivered;
   }
   /** Runs the commands below a heading of the manual. */
-  const follow = (heading: string, edit = (commands: string) => commands): Promise<string> =>
+  const follow = (page: string, heading: string, edit = (commands: string) => commands): Promise<string> =>
     run(
-      edit(commandsOf('items.md', heading))
+      edit(commandsOf(`${page}.md`, heading))
         .replace('IMAGE', `${repository}:${version}`)
         .replace('/mnt/backup', backups)
         .replace('VERSION', LATER),
@@ -104,13 +104,13 @@ async function openServer() {
     /** Installs, and connects a source and a handler in a container. */
     async install(edit?: (commands: string) => string) {
       const url = `http://127.0.0.1:${env['PORT']}`;
-      const said = await follow('Install', edit);
+      const said = await follow('items', 'Install', edit);
       expect(said.trimEnd().split('\n').at(-1)).toBe(`The service runs at ${url}`);
       const apiKey = /items_\w{12}_\S+/.exec(said)?.[0] ?? '';
       const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/items.md'), 'utf8'))?.[1] ?? '';
       writeFileSync(join(dir, 'docker-compose.own.yml'), own.replace('my-handler', handlerImage));
       writeFileSync(join(dir, 'ops/nginx/server.own.conf'), 'location = /own { return 204; }\n');
-      await follow('Files of your own');
+      await follow('items', 'Files of your own');
       const sender = ledgerSender(url, apiKey);
       await sender.connect('http://handler:3000/hooks');
       const expectWhole = async (): Promise<void> => {
@@ -150,8 +150,8 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
   const { sender, apiKey, expectWhole } = await server.install();
   expect(await server.run('./items install')).not.toContain('items_');
   expect((await server.attempt('./items doctor')).output).toContain('Problem: No backup has been made');
-  await sender.during(() => server.follow('Back up'));
-  expect(await server.follow('Prove a backup')).toMatch(/The drill passed: a restore brings back \d+ items/);
+  await sender.during(() => server.follow('backup', 'Back up'));
+  expect(await server.follow('backup', 'Test a backup')).toMatch(/The drill passed: a restore brings back \d+ items/);
   const refused = await server.attempt(`./items restore ${server.backups}`);
   expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('never overwrites data') as string });
   await expectWhole();
@@ -165,7 +165,7 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
   expect((await server.attempt('./items doctor')).output).toContain('Problem: redis-1 does not run');
   // The webhook is still held during the backup.
   await server.run('docker compose pause api && docker compose up --wait --no-deps redis-1');
-  expect(await server.follow('Back up')).toContain('1 held webhook');
+  expect(await server.follow('backup', 'Back up')).toContain('1 held webhook');
   await server.lose();
 
   // Its port is taken, so the first attempt stops after Redis has started.
@@ -175,7 +175,9 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
     { PORT: taken.port },
   );
   expect(stopped).toMatchObject({ code: 1, output: expect.stringContaining('To go on, run it again') as string });
-  expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+  expect(await server.follow('backup', 'Restore a lost server')).toContain(
+    `Restored ${sender.acknowledged.size} items`,
+  );
   await sender.send();
   await expectWhole();
   const stats = await server.run('./items stats --json', { ITEMS_API_KEY: apiKey });
@@ -191,24 +193,26 @@ test.skipIf(!HAS_GARAGE)(
     const server = await openServer();
     const settings = await bucketSettings();
     const { sender, expectWhole } = await server.install((commands) => `${commands.trimEnd()} ${settings}`);
-    await sender.during(() => server.follow('Back up'));
-    await sender.during(() => server.follow('Prove a backup'));
+    await sender.during(() => server.follow('backup', 'Back up'));
+    await sender.during(() => server.follow('backup', 'Test a backup'));
     await expectWhole();
     // At a stop, the archiver finishes the journal. Otherwise the test would depend on its lag.
     await server.run('docker compose stop api');
     await server.lose();
 
-    expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+    expect(await server.follow('backup', 'Restore a lost server')).toContain(
+      `Restored ${sender.acknowledged.size} items`,
+    );
     // As on Kubernetes.
     const check = `docker run --rm ${repository}:${LATER} update-check | docker compose exec -T api sh`;
     expect(await server.run(check)).toContain(`No change since ${version} affects`);
     await sender.during(async () => {
-      expect(await server.follow('Update')).toContain(`The service runs version ${LATER}.`);
+      expect(await server.follow('update', 'Update')).toContain(`The service runs version ${LATER}.`);
       expect((await server.attempt('./items status')).output).toMatch(new RegExp(`^Version +${LATER}`, 'm'));
       await server.run(
         `./items update ${version} && test ! -e ops/later && grep -x IMAGE=${repository}:${version} .env`,
       );
-      await server.follow('Grow and scale');
+      await server.follow('scaling', 'From the small deployment');
     });
     expect(
       (await server.run('docker compose up --wait >/dev/null 2>&1; docker compose ps --quiet api')).trim().split('\n'),
@@ -222,12 +226,14 @@ test('a Sentinel deployment is backed up, proved and restored', LONG, async () =
   const server = await openServer();
   const { sender, expectWhole } = await server.install((commands) => commands.replace(' --small', ''));
   expect(readFileSync(join(server.dir, '.env'), 'utf8')).toMatch(/^COMPOSE_PROFILES=push\nDURABILITY=disk$/m);
-  await sender.during(() => server.follow('Back up'));
-  await server.follow('Back up');
-  expect(await server.follow('Prove a backup')).toContain(`brings back ${sender.acknowledged.size} items`);
+  await sender.during(() => server.follow('backup', 'Back up'));
+  await server.follow('backup', 'Back up');
+  expect(await server.follow('backup', 'Test a backup')).toContain(`brings back ${sender.acknowledged.size} items`);
   await server.lose();
 
-  expect(await server.follow('Restore')).toContain(`Restored ${sender.acknowledged.size} items`);
+  expect(await server.follow('backup', 'Restore a lost server')).toContain(
+    `Restored ${sender.acknowledged.size} items`,
+  );
   await server.run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2 && docker compose kill redis-1');
   await sender.send();
   await expectWhole();

@@ -1,4 +1,4 @@
-// Sections of the runbook, production.md and operations.md word for word, one after the other on one real compose stack.
+// Sections of the runbook, backup.md, production.md and operations.md word for word, one after the other on one real compose stack.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -52,12 +52,12 @@ test('a restore after the loss of the volumes returns the backup, and what the a
   await consume(1);
   const open = (await client.save('confirmed after the backup')).item;
   await run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  expect(await follow('production', 'Back up by hand')).toMatch(/backup: redis-2:6379, (master|replica)/);
+  expect(await follow('backup', 'Back up by hand')).toMatch(/backup: redis-2:6379, (master|replica)/);
   const late = (await client.save('saved after the backup')).item;
   await consume(2);
   await writeLastJournalFile();
 
-  await follow('runbook', 'Restore after the loss of the volumes');
+  await follow('backup', 'Restore Redis by hand');
   const found = await Promise.all([confirmed, open, late].map(({ id }) => client.get(id)));
   expect(found).toEqual([confirmed, open, late]);
   const next = (await client.save('saved after the restore')).item;
@@ -67,7 +67,7 @@ test('a restore after the loss of the volumes returns the backup, and what the a
 test('a rebuild after the loss of the volumes returns items and subscriptions from the archive', SLOW, async () => {
   const { item } = await client.save('saved before the loss');
   await writeLastJournalFile();
-  expect(await run(commandsOf('archive.md', 'Rebuild Redis'))).toContain('Redis has all that the archive has');
+  expect(await run(commandsOf('backup.md', 'Rebuild Redis'))).toContain('Redis has all that the archive has');
   await answers(200);
   expect(await client.save('saved before the loss')).toMatchObject({ kind: 'duplicate', item });
   expect(await consume(1)).toEqual([item.id]);

@@ -9,8 +9,9 @@ import { commandsOf, operatorsClone } from '../support/operator.ts';
 import { postJson } from '../support/steady-senders.ts';
 
 needDocker();
-const block = (number: number): string => commandsOf('second-site.md', 'With Compose', number);
-const [COPY_KEY, START, TAKE_OVER, RECOVER] = [block(0), block(1), block(2), block(3)];
+const block = (heading: string, number = 0): string => commandsOf('second-site.md', heading, number);
+const [COPY_KEY, START] = [block('With Compose'), block('With Compose', 1)];
+const [TAKE_OVER, RECOVER] = [block('Take over'), block('Recover')];
 const BRIDGE = "docker network inspect bridge --format '{{(index .IPAM.Config 0).Subnet}}'";
 
 type Site = Awaited<ReturnType<typeof operatorsClone>>;

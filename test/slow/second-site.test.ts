@@ -115,22 +115,24 @@ test.skipIf(!HAS_GARAGE)('with a bucket: the first site is killed, recovered, an
   await first.end('SIGKILL');
   await send(b, 'during the outage');
 
-  expect(await follow('Take over')).toMatch(/will be missing[^]*Nothing was changed[^]*5\. The site b is active/);
+  expect(await follow('Let the standby take over')).toMatch(
+    /will be missing[^]*Nothing was changed[^]*5\. The site b is active/,
+  );
   await send(b, 'at the new site', '/v1/items');
   await expect.poll(() => siteProblemsAt(b)).toContain('run "archive recover" at b');
   const returned = await terminal('Start the first site');
   expect(await roleAt(a)).toBe('stepped-down');
   await send(a, 'at the old site');
-  expect(await follow('Recover', 1)).toContain('This site has all that the old site has acknowledged.');
+  expect(await follow('Recover the last items', 1)).toContain('This site has all that the old site has acknowledged.');
   await expect.poll(() => namesAt(b)).toEqual([...ledger].toSorted());
   await expect.poll(() => siteProblemsAt(b)).toBe('');
   await expect.poll(() => siteProblemsAt(a)).toContain('It can be emptied');
 
   await returned.end('SIGINT');
-  await terminal('Go back');
+  await terminal('Return to the first site');
   await send(b, 'before going back', '/v1/items');
   const before = await itemsAt(b);
-  expect(await follow('Go back', 1)).toMatch(
+  expect(await follow('Return to the first site', 1)).toMatch(
     /2\. The old site has stepped down[^]*nothing to recover[^]*Recovered items: 0\./,
   );
   await expect.poll(() => itemsAt(a)).toEqual(before);
@@ -150,7 +152,7 @@ test('with folders: the first site is only cut off, and goes on acknowledging', 
   await startBoth(drill);
   const erased = await send(a, 'erased later', '/v1/items');
   await follow('Lose the first site');
-  expect(await follow('Take over')).toContain('2. The old site has not handed over.');
+  expect(await follow('Let the standby take over')).toContain('2. The old site has not handed over.');
   for (const url of [a, b]) await send(url, 'at both');
   await send(a, 'late webhook');
   await send(a, 'late item', '/v1/items');
@@ -160,8 +162,8 @@ test('with folders: the first site is only cut off, and goes on acknowledging', 
   await expect.poll(() => siteProblemsAt(a)).toContain('would not notice a takeover');
   expect(await (await fetch(`${a}/readyz`)).json()).toMatchObject({ site: { seesClaims: false } });
 
-  await follow('Recover');
-  expect(await follow('Recover', 1)).toContain('Recovered items: 2.');
+  await follow('Recover the last items');
+  expect(await follow('Recover the last items', 1)).toContain('Recovered items: 2.');
   await expect.poll(() => namesAt(b)).toEqual([...ledger].toSorted());
   const pull = await postJson(`${a}/v1/subscriptions/all/pull`, '{}');
   expect(pull).toMatchObject({ status: 503, body: { detail: expect.stringContaining('another site has taken over') } });

@@ -6,8 +6,8 @@ import { waitFor } from '../../stack/wait.ts';
 import { commandsOf, commitOf, operatorsClone } from './operator.ts';
 import { postJson, steadyConsumer, steadySender } from './steady-senders.ts';
 
-const UPDATE = commandsOf('update.md', 'Update', 1);
-const backTo = (version: string): string => commandsOf('update.md', 'Go back').replace(/[\d.]+$/m, version);
+const UPDATE = commandsOf('update.md', 'Update with the script');
+const backTo = (version: string): string => commandsOf('update.md', 'Roll back').replace(/[\d.]+$/m, version);
 const restartsIn = (output: string): number => output.match(/^restart-redis: restarting/gm)?.length ?? 0;
 
 /** Each release takes a quarter of an hour or more. */

@@ -1,4 +1,4 @@
-// The service on three machines (docs/three-machines.md), each with its own Docker engine.
+// The service on three machines (docs/production.md#three-machines), each with its own Docker engine.
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

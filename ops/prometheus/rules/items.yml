@@ -254,7 +254,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: Webhooks cannot be held during an outage of Redis, or held ones cannot be saved.
-          description: The status page and the log name the cause (docs/holding.md#when-it-needs-a-person).
+          description: The status page and the log name the cause (docs/runbook.md#webhooks-cannot-be-held-or-saved).
           runbook_url: docs/runbook.md#holdingproblem
 
       # --- a second site ---
@@ -276,7 +276,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: A file of the archive is damaged or missing. Its items get 503, and nothing leaves Redis.
-          description: Bring the file back (docs/archive.md#a-file-is-damaged-or-missing).
+          description: Bring the file back (docs/backup.md#repair-a-damaged-archive-file).
           runbook_url: docs/runbook.md#archivedamaged
       - alert: ArchiveDiskFills
         expr: min(archive_disk_free_ratio{job="archiver"}) < 0.15
@@ -341,7 +341,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ if eq $value 0.0 }}There is no backup yet.{{ else }}The last backup is over two days old.{{ end }}'
-          description: Run "./items backup DIR", and see the log of your backup job (docs/items.md#back-up).
+          description: Run "./items backup DIR", and see the log of your backup job (docs/backup.md#back-up).
           runbook_url: docs/runbook.md#backupold
 
   - name: nginx

@@ -79,7 +79,7 @@ export class SiteJob {
     const untilMs = performance.now() + START_CHECK_MS;
     while (this.#watch.archive === undefined && performance.now() < untilMs) await sleep(TICK_MS / 10);
     // A site that has stepped down has an earlier archive, too, and must start to complete it.
-    if (this.#watch.archive === null) throw new ConfigError(`${why}. See "Go back" in docs/second-site.md`);
+    if (this.#watch.archive === null) throw new ConfigError(`${why}. See "Switch back" in docs/second-site.md`);
   }
 
   close(): void {

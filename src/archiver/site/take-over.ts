@@ -183,7 +183,7 @@ async function checkCopy(deps: TakeOverDeps, { newest, listing }: Takeovers, fai
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
     throw refusal(
       newest !== null && newest.site !== site.name
-        ? `The site ${newest.site} has taken over. To go back, ${first}see "Go back" in ${MANUAL}.`
+        ? `The site ${newest.site} has taken over. To go back, ${first}see "Switch back" in ${MANUAL}.`
         : `The site ${site.name} is no standby, because its Redis has data. Run "archive take-over" at the standby.`,
     );
   if (!acceptsLoss && !(await hasNoGaps(own)))
@@ -206,7 +206,7 @@ async function checkIsCurrent(deps: TakeOverDeps, takeovers: Takeovers, copied: 
     );
   const why = await whyReplaced(deps, takeovers);
   if (why === null) return null;
-  if (atOther === newest?.archive) throw refusal(`${why}. See "Go back" in ${MANUAL}.`);
+  if (atOther === newest?.archive) throw refusal(`${why}. See "Switch back" in ${MANUAL}.`);
   if (!acceptsLoss) throw refusal(`${why}. If that archive is lost for good, add --accept-loss.`);
   return newest;
 }

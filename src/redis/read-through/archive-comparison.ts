@@ -15,7 +15,7 @@ const RETRY_MS = 5_000;
 /** While Redis and the archive do not fit together. A bucket charges for each look. */
 const UNPAIRED_INTERVAL_MS = 30_000;
 
-const SEE_MANUAL = 'see "Rebuild Redis" in docs/archive.md';
+const SEE_MANUAL = 'see "Rebuild Redis" in docs/backup.md';
 
 /** What a partition in Redis says about its archive, see common.lua. */
 type ArchiveStamp = { readonly archive: string | null; readonly round: number; readonly hasFiles: boolean };
