@@ -13,7 +13,7 @@ const HELP = `item-integration COMMAND [options]
   up           starts everything on this machine: Redis, nginx and the service. Keeps its data in ./items-data.
                With --small, it fits a server of 512 MB
   key          creates, lists and revokes API keys
-  check-files  lists every mistake in the files of keys, sources and subscriptions
+  check-files  lists every error in the files of API keys, sources and subscriptions
   archive      verifies, copies and repairs the archive, and rebuilds Redis from it
   shards       moves items between Redis masters
   start        starts one instance of the service, with the settings in its environment

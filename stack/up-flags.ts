@@ -8,7 +8,7 @@ export const UP_HELP = `${commandName('up')} [options]
 Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C.
 
   --small         one process and one Redis, for a server of 512 MB; no failover
-  --grow          turn the small set-up in --keep into the Sentinel set, with all its data
+  --grow          turn the small deployment in --keep into a Sentinel deployment, with all its data
   --instances N   instances of the service, 1 to 16 (2)
   --shards N      Redis masters that share the items, 1 to 8 (1)
   --port P        port of nginx, 1 to 65535 (8080)

@@ -8,10 +8,10 @@ export const accept: Command = {
   summary: 'Saves the rejected webhooks of a source that are valid with its present secret.',
   usage: 'SOURCE [--dry-run | --discard] [options]',
   help: `  --dry-run           only count them
-  --discard           delete all that are kept, also the valid ones, and save none
+  --discard           delete all rejected webhooks, also the valid ones, and save none
 
 Correct the secret first. Webhooks whose signature is still wrong are never saved.
-The exit code is 1 if some are kept and none of them is valid.
+The exit code is 1 if there are rejected webhooks and none of them is valid.
 `,
   options: { 'dry-run': { type: 'boolean', default: false }, discard: { type: 'boolean', default: false } },
   deadlineSeconds: 60,

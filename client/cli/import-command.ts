@@ -34,8 +34,8 @@ export const importItems: Command = {
     'Saves what is in a file: JSON, CSV, an Excel workbook or lines of text, also compressed. Continues if it was interrupted.',
   usage: '(FILE | -) [options]',
   help: `  --dry-run           show the first items and what would fail, and send nothing
-  --dedup-key POINTER the member that identifies an item, such as /id; by default the whole content does. Give it
-                      several times if only several members together identify an item
+  --dedup-key POINTER the field that identifies an item, such as /id; by default the whole content does. Give it
+                      several times if only several fields together identify an item
   --source NAME       save events that were fetched from the sender of this webhook source, and add only those that it
                       missed. Their rule is that of the source
   --items POINTER     where the list of items is in a JSON document, such as /orders

@@ -12,7 +12,7 @@ export const notices: Command = {
   usage: '[--test] [options]',
   help: `  --test              save a test notice, and wait up to ${WAIT_MS / 1_000} s for each subscription that gets it
 
-With --test, the exit code is 1 unless all have delivered it. Links in notices then lead to the address in --url.
+With --test, the exit code is 1 unless all have delivered it. Links in notices then lead to the URL in --url.
 `,
   options: { test: { type: 'boolean', default: false } },
   deadlineSeconds: 30,

@@ -16,7 +16,7 @@ import { setup } from './setup-command.ts';
 import { deliveries, parked, pause, resend, resume, seek, subscriptions } from './subscription-commands.ts';
 import { undoImport } from './undo-command.ts';
 
-const COMMANDS: Readonly<Record<string, Command>> = {
+export const COMMANDS: Readonly<Record<string, Command>> = {
   import: importItems,
   undo: undoImport,
   export: exportItems,
@@ -41,7 +41,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 
-const HELP = `items COMMAND [options]
+export const HELP = `items COMMAND [options]
 
 ${Object.entries(COMMANDS)
   .map(([name, { summary }]) => `  ${name.padEnd(13)} ${summary}`)

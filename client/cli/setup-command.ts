@@ -28,11 +28,11 @@ export const setup: Command = {
   summary: 'Moves sources and subscriptions between a folder and the service, and sets their secrets.',
   usage: 'apply FOLDER | export [FOLDER] | secret ENTRY | test ENTRY | history [ENTRY] | rekey [options]',
   help: `  apply FOLDER        stores sources.json and subscriptions.json, with the secret files that they name
-  export [FOLDER]     writes the stored entries into these two files, and names the secret files to fill
+  export [FOLDER]     writes the configuration in Redis into these two files, and names the secret files to fill
   secret ENTRY        sets the secret of an entry such as sources/stripe, from standard input
   test sources/NAME   saves a signed test event; it is a real item, which subscriptions deliver
   history [ENTRY]     who changed what, newest first
-  rekey               encrypts all secrets with the newest set-up key
+  rekey               encrypts all secrets with the newest encryption key
 
   --dry-run           only show the differences
   --prune             for apply and export: also delete the entries that the other side does not have

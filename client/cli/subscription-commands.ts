@@ -36,7 +36,7 @@ A number after ~ can include items that the subscription does not want.
 };
 
 export const parked: Command = {
-  summary: 'Lists the items that a subscription has set aside, and why.',
+  summary: 'Lists the parked (dead-lettered) items of a subscription, and why they failed.',
   usage: 'NAME [--retry ID | --drop ID] [options]',
   help: `  --retry ID          deliver it again; "all" for every one
   --drop ID           never deliver it; "all" for every one`,

@@ -5,7 +5,7 @@
 set -eu
 mkdir -p "$2/keys" "$2/tls"
 cd "$1"
-tar -cf - items package.json .env.example nginx.conf docker-compose*.yml ops docs/*.md CHANGELOG.md LICENSE | tar -xf - -C "$2"
+tar -cf - items package.json .env.example nginx.conf docker-compose*.yml ops docs/*.md docs/reference/*.md CHANGELOG.md LICENSE | tar -xf - -C "$2"
 cd "$2"
 chmod -R u=rwX,go=rX .
 # The first line tells this image from all others. With the checksums, "./items update" notices edited files.

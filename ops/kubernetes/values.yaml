@@ -18,7 +18,7 @@ sources: {}
 subscriptions: {}
 # The files that they name, such as { stripe.secret: whsec_… }.
 secretFiles: {}
-# Settings of the service, see docs/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
+# Settings of the service, see docs/reference/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
 # Behind a gateway, set PUBLIC_URL and TRUST_PROXY: see docs/proxy.md.
 # With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
 # With a bucket in HOLD_URL, webhooks are held while Redis is away: see docs/archive.md#hold-webhooks-during-an-outage.

@@ -25,13 +25,13 @@ import { dropLostItems } from './losses.ts';
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
 
   verify      reads every file, and looks for missing items. Needs only ARCHIVE_URL
-  copy PLACE  copies the archive to a folder or bucket. A second run copies only what has changed. Needs only ARCHIVE_URL
+  copy TO     copies the archive to a folder or bucket. A second run copies only what has changed. Needs only ARCHIVE_URL
   rebuild     fills an empty or older Redis from the archive
   sweep       removes erased items and expired contents from the files now
   gather      gathers the search filters of all files now. The archiver does that every hour
   repair      writes damaged and missing files again, where Redis or the journal has their items
   take-over   at a standby: says what a takeover would miss. With --yes, makes this site the active one
-  recover [PLACE]  afterwards: brings what the old site has saved and erased last. Needs the settings of an instance
+  recover [FROM]  after a takeover: brings what the old site has saved and erased last. Needs the settings of an instance
 
   --data DIR     take the settings of "up --keep DIR"
   --accept-loss  for rebuild, repair, take-over and recover: give up the items whose only copy is lost

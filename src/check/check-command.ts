@@ -10,17 +10,17 @@ import { type AddressesOf, lookUp } from './check-addresses.ts';
 import { checkFiles, type FilePaths, type Findings } from './check-files.ts';
 import { jsonSchemas } from './json-schemas.ts';
 
-const HELP = `${commandName('check-files')} [FOLDER] [options]
+export const HELP = `${commandName('check-files')} [FOLDER] [options]
 
-Lists every mistake and warning in api-keys.json, sources.json, subscriptions.json and the files that they name. It needs
+Lists every error and warning in api-keys.json, sources.json, subscriptions.json and the files that they name. It needs
 no running service.
 
   FOLDER     by default keys/ (KEYS_DIR, also from .env), or API_KEYS_FILE, SOURCES_FILE and SUBSCRIPTIONS_FILE
-  --strict   count warnings as mistakes
+  --strict   count warnings as errors
   --schemas  instead of checking, write JSON Schemas into the folder, which give editors completion
   --help     this text
 
-Exit codes: 0 no mistakes, 1 mistakes, 2 invalid arguments or nothing to check`;
+Exit codes: 0 no errors, 1 errors, 2 invalid arguments or nothing to check`;
 
 type Output = { readonly text: string; readonly exitCode: 0 | 1 | 2 };
 

@@ -16,7 +16,7 @@ import { Keeper, type KeeperObserver } from './keeper.ts';
 import { Spread } from './spread.ts';
 
 /** Some of the service's settings. */
-const keeperSchema = settingsSchema.pick({
+export const keeperSchema = settingsSchema.pick({
   HOST: true,
   PORT: true,
   LOG_LEVEL: true,

@@ -80,9 +80,9 @@ const SAMPLERS = [
   'parentbased_traceidratio',
 ] as const;
 
-// All values are text. The table of settings in the documentation is generated from the descriptions.
+// All values are text. `npm run docs` writes the descriptions into docs/reference/settings.md, in this order.
 export const settingsSchema = z.object({
-  HOST: nonEmpty.default('127.0.0.1').describe('Address to listen on.'),
+  HOST: nonEmpty.default('127.0.0.1').describe('IP address to listen on.'),
   PORT: integerOr(3_000, 0, 65_535).describe('Port to listen on; 0 chooses a free one.'),
   METRICS_PORT: integer(0, 65_535)
     .optional()
@@ -91,29 +91,33 @@ export const settingsSchema = z.object({
     ),
   METRICS_TARGETS: list(metricsTarget)
     .optional()
-    .describe('Processes whose metrics are also on METRICS_PORT, at /metrics/all, as job=host:port,…'),
+    .describe('Other processes whose metrics are also served on METRICS_PORT, at /metrics/all, as `job=host:port,…`.'),
   STREAM_PORT: integer(0, 65_535).optional().describe('Separate port for streams from nginx, over HTTP/2 without TLS.'),
   LOG_LEVEL: z
     .enum(['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'])
     .default('info')
-    .describe('Lowest level of log lines.'),
+    .describe(
+      'Lowest level that is logged: `trace`, `debug`, `info`, `warn`, `error` or `fatal`. `silent` logs nothing.',
+    ),
   REDIS_URL: redisUrl
     .optional()
     .describe(
       'URL of a managed Redis or a single node, see docs/managed-redis.md. Every instance needs this, REDIS_SENTINELS or REDIS_CLUSTER.',
     ),
-  REDIS_SENTINELS: list(address).optional().describe('Sentinels as host:port,… One is enough to find the others.'),
+  REDIS_SENTINELS: list(address)
+    .optional()
+    .describe('The Sentinels, as `host:port,…`. One is enough to find the others.'),
   REDIS_CLUSTER: list(address)
     .optional()
     .describe(
-      'Nodes of a Redis Cluster as host:port,… Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/scaling.md#several-redis-masters.',
+      'Nodes of a Redis Cluster as `host:port,…`. Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/scaling.md#several-redis-masters.',
     ),
   REDIS_MASTER_NAME: nonEmpty.max(100).default('items').describe('Name of the master in the Sentinels.'),
   REDIS_KEY_PREFIX: z
     .string()
     .regex(/^[A-Za-z0-9:._-]{0,64}$/, 'must be up to 64 letters, digits or : . _ -')
     .default('')
-    .describe('Prefix of all keys, for several services in one Redis. It cannot change once there is data.'),
+    .describe('Prefix of all Redis keys, for several services in one Redis. It cannot change once there is data.'),
   REDIS_USERNAME: nonEmpty.optional().describe('ACL user of Redis.'),
   REDIS_PASSWORD: nonEmpty.optional().describe('Password of Redis.'),
   SENTINEL_USERNAME: nonEmpty.optional().describe('ACL user of the Sentinels.'),
@@ -127,8 +131,12 @@ export const settingsSchema = z.object({
   ACKS: z
     .union([z.literal('all'), integer(0, 16)], { error: 'must be "all" or a number from 0 to 16' })
     .optional()
-    .describe('Replicas that must confirm a save: a number, or `all` that could be promoted. Unset: `all`.'),
-  ACK_TIMEOUT_MS: integerOr(1_000, 50, 60_000).describe('After this time without confirmation, a save is tried again.'),
+    .describe(
+      'Replicas that must confirm a save: a number, or `all` for every replica that could become the master. Unset: `all`.',
+    ),
+  ACK_TIMEOUT_MS: integerOr(1_000, 50, 60_000).describe(
+    'If the replicas have not confirmed a save within this time, the instance retries the save.',
+  ),
   REPLICA_GRACE_MS: integerOr(REPLICA_GRACE_MS, 0, 3_600_000).describe(
     'With REDIS_URL: how long saves wait for a replica that has dropped out.',
   ),
@@ -148,18 +156,18 @@ export const settingsSchema = z.object({
   ),
   SAVE_DEADLINE_MS: integerOr(12_000, 100, 300_000).describe('A save or read that takes longer gets 503.'),
   MAX_PENDING_SAVES: integerOr(10_000, 1, 1_000_000).describe(
-    'Most saves that can wait in one instance. Further ones get 503.',
+    'Maximum number of saves that can wait in one instance. Further requests get 503.',
   ),
   MAX_CONTENT_BYTES: integerOr(1_048_576, 1_024, 4_194_304).describe(
-    'Largest content, in bytes of UTF-8. It can be raised to 4 MiB. A whole request has up to 8 MiB.',
+    "Maximum size of an item's content, in bytes of UTF-8. You can raise it to 4 MiB. A whole request can have up to 8 MiB.",
   ),
   MAX_CONTENT_LEVELS: integerOr(96, 1, 1_000_000).describe(
-    'Most levels of objects and arrays in a content for `/v1/items`. With more, the JSON parsers of some consumers fail on whole pages.',
+    'Maximum nesting depth of JSON content that is posted to `/v1/items`. With deeper content, the JSON parsers of some consumers fail on a whole page of items.',
   ),
   CONTENT_RETENTION: retention
     .optional()
     .describe(
-      'How long contents are kept, such as `30d` or `36h`, at least `1d`. Their duplicates are still recognised. Unset: for ever.',
+      'How long contents are kept, such as `30d` or `36h`, at least `1d`. Duplicates of expired items are still recognised. Unset: forever.',
     ),
   ARCHIVE_URL: place
     .optional()
@@ -170,26 +178,30 @@ export const settingsSchema = z.object({
   HOLD_URL: place
     .optional()
     .describe(
-      'Where webhooks wait while Redis cannot save them: a folder or bucket as for the archive, see docs/archive.md#hold-webhooks-during-an-outage.',
+      'Where webhooks are held (buffered) while Redis cannot save them: a folder or bucket, written like ARCHIVE_URL. See docs/archive.md#hold-webhooks-during-an-outage.',
     ),
   HOLD_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
   HOLD_ACCESS_KEY_ID: nonEmpty
     .optional()
-    .describe('Access key of that bucket. Unset: the same access as for the archive.'),
+    .describe('Access key of that bucket. Unset: the same credentials as for the archive.'),
   HOLD_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   SITE: z
     .string()
     .regex(SITE_NAME, 'must be up to 32 small letters, digits or -')
     .optional()
     .describe('Name of this site, if there is a second one that can take over, see docs/second-site.md.'),
-  STANDBY_OF: place.optional().describe('At a standby: the archive of the other site, which it copies.'),
+  STANDBY_OF: place
+    .optional()
+    .describe(
+      'Makes this site a standby. The value is the ARCHIVE_URL of the other site, whose archive the standby copies.',
+    ),
   STANDBY_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
   STANDBY_ACCESS_KEY_ID: nonEmpty
     .optional()
-    .describe('Access key that may read that bucket. Unset: the same access as for the archive.'),
+    .describe('Access key that may read that bucket. Unset: the same credentials as for the archive.'),
   STANDBY_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
-    'Most open feeds at one instance. One client can have them all, but loses up to a quarter when other clients connect.',
+    'Maximum number of open feeds at one instance. One client can use all of them, but up to a quarter of its feeds are closed when other clients connect.',
   ),
   FORMER_METRICS: z
     .enum(['on'])
@@ -198,7 +210,7 @@ export const settingsSchema = z.object({
   AUDIT_LOG: nonEmpty.optional().describe('File of the audit log: a line for each save, erasure and rejected API key.'),
   RATE_LIMIT_PER_SECOND: integer(1, 1_000_000)
     .optional()
-    .describe('Limit of requests and items per second, from one client (or address) to one instance.'),
+    .describe('Maximum number of requests and items per second from one client (or IP address) to one instance.'),
   RATE_LIMIT_BURST: integer(1, 10_000_000)
     .optional()
     .describe(
@@ -206,7 +218,7 @@ export const settingsSchema = z.object({
     ),
   MAX_REQUESTS_PER_CLIENT: integer(1, 100_000)
     .optional()
-    .describe('Limit of concurrent requests from one client to one instance.'),
+    .describe('Maximum number of concurrent requests from one client to one instance.'),
   PARTITIONS: integerOr(12, 1, MAX_PARTITIONS).describe(
     'Number of logs over which items are spread. It applies only to an empty Redis; existing data keeps its number.',
   ),
@@ -216,12 +228,12 @@ export const settingsSchema = z.object({
   TRUST_PROXY: list(nonEmpty.max(64))
     .optional()
     .describe(
-      'Proxies in front of the service, whose X-Forwarded-* headers count: IP addresses, CIDR ranges, `loopback` or `private`. See docs/proxy.md.',
+      'Proxies in front of the service, whose `X-Forwarded-*` headers are trusted: IP addresses, CIDR ranges, `loopback` or `private`. See docs/proxy.md.',
     ),
   PUBLIC_URL: publicUrl
     .optional()
     .describe(
-      'Where senders and people reach the service, such as `https://hooks.example.com` or `https://example.com/hooks`. See docs/proxy.md.',
+      'The URL at which senders and browsers reach the service, such as `https://hooks.example.com` or `https://example.com/hooks`. See docs/proxy.md.',
     ),
   CORS_ORIGINS: z
     .string()
@@ -235,15 +247,17 @@ export const settingsSchema = z.object({
     .transform((names) => names.map((name) => name.toLowerCase()))
     .optional()
     .describe(
-      'Host names for requests without an API key, or `*`. Addresses and private names (no dot, `.local`, `.internal`, `.test`, `.svc`) always work.',
+      'Host names that requests without an API key may use, or `*`. IP addresses and private names (no dot, `.local`, `.internal`, `.test`, `.svc`) always work.',
     ),
-  API_KEYS_FILE: nonEmpty.optional().describe('File of API keys, see `npm run key`. Unset: requests need no key.'),
+  API_KEYS_FILE: nonEmpty
+    .optional()
+    .describe('File of API keys, which `./items key` and `npm run key` write. Unset: requests need no API key.'),
   SOURCES_FILE: nonEmpty.optional().describe('File of webhook sources, see docs/webhooks.md.'),
   SUBSCRIPTIONS_FILE: nonEmpty.optional().describe('File of subscriptions, see docs/subscriptions.md.'),
   SETUP_KEY_FILE: nonEmpty
     .optional()
     .describe(
-      'File of the keys that encrypt stored secrets, see docs/setup.md. The push workers need it, too. Unset: only files can set up.',
+      'File with the encryption key for secrets that are entered in the console or API, see docs/setup.md. The push workers need it, too. Unset: sources and subscriptions can be configured only in files.',
     ),
   PUSH_TARGETS: list(
     z
@@ -253,24 +267,26 @@ export const settingsSchema = z.object({
   )
     .optional()
     .describe(
-      'Where a stored push may go: host names replace "all public HTTPS addresses", and `private:NAME` (one host at any private address), ranges or `loopback` are added. Set it for the push workers, too.',
+      'Allowed endpoints of pushes that are configured in the console or API. Unset: all public HTTPS URLs. If you list host names, only those public hosts are allowed. `private:NAME` (one host at any private IP address), CIDR ranges and `loopback` allow private endpoints. Set it for the push workers, too.',
     ),
   PUSH_KEY: z
     .string()
     .min(32, 'must have at least 32 characters')
     .optional()
     .describe(
-      'Key with which the push workers log in to the instances. Both need the same, of at least 32 characters.',
+      'Shared secret with which the push workers authenticate to the instances. Give both the same value, of at least 32 characters.',
     ),
   AUTH: z
     .enum(['off'])
     .optional()
-    .describe('`off` allows a start without API keys, even if other machines can connect or there were keys before.'),
+    .describe(
+      '`off` allows a start without API keys, even if other machines can connect or there were API keys before.',
+    ),
   PUBLISH: z
     .union([z.ipv4(), z.ipv6()], 'must be an IP address')
     .optional()
     .describe(
-      'Address at which a proxy or container publishes the service. Any but a loopback address needs API keys. Unset: HOST.',
+      'IP address at which a proxy or container publishes the service. Unless it is a loopback address, the service needs API keys. Unset: HOST.',
     ),
   OTEL_EXPORTER_OTLP_ENDPOINT: z
     .url({ protocol: /^https?$/, error: 'must be an http:// or https:// URL' })
@@ -285,9 +301,9 @@ export const settingsSchema = z.object({
     .regex(/^(0(\.\d+)?|1(\.0+)?)$/, 'must be a number from 0 to 1')
     .transform(Number)
     .prefault('1')
-    .describe('Share of requests for `…traceidratio`, from 0 to 1.'),
+    .describe('Share of requests that the samplers `traceidratio` and `parentbased_traceidratio` trace, from 0 to 1.'),
   OTEL_SERVICE_NAME: nonEmpty.max(100).default('item-integration').describe('Name of the service in traces.'),
-  SHUTDOWN_GRACE_MS: integerOr(15_000, 100, 600_000).describe('Time limit of a shutdown.'),
+  SHUTDOWN_GRACE_MS: integerOr(15_000, 100, 600_000).describe('Time limit for a graceful shutdown.'),
 });
 
 /** Settings with secrets. Each can be given as `<NAME>_FILE`, the path of a file with the value. */

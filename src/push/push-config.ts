@@ -4,7 +4,7 @@ import { type Environment, readSettings } from '../process/config.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { type Proxy, proxyIn } from './proxy.ts';
 
-const pushSchema = settingsSchema
+export const pushSchema = settingsSchema
   .pick({
     HOST: true,
     PORT: true,
@@ -17,7 +17,9 @@ const pushSchema = settingsSchema
     SHUTDOWN_GRACE_MS: true,
   })
   .extend({
-    ITEMS_URL: z.url({ protocol: /^https?$/, error: 'must be the http:// or https:// URL of the instances' }),
+    ITEMS_URL: z
+      .url({ protocol: /^https?$/, error: 'must be the http:// or https:// URL of the instances' })
+      .describe('URL of the instances, or of the load balancer in front of them. It is required.'),
   });
 
 export type PushConfig = Readonly<z.output<typeof pushSchema>> & { readonly proxy: Proxy | null };

@@ -21,7 +21,7 @@ export const SHARDS_HELP = `${commandName('shards')} [COMMAND]
   (none)            lists the shards with their partitions
   add NODE,NODE,…   adds a master and its replicas, and moves partitions there until all have the same share
   remove NODE       moves all partitions away from the shard of this node, and removes it from the cluster
-  import            moves everything from the Sentinel set in REDIS_SENTINELS to an empty cluster
+  import            moves everything from the Sentinel deployment in REDIS_SENTINELS to an empty cluster
 
 NODE is host:port with an IP address. Added nodes run as nodes of a Redis Cluster, and are empty.
 The service continues meanwhile. After an interruption, repeat the command.

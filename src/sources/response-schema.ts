@@ -37,26 +37,42 @@ const textWith = (words: Parameters<typeof parseText>[1]) => readBy((text) => pa
 const digestOf = (of: ReturnType<typeof textWith>) =>
   z
     .strictObject({
-      of,
-      algorithm: z.enum(['sha1', 'sha256', 'sha512']).default('sha256'),
-      encoding: z.enum(['hex', 'base64']),
+      of: of.describe(
+        'The text that is hashed. It can contain `{header:NAME}`, `{query:NAME}` and `{body:/POINTER}`, and in `hash` also `{url}` and `{secret}`.',
+      ),
+      algorithm: z.enum(['sha1', 'sha256', 'sha512']).default('sha256').describe('The hash function.'),
+      encoding: z.enum(['hex', 'base64']).describe('The encoding of the result.'),
     })
     .optional();
 
 const members = {
-  status: z.literal([200, 201, 202, 204], 'must be 200, 201, 202 or 204').default(200),
+  status: z
+    .literal([200, 201, 202, 204], 'must be 200, 201, 202 or 204')
+    .default(200)
+    .describe('The status code of the response.'),
   type: z
     .string()
     .max(200)
     .regex(/^[\w.+-]+\/[\w.+-]+(?:;[ -~]*)?$/, 'must be a media type like application/json')
-    .optional(),
-  headers: z.record(z.string(), textWith(IN_RESPONSE)).default({}),
+    .optional()
+    .describe('The `Content-Type` of the response. Unset: plain text or JSON, depending on `body`.'),
+  headers: z
+    .record(z.string(), textWith(IN_RESPONSE))
+    .default({})
+    .describe('Up to 16 response headers, by name. Their values can contain the same placeholders as `body`.'),
   body: z
     .union([z.string(), z.array(z.unknown()), z.record(z.string(), z.unknown())], 'must be a text, an object or a list')
-    .default(''),
-  hash: digestOf(textWith(['url', 'secret'])),
-  hmac: digestOf(textWith([])),
-  secretFile: z.string().min(1).optional(),
+    .default('')
+    .describe(
+      'The response body. An object or list is sent as JSON. It can contain `{header:NAME}`, `{query:NAME}`, `{body:/POINTER}`, `{url}`, `{hash}`, `{hmac}`, and `{nowMs}` for the time in milliseconds.',
+    ),
+  hash: digestOf(textWith(['url', 'secret'])).describe('Defines the placeholder `{hash}`.'),
+  hmac: digestOf(textWith([])).describe('Defines the placeholder `{hmac}`.'),
+  secretFile: z
+    .string()
+    .min(1)
+    .optional()
+    .describe('The file with the secret for `hmac`, and for `{secret}` in `hash`. Unset: the secret of the source.'),
 };
 const written = z.strictObject(members);
 
@@ -121,7 +137,8 @@ export const addressCheck = z
         z.string(),
         z.union([z.string().max(1_000), z.number(), z.boolean()], 'must be a text, a number, true or false'),
       )
-      .default({}),
+      .default({})
+      .describe('Values that the handshake must have, such as `{ "body:/type": "ping" }`. `"*"` is any value.'),
     allow: z
       .array(
         readBy(
@@ -130,8 +147,16 @@ export const addressCheck = z
         ),
       )
       .max(32)
-      .default([]),
-    unsigned: z.boolean().default(false),
+      .default([])
+      .describe(
+        'Other data that the handshake may carry, such as `body:/sentAt` or `query:nonce`. `body` allows any body: use it only if `when` rules out every event.',
+      ),
+    unsigned: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Whether the handshake comes without the signature, password or token of the source. A GET never needs one.',
+      ),
     ...members,
   })
   .transform(({ when, allow, unsigned, ...rest }, context): AddressCheck => {

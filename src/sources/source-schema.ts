@@ -17,7 +17,12 @@ const durationMs = (text: string): number | null => {
   const [, count, unit] = /^([1-9]\d{0,3})([smhd])$/.exec(text) ?? [];
   return unit === undefined ? null : Number(count) * UNITS[unit as keyof typeof UNITS];
 };
-const secretFile = z.string().min(1);
+const secretFile = z
+  .string()
+  .min(1)
+  .describe(
+    'The file with the secret, relative to the sources file. To rotate the secret, add the new one on a second line. With `public-key`, the file has the public key or certificate.',
+  );
 const tokenPlace = (text: string) => {
   const place = placeIn(text);
   return place?.place === 'body' ? null : place;
@@ -25,20 +30,32 @@ const tokenPlace = (text: string) => {
 const itemsPath = (text: string) => (text === 'none' ? text : text.startsWith('body:') ? pathOf(text.slice(5)) : null);
 const place = readBy(placeIn, 'like header:x-signature or body:/signature');
 
+const SCHEME =
+  'The name of a sender with a preset, see docs/reference/senders.md. For other senders: `hmac`, `public-key` (Ed25519, ECDSA or RSA), `token`, `basic` (Basic authentication, whose secret is `user:password`), or `none`.';
+const IN =
+  'With `token`: where the token is, as `header:NAME` or `query:NAME`. With `hmac` and `public-key`: where the signature is, instead of `header`, as `query:NAME` or `body:/POINTER`.';
+
 const signature = {
   secretFile,
-  /** The header of the signature, or another place. */
-  header: headerName.optional(),
-  in: place.optional(),
-  prefix: z.string().max(100).default(''),
-  encoding: z.enum(['hex', 'base64']),
-  algorithm: z.enum(['sha1', 'sha256', 'sha512']).default('sha256'),
-  signs: readBy(
-    (text) => (text.length <= 1_000 ? templateOf(text) : null),
-    'like {header:x-timestamp}.{body}',
-  ).optional(),
-  url: z.url({ protocol: /^https?$/ }).optional(),
-  tolerance: readBy(durationMs, 'a duration like 5m').optional(),
+  header: headerName.optional().describe('With `hmac` and `public-key`: the header that has the signature.'),
+  in: place.optional().describe(IN),
+  prefix: z.string().max(100).default('').describe('The text in front of the signature, such as `v1=`.'),
+  encoding: z.enum(['hex', 'base64']).describe('The encoding of the signature. `hmac` and `public-key` require it.'),
+  algorithm: z.enum(['sha1', 'sha256', 'sha512']).default('sha256').describe('The hash function of the signature.'),
+  signs: readBy((text) => (text.length <= 1_000 ? templateOf(text) : null), 'like {header:x-timestamp}.{body}')
+    .optional()
+    .describe(
+      'The signed text, if it is not just the body. It can contain `{body}`, `{url}`, `{method}`, `{header:NAME}`, `{query:NAME}`, `{body:/POINTER}`, `{t}` (the part `t=…` of the signature header), `{form}` (all names and values of a form) and `{crc32}` (the checksum of the body). With `{secret}`, the signature is a plain hash instead of an HMAC.',
+    ),
+  url: z
+    .url({ protocol: /^https?$/ })
+    .optional()
+    .describe(
+      'The URL that you gave to the sender, if the signature covers it and it does not begin with `PUBLIC_URL`.',
+    ),
+  tolerance: readBy(durationMs, 'a duration like 5m')
+    .optional()
+    .describe('How old a signed timestamp may be, such as `10m`. Unset: `5m`, or the value of the preset.'),
 };
 const hasPlace = ({ header, in: at }: { header?: string | undefined; in?: FieldSelector | undefined }): boolean =>
   (header === undefined) !== (at === undefined);
@@ -47,22 +64,25 @@ const ONE_PLACE = 'needs either header or in, where the signature is';
 const verify = z.discriminatedUnion(
   'scheme',
   [
-    z.strictObject({ scheme: z.enum(['standard-webhooks', 'microsoft-graph']), secretFile }),
+    z.strictObject({ scheme: z.enum(['standard-webhooks', 'microsoft-graph']).describe(SCHEME), secretFile }),
     z
       .strictObject({
-        scheme: z.literal('hmac'),
+        scheme: z.literal('hmac').describe(SCHEME),
         ...signature,
-        secretEncoding: z.enum(['text', 'hex', 'base64']).default('text'),
+        secretEncoding: z
+          .enum(['text', 'hex', 'base64'])
+          .default('text')
+          .describe('With `hmac`: how the secret is encoded in its file.'),
       })
       .refine(hasPlace, ONE_PLACE),
-    z.strictObject({ scheme: z.literal('public-key'), ...signature }).refine(hasPlace, ONE_PLACE),
-    z.strictObject({ scheme: z.literal('basic'), secretFile }),
+    z.strictObject({ scheme: z.literal('public-key').describe(SCHEME), ...signature }).refine(hasPlace, ONE_PLACE),
+    z.strictObject({ scheme: z.literal('basic').describe(SCHEME), secretFile }),
     z.strictObject({
-      scheme: z.literal('token'),
+      scheme: z.literal('token').describe(SCHEME),
       secretFile,
-      in: readBy(tokenPlace, 'like query:token or header:x-token'),
+      in: readBy(tokenPlace, 'like query:token or header:x-token').describe(IN),
     }),
-    z.strictObject({ scheme: z.literal('none') }),
+    z.strictObject({ scheme: z.literal('none').describe(SCHEME) }),
   ],
   {
     error: ({ input }) =>
@@ -74,10 +94,14 @@ const verify = z.discriminatedUnion(
 export type Verify = z.output<typeof verify>;
 
 /** A well-known sender needs only its secret, and can have any member of its scheme. */
-const writtenVerify = z.union([z.literal('none'), verify, z.looseObject({ scheme: z.enum(SENDER_NAMES), secretFile })]);
+const writtenVerify = z.union([
+  z.literal('none'),
+  verify,
+  z.looseObject({ scheme: z.enum(SENDER_NAMES).describe(SCHEME), secretFile }),
+]);
 
 const source = z.strictObject({
-  space: clientName.optional(),
+  space: clientName.optional().describe('The space (tenant) of the items. Only clients of this space see them.'),
   dedupKey: z
     .union([z.string(), z.array(z.string())], 'must be a text or a list of texts')
     .transform((given) => [given].flat())
@@ -87,27 +111,89 @@ const source = z.strictObject({
         .min(1)
         .max(8),
     )
-    .optional(),
-  ignore: z.array(readBy(pathOf, 'a JSON pointer like /sentAt')).min(1).max(32).optional(),
-  headers: z.array(headerName).max(16).optional(),
-  parameters: z.array(z.string().min(1).max(100)).max(16).optional(),
-  items: readBy(itemsPath, 'like body:/* or body:/events, or none').optional(),
-  hold: z.boolean().optional(),
-  keepRejected: z.boolean().optional(),
-  response: response.optional(),
-  checks: z.array(addressCheck).max(16).optional(),
-  timeout: readBy(durationMs, 'a duration like 10s').optional(),
-  expectEvery: readBy(durationMs, 'a duration like 1h').optional(),
+    .optional()
+    .describe(
+      'The deduplication key: webhooks with the same value are duplicates. It is `body:/POINTER`, `header:NAME`, `query:NAME`, `path` (the URL path below the source), `body` (the whole body), or a list of up to 8 of these. With `delivery`, every webhook is new. Unset: the rule of the preset, or else the id in the headers of Standard Webhooks or CloudEvents, or else the body.',
+    ),
+  ignore: z
+    .array(readBy(pathOf, 'a JSON pointer like /sentAt'))
+    .min(1)
+    .max(32)
+    .optional()
+    .describe(
+      'Fields that do not count when bodies are compared, as JSON pointers such as `/attempt`. `*` is every element of a list.',
+    ),
+  headers: z
+    .array(headerName)
+    .max(16)
+    .optional()
+    .describe(
+      'Headers to include in the JSON of the item. The others, except credentials, are in its original request.',
+    ),
+  parameters: z
+    .array(z.string().min(1).max(100))
+    .max(16)
+    .optional()
+    .describe(
+      'Query parameters to store although their names look like credentials, such as `code`. Everybody who reads items sees them.',
+    ),
+  items: readBy(itemsPath, 'like body:/* or body:/events, or none')
+    .optional()
+    .describe(
+      'Where the events are if one webhook has several, such as `body:/*` or `body:/value`. Each event becomes an item of its own. `none` saves the whole list as one item, even if the preset would split it.',
+    ),
+  hold: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether a webhook is held (buffered on disk) and acknowledged if Redis has not confirmed it after a second. Unset: `true` for senders with a preset, for sources with `response` and with two sites, and otherwise `false`.',
+    ),
+  keepRejected: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether webhooks with a wrong signature are stored, so that you can recover them after you correct the secret. Unset: `true`.',
+    ),
+  response: response
+    .optional()
+    .describe(
+      'What the sender gets for an event that is saved or held. A string is sent as the body, with status 200, and `""` is an empty body. An object describes any other response.',
+    ),
+  checks: z
+    .array(addressCheck)
+    .max(16)
+    .optional()
+    .describe(
+      'Verification handshakes: requests that get a response and are not saved. A request is a handshake only if it has a value for each placeholder of the response, and carries no other data.',
+    ),
+  timeout: readBy(durationMs, 'a duration like 10s')
+    .optional()
+    .describe(
+      'How long the sender waits for a response, such as `10s`. A webhook that is neither saved nor held gets 503 up to a second before this time ends. Unset: `5s`, or the value of the preset.',
+    ),
+  expectEvery: readBy(durationMs, 'a duration like 1h')
+    .optional()
+    .describe('If no webhook arrives for this long, such as `1h` or `1d`, you get a notice and an alert.'),
   echo: z
     .union([
       place.transform((from) => ({ from, to: undefined })),
-      z.strictObject({ from: place, to: place.optional() }),
+      z.strictObject({
+        from: place.describe('Where the request has the value: `body:/POINTER`, `header:NAME` or `query:NAME`.'),
+        to: place.optional().describe('Where the response has the value, such as `body:/verification`.'),
+      }),
     ])
-    .optional(),
+    .optional()
+    .describe(
+      'A value of the request that the sender expects back in a verification handshake, such as `body:/challenge` or `header:NAME`.',
+    ),
   verify: writtenAs(
     writtenVerify,
     z.preprocess((given) => (given === 'none' ? { scheme: 'none' } : given), verify),
-  ).optional(),
+  )
+    .optional()
+    .describe(
+      'How the service verifies that a webhook comes from the sender. `"none"` lets everybody post. Unset: the sender needs an API key with the scope `items:write`.',
+    ),
   preset: z.instanceof(Preset, { error: 'is not a member of a source' }).optional(),
 });
 export type SourceEntry = z.output<typeof source>;

@@ -23,11 +23,13 @@ const oneOrMore = <T extends z.ZodType>(one: T) =>
   );
 
 const operators = {
-  prefix: oneOrMore(z.string().min(1).max(1_000)).optional(),
-  gt: limit,
-  gte: limit,
-  lt: limit,
-  lte: limit,
+  prefix: oneOrMore(z.string().min(1).max(1_000))
+    .optional()
+    .describe('The value begins with this string, or with one in this list.'),
+  gt: limit.describe('The value is a number that is greater than this one.'),
+  gte: limit.describe('The value is a number that is greater than or equal to this one.'),
+  lt: limit.describe('The value is a number that is less than this one.'),
+  lte: limit.describe('The value is a number that is less than or equal to this one.'),
 };
 
 /** A value, or an object of operators. Not a union, whose message would not say what is wrong in the object. */
@@ -49,8 +51,13 @@ const OPERATORS = 'prefix, not, exists, gt, gte, lt and lte';
 const choice = valueOr(
   z.strictObject({
     ...operators,
-    exists: z.boolean().optional(),
-    not: oneOrMore(valueOr(z.strictObject(operators))).optional(),
+    exists: z
+      .boolean()
+      .optional()
+      .describe('Whether the field must be present or missing. `null` and an empty list count as missing.'),
+    not: oneOrMore(valueOr(z.strictObject(operators)))
+      .optional()
+      .describe('The field is missing, or matches none of these values or operators.'),
   }),
 );
 

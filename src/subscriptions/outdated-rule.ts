@@ -22,17 +22,26 @@ const order = z
 
 export const outdatedRule = z
   .strictObject({
-    /** The first of these places that has a value counts. */
-    version: places.optional(),
-    /** Decides between equal versions, or alone. */
+    version: places
+      .optional()
+      .describe(
+        'The field path of the version, which is a number or a time. In a list of up to 8 paths, the first that has a value counts. The rule needs `version` or `steps`.',
+      ),
     steps: z
       .record(placeText, order)
       .refine((given) => Object.keys(given).length === 1, 'must have one place, like {"/status": ["sent", "read"]}')
-      .optional(),
-    /** Tell objects apart, together with the source and the order key. */
-    per: places.optional(),
+      .optional()
+      .describe(
+        'One field path with up to 50 values in their order, such as `{ "/status": ["sent", "read"] }`. It decides between equal versions, or alone without `version`. `*` is every other value, and values in an inner list are the same step.',
+      ),
+    per: places
+      .optional()
+      .describe('Up to 8 field paths that tell objects apart, in addition to the source and the order key.'),
     // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name
-    then: z.enum(['mark', 'skip']).default('mark'),
+    then: z
+      .enum(['mark', 'skip'])
+      .default('mark')
+      .describe('Whether an outdated item is delivered with a mark, or skipped.'),
   })
   .refine(({ version, steps }) => version !== undefined || steps !== undefined, 'needs version or steps');
 

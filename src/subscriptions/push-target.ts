@@ -47,36 +47,82 @@ export const pushTarget = z
     url: readBy(
       addressWithoutSecret,
       'an https:// address without user, password or token; put such an address into a file, and name it in urlFile',
-    ).optional(),
-    /** Contains the address, if that has a secret in it. */
-    urlFile: file.optional(),
-    /** The item as JSON, the request that it came with, or a notice as a message. */
-    as: z.enum(['item', 'original', ...CHAT_FORMATS]).default('item'),
-    /** Adds the sub-path of a webhook to the address. Not by default, because whoever posts it chooses that path. */
-    appendPath: z.boolean().optional(),
-    /** Signs the requests (Standard Webhooks). Original requests have the signature of their sender, and need none. */
-    secretFile: file.optional(),
-    /** The text of the header Authorization. */
-    authorizationFile: file.optional(),
-    /** The text of further headers, by their names. */
+    )
+      .optional()
+      .describe(
+        'The URL of the endpoint. It must not contain a password, or a parameter such as `token` or `sig`. A push needs either `url` or `urlFile`.',
+      ),
+    urlFile: file
+      .optional()
+      .describe(
+        'A file with the URL, if the URL contains a secret, as those of Slack and Teams do. `user:password@` in it is sent as Basic authentication.',
+      ),
+    as: z
+      .enum(['item', 'original', ...CHAT_FORMATS])
+      .default('item')
+      .describe(
+        'What is sent: the item as JSON, or the original request of the sender, re-signed. The other values are chat formats, which only notices can use.',
+      ),
+    appendPath: z
+      .boolean()
+      .optional()
+      .describe(
+        'With `original`: appends the URL path below the source to the URL of the endpoint. It is off by default, because whoever posts the webhook chooses that path.',
+      ),
+    secretFile: file
+      .optional()
+      .describe(
+        'A file with the secret that signs the requests (Standard Webhooks): at least 24 random bytes in base64. No source or other subscription may have the same secret. Only `"as": "item"` requires it.',
+      ),
+    authorizationFile: file
+      .optional()
+      .describe('A file with the value of the `Authorization` header, such as `Bearer …`.'),
     headerFiles: z
       .record(headerName, file)
       .refine((given) => Object.keys(given).length <= MAX_HEADERS, `must be at most ${MAX_HEADERS}`)
-      .default({}),
-    /** The CAs that are trusted instead of the public ones. */
-    caFile: file.optional(),
-    /** The client certificate and its key. */
-    certFile: file.optional(),
-    keyFile: file.optional(),
-    /** Statuses besides 2xx that mean done. */
-    accept: z.array(z.int().min(200).max(599)).max(32).default([]),
-    timeoutSeconds: z.int().min(1).max(300).default(15),
-    /** Requests at the same time, over all processes. */
-    concurrency: z.int().min(1).max(100).default(10),
-    /** Requests per second, over all processes. */
-    perSecond: z.int().min(1).max(10_000).optional(),
-    /** Private networks that the receiver may be in. */
-    allow: z.array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16')).max(16).default([]),
+      .default({})
+      .describe('Up to 16 further headers, each with a file that has its value: `{ "x-api-key": "gateway.key" }`.'),
+    caFile: file
+      .optional()
+      .describe(
+        'A PEM file with the certificate authorities that may sign the certificate of the endpoint. They replace the public ones.',
+      ),
+    certFile: file
+      .optional()
+      .describe('A PEM file with a client certificate and its chain, for mutual TLS. It needs `keyFile`.'),
+    keyFile: file.optional().describe('A PEM file with the private key of `certFile`, without a passphrase.'),
+    accept: z
+      .array(z.int().min(200).max(599))
+      .max(32)
+      .default([])
+      .describe(
+        'Status codes besides 2xx that count as delivered. Google Apps Script needs `[302]`. A redirect is never followed.',
+      ),
+    timeoutSeconds: z
+      .int()
+      .min(1)
+      .max(300)
+      .default(15)
+      .describe('The time limit for the DNS lookup, the connection and the response headers together.'),
+    concurrency: z
+      .int()
+      .min(1)
+      .max(100)
+      .default(10)
+      .describe('The maximum number of concurrent requests, over all push workers.'),
+    perSecond: z
+      .int()
+      .min(1)
+      .max(10_000)
+      .optional()
+      .describe('The maximum number of requests per second, over all push workers. Unset: no limit.'),
+    allow: z
+      .array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16'))
+      .max(16)
+      .default([])
+      .describe(
+        'Private networks that the endpoint may be in, such as `10.2.0.0/16`. Only in files: for the console and the API, use the setting `PUSH_TARGETS`.',
+      ),
   })
   .refine(({ as, secretFile }) => as !== 'item' || secretFile !== undefined, {
     path: ['secretFile'],

@@ -53,13 +53,40 @@ export const deliveryStart = z.union(
 
 const subscription = z
   .strictObject({
-    space: spaceName.optional(),
-    sources: z.array(clientName).min(1).max(200).optional(),
-    where: where.default([]),
-    from: deliveryStart.default('now'),
-    leaseSeconds: z.int().min(1).max(MAX_LEASE_SECONDS).default(30),
+    space: spaceName
+      .optional()
+      .describe(
+        'The subscription gets only items of this space (tenant). The space `_service` has the notices. To change the space, create a subscription with another name.',
+      ),
+    sources: z
+      .array(clientName)
+      .min(1)
+      .max(200)
+      .optional()
+      .describe('The subscription gets only items of these webhook sources and API clients. Unset: of all.'),
+    where: where
+      .default([])
+      .describe(
+        'A filter: field paths with the value that each must have, such as `{ "/type": "invoice.paid" }`. A list allows several values, and an object has operators. See docs/filters.md.',
+      ),
+    from: deliveryStart
+      .default('now')
+      .describe('Where a new subscription begins: `now`, `beginning`, or a time such as `2027-01-31T00:00:00Z`.'),
+    leaseSeconds: z
+      .int()
+      .min(1)
+      .max(MAX_LEASE_SECONDS)
+      .default(30)
+      .describe(
+        'How long a worker has to confirm an item that it has pulled (the visibility timeout). After that, the item is delivered again.',
+      ),
     // The schedule of Svix.
-    retryAfter: z.array(duration).min(1).max(32).prefault(['5s', '5m', '30m', '2h', '5h', '10h']),
+    retryAfter: z
+      .array(duration)
+      .min(1)
+      .max(32)
+      .prefault(['5s', '5m', '30m', '2h', '5h', '10h'])
+      .describe('The delay before each retry, up to `30d`. The last delay repeats.'),
     parkAfter: z
       .union(
         [
@@ -72,11 +99,29 @@ const subscription = z
         ],
         'must be a time like 8d, at most 30d, or a number of attempts up to 1000',
       )
-      .prefault('8d'),
-    orderKey: orderKey.optional(),
-    whenParked: z.enum(['wait', 'continue']).optional(),
-    outdated: outdatedRule.optional(),
-    push: pushTarget.optional(),
+      .prefault('8d')
+      .describe(
+        'When a failing item is parked (dead-lettered): a time after its first attempt, up to `30d`, or a number of attempts.',
+      ),
+    orderKey: orderKey
+      .optional()
+      .describe(
+        'A field path. Items with the same value there are delivered one after the other, in the order in which they were saved. It is not available with Redis Cluster.',
+      ),
+    whenParked: z
+      .enum(['wait', 'continue'])
+      .optional()
+      .describe(
+        'Whether later items with the same order key wait for a parked item, or continue. It needs `orderKey`. Unset: `wait`.',
+      ),
+    outdated: outdatedRule
+      .optional()
+      .describe(
+        'Marks or skips an item if the consumer has already confirmed a higher version of the same object. It needs `orderKey`.',
+      ),
+    push: pushTarget
+      .optional()
+      .describe('The service posts the items to an endpoint, see docs/push.md. Unset: your workers pull them.'),
   })
   .refine((given) => given.orderKey !== undefined || given.whenParked === undefined, {
     path: ['whenParked'],

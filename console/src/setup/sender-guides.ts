@@ -1,4 +1,4 @@
-// Where a sender wants the address, and where it has the secret.
+// Where a sender wants the URL, and where it has the secret. `npm run docs` writes the secrets into the manual.
 
 export type Guide = {
   readonly address: string;
@@ -22,7 +22,8 @@ export const GUIDES: Readonly<Record<string, Guide>> = {
   },
   shopify: {
     address: 'In the Shopify admin, open Settings → Notifications → Webhooks, and create a webhook in the format JSON.',
-    secret: 'The same page shows the key that signs its webhooks. For the webhooks of an app, take its client secret.',
+    secret:
+      'Shopify shows the signing secret under Settings → Notifications → Webhooks. For the webhooks of an app, use its client secret.',
     trigger: 'Choose “Send test” beside the webhook in Shopify.',
   },
   github: {
@@ -34,13 +35,14 @@ export const GUIDES: Readonly<Record<string, Guide>> = {
   },
   paddle: {
     address: 'In Paddle, open Notifications, and create a destination with this URL.',
-    secret: 'Open the destination in Paddle again, and copy its secret key.',
+    secret: 'Open the notification destination in Paddle, and copy its secret key.',
     trigger:
       'Make a payment in Paddle’s sandbox, or run a simulation. For that, the usage type of the destination must include simulations.',
   },
   slack: {
     address: 'In the settings of your Slack app, enter it under Event Subscriptions as “Request URL”.',
-    secret: 'It is under Basic Information → Signing Secret. Save it here first, because Slack checks the address.',
+    secret:
+      'It is under Basic Information → Signing Secret. Save it before you give Slack the URL, because Slack verifies the URL at once.',
     trigger: 'Do something in Slack that the app has subscribed to.',
   },
   woocommerce: {
@@ -52,7 +54,7 @@ export const GUIDES: Readonly<Record<string, Guide>> = {
   gitlab: {
     address: 'In the project, open Settings → Webhooks → Add new webhook, and enter it as “URL”.',
     secret:
-      'Generate a signing token in the same form, and copy it. An older GitLab has a secret token of your choice.',
+      'Generate a signing token in GitLab’s form for the webhook, and copy it. An older GitLab has a secret token of your choice.',
     trigger: 'Choose “Test” beside the webhook in GitLab.',
   },
 };
@@ -64,13 +66,16 @@ const USUAL: Guide = {
 };
 const OWN = { secret: 'You choose it. Enter the same text at the sender.', isOwnSecret: true } as const;
 const inAddress = (query: string) =>
-  ({ secret: 'You choose it. Put it into the address in place of SECRET.', isOwnSecret: true, query }) as const;
+  ({
+    secret: `You choose it. Put it into the URL, in place of SECRET in ?${query}=SECRET.`,
+    isOwnSecret: true,
+    query,
+  }) as const;
 const the = (what: string) => ({ secret: `The ${what}.` });
 
-/** As in docs/senders.md. */
 const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   'acrobat-sign': inAddress('token'),
-  adyen: the('HMAC key, or user:password'),
+  adyen: the('HMAC key, or user:password, or both as two secrets'),
   asana: the('X-Hook-Secret that Asana returns when you create the webhook'),
   basic: { secret: 'The user and the password, as user:password.' },
   bitbucket: OWN,
@@ -84,7 +89,7 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   intercom: the('client secret of the app'),
   jira: OWN,
   meta: the('app secret'),
-  'microsoft-graph': the('clientState of the subscription'),
+  'microsoft-graph': the('clientState of the subscription, or one secret for each subscription'),
   monday: inAddress('token'),
   notion: the('verification_token that Notion posts first'),
   okta: OWN,
@@ -92,9 +97,10 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   pubsub: inAddress('token'),
   sendgrid: the('verification key of the event webhook'),
   sns: inAddress('token'),
+  'standard-webhooks': the('signing secret, which begins with whsec_'),
   telegram: OWN,
   token: OWN,
-  twilio: the('auth token of the account'),
+  twilio: the('auth token of the account, or the shared key'),
   twitch: OWN,
   typeform: OWN,
   x: the('consumer secret of the app'),

@@ -4,8 +4,6 @@ import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
 import { SITE_SCENARIOS } from '../../../chaos/sites/site-scenarios.ts';
-import { settingsSchema } from '../../../src/process/settings.ts';
-import { settingsTable } from '../../support/settings-table.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -39,11 +37,6 @@ test('every link leads to an existing file and heading', () => {
     }),
   );
   expect(broken).toEqual([]);
-});
-
-test('the table of settings is generated from the schema, where each has a description', () => {
-  expect(read('docs/settings.md')).toContain(settingsTable());
-  for (const [name, schema] of Object.entries(settingsSchema.shape)) expect(schema.description, name).toMatch(/\.$|…$/);
 });
 
 test('every npm script in the README exists', () => {

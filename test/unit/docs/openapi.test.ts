@@ -14,7 +14,7 @@ const service = await sharedTestApp();
 /** Files of pages and views of the console, which are not part of the API. */
 const PARTS_OF_PAGES = /^GET \/(docs\/|assets\/|console)/;
 
-test('docs/openapi.json is up to date ("npm run openapi" updates it)', async () => {
+test('docs/openapi.json is up to date ("npm run docs" updates it)', async () => {
   await expect(`${JSON.stringify(document, null, 2)}\n`).toMatchFileSnapshot('../../../docs/openapi.json');
 });
 

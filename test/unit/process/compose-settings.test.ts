@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { settingsSchema } from '../../../src/process/settings.ts';
-import { UNLISTED } from '../../support/settings-table.ts';
+import { UNLISTED } from '../../../docs/generate/settings.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 const COMPOSE = read('docker-compose.yml') + read('docker-compose.override.yml');

@@ -1,0 +1,43 @@
+// The pages of docs/reference that are generated from the code: up to date, and complete.
+import { globSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { commandsPage } from '../../../docs/generate/commands.ts';
+import { fieldsPage } from '../../../docs/generate/fields.ts';
+import { readProjectFile } from '../../../docs/generate/markdown.ts';
+import { sendersPage } from '../../../docs/generate/senders.ts';
+import { settingsPage, UNLISTED } from '../../../docs/generate/settings.ts';
+
+const PAGES = { settings: settingsPage(), senders: sendersPage(), fields: fieldsPage(), commands: commandsPage() };
+
+test.each(Object.entries(PAGES))(
+  'docs/reference/%s.md is up to date ("npm run docs" updates it)',
+  async (name, text) => {
+    await expect(text).toMatchFileSnapshot(`../../../docs/reference/${name}.md`);
+  },
+);
+
+test.each(['settings', 'fields'] as const)('each of the %s has a description of its own', (name) => {
+  const rows = PAGES[name].match(/^\| \[?`\w+`.*/gm) ?? [];
+  expect(rows.length).toBeGreaterThan(50);
+  // `readBy` describes only the form of a value, with "Must be".
+  expect(rows.filter((row) => !row.endsWith('. |') || row.includes('| Must be '))).toEqual([]);
+});
+
+test('the settings include every variable that a Compose file or the small deployment reads', () => {
+  const compose = globSync(['docker-compose*.yml', 'ops/compose/*.yml']).filter((path) => !path.includes('.own.'));
+  const names = [
+    ...compose.flatMap((path) => readProjectFile(path).match(/(?<=(?<!\$)\$\{)\w+/g) ?? []),
+    ...(readProjectFile('src/small/small-config.ts').match(/(?<=env\[')\w+/g) ?? []),
+  ];
+  expect(names).toEqual(expect.arrayContaining(['INSTANCES', 'HOST_1', 'PUSH_PORT']));
+  expect(names.filter((name) => !UNLISTED.includes(name) && !PAGES.settings.includes(`| \`${name}\``))).toEqual([]);
+});
+
+test('the commands include every program of the package, and no help text is empty', () => {
+  const names = readProjectFile('release/command.mjs').match(/(?<=^ {2}'?)[\w-]+(?='?: \[)/gm) ?? [];
+  // "start" has no options.
+  expect(names.filter((name) => !new RegExp(`^### \`(npm run )?${name}\``, 'm').test(PAGES.commands))).toEqual([
+    'start',
+  ]);
+  expect(PAGES.commands).not.toContain('```text\n\n');
+});
