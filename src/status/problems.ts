@@ -83,9 +83,11 @@ const released = (kind: ReleasedProblem['kind'], { name, summary }: Problem): Re
 const problemOfFinding = ({ kind, name, text }: Finding): Problem =>
   problem(kind, name, kind.startsWith('source-') && name !== null ? sourcePath(name) : INSTANCES, text);
 
+const RAISE_MEMORY = 'Raise maxmemory (REDIS_MAXMEMORY in the small deployment)';
+
 export const redisAway = (isFull = false): Problem =>
   isFull
-    ? problem('redis-away', null, REDIS, 'Redis is full, so nothing is saved.', 'Raise maxmemory.')
+    ? problem('redis-away', null, REDIS, 'Redis is full, so nothing is saved.', `${RAISE_MEMORY}.`)
     : problem(
         'redis-away',
         null,
@@ -124,7 +126,7 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
   if (share > HIGH_MEMORY_SHARE) {
     const summary = `Redis uses ${Math.floor(100 * share)} % of its memory, and saves nothing when it is full.`;
     const cure = storage?.hasArchive === true ? 'check the archiver' : 'set ARCHIVE_URL or CONTENT_RETENTION';
-    problems.push(problem('memory', null, REDIS, summary, `Raise maxmemory, or ${cure}.`));
+    problems.push(problem('memory', null, REDIS, summary, `${RAISE_MEMORY}, or ${cure}.`));
   }
   for (const { name, silentMs } of instances) {
     if (silentMs > SILENT_AFTER_MS)

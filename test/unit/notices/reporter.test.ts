@@ -124,7 +124,7 @@ test('while nothing can be saved, the push workers learn of it and of the proble
   state.fault = (call) => (call === 'save' ? 'before' : null);
   await minutes(1);
   expect(reporter.outage().problems).toMatchObject([{ kind: 'redis-away' }, PARKED]);
-  expect(reporter.outage().problems[0]?.text).toContain('Redis is full');
+  expect(reporter.outage().problems[0]?.text).toMatch(/Redis is full.*REDIS_MAXMEMORY/);
   state.fault = () => null;
   await minutes(1);
   expect(reporter.outage().problems).toEqual([]);
