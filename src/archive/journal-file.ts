@@ -35,6 +35,8 @@ export type JournalPart = IdRange & {
   /** The layout of the data, and what else the service has noted about itself. */
   readonly meta: Readonly<Record<string, string>>;
   readonly subscriptions: SavedSubscriptions;
+  /** Only with a second site, and not from release 0.5.0: the files have had no item that was erased before this time. */
+  readonly sweptMs?: number;
   /** Only in partition 0: the stamp of the stored set-up, see setup-file.ts. */
   readonly setup?: string;
   /** Only in partition 0, and not from release 0.5.0. `archive` is the id that the archive had then; a takeover changes it. */

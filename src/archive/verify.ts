@@ -77,13 +77,13 @@ async function checkFile(files: FileStore, file: StoredFile): Promise<number> {
 
 /**
  * Makes `to` equal to `from`, and checks each file on both sides. Copies only what is missing, so a second run is short. The
- * label comes last: an archiver accepts no place without one.
+ * label comes last: an archiver accepts no place without one. `isExact` is false if `to` keeps files that `from` lacks.
  */
 export async function copyArchive(
   from: FileStore,
   to: FileStore,
   onProgress: (progress: Progress) => void,
-): Promise<{ readonly copied: number }> {
+): Promise<{ readonly copied: number; readonly isExact: boolean }> {
   const id = await readLabel(from);
   if (id === null) throw new Error(`${from.place} has no archive`);
   const present = await listAll(to);
@@ -109,14 +109,15 @@ export async function copyArchive(
   // Replaced files can contain erased items. A file that `from` has lost stays, because it may be the last copy.
   const names = new Set(wanted.map(({ name }) => name));
   const extra = present.filter(({ name }) => !names.has(name));
-  for (const { name } of extra.length > 0 && (await hasNoGaps(from)) ? extra : []) {
+  const isExact = extra.length === 0 || (await hasNoGaps(from));
+  for (const { name } of isExact ? extra : []) {
     await checkIsCopy();
     await to.remove(name);
   }
   // Gathered filters are not copied, but an archiver may have worked on the copy. They can have terms of erased items.
   if (extra.length > 0) for (const { name } of await listGathered(to)) await to.remove(name);
   if ((await checkIsCopy()) === null) await writeLabel(to, id);
-  return { copied: todo.length };
+  return { copied: todo.length, isExact };
 }
 
 /** Whether a rebuild would find a file for every item, going by names and tables alone. */

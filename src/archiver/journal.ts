@@ -169,6 +169,8 @@ export class Journal {
       counts,
       meta,
       subscriptions,
+      // Only a standby needs it, and it costs an idle service a file after each sweep.
+      ...(this.#context.isOfSite === true && state.sweptMs > 0 && { sweptMs: state.sweptMs }),
       ...(setup?.stamp ? { setup: setup.stamp } : {}),
       ...(partition === 0 && archive !== null && { versions: { archive, kept: versions } }),
     };

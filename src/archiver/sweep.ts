@@ -50,9 +50,15 @@ type Cleaned = {
   readonly erased: readonly string[];
   readonly cleared: string;
   readonly needless: readonly StoredFile[];
+  /** False if a file can still have an erased item or an expired content. */
+  readonly isWhole: boolean;
 };
 
 export const hasErasures = ({ erasures, deleted, noted }: PartitionState): boolean => erasures > 0 || deleted > noted;
+
+/** Whether a pass that began with this state has got all its erasures. Each of the two lists has a limit. */
+const hasTakenAll = ({ unlistedErasures, deleted, noted }: PartitionState, taken: readonly string[]): boolean =>
+  Math.max(unlistedErasures.length, taken.length) < MAX_ERASURES && deleted <= noted;
 
 export class Sweeper {
   readonly #context: Context;
@@ -93,7 +99,7 @@ export class Sweeper {
     await this.#sealIfNeeded(inventory);
     const cleaned = await this.#rewriteSegments(inventory);
     await this.#deleteObsoleteFiles(inventory, cleaned);
-    await this.#recordProgress(cleaned);
+    await this.#recordProgress(inventory, cleaned);
     return cleaned.some(({ erased }) => erased.length === MAX_ERASURES);
   }
 
@@ -151,9 +157,11 @@ export class Sweeper {
     await requireLabel(files);
   }
 
-  async #recordProgress(cleaned: readonly Cleaned[]): Promise<void> {
-    for (const { state, erased: ids, cleared } of cleaned) {
-      if (ids.length > 0 || cleared !== state.cleared) await this.#context.store.step(state, 'swept', { ids, cleared });
+  async #recordProgress({ states }: Inventory, cleaned: readonly Cleaned[]): Promise<void> {
+    for (const { state, erased: ids, cleared, isWhole } of cleaned) {
+      const first = states.find(({ partition }) => partition === state.partition);
+      const isClean = isWhole && first !== undefined && hasTakenAll(first, ids);
+      await this.#context.store.step(state, 'swept', { ids, cleared, ...(isClean && { sweptMs: first.readAtMs }) });
       this.#tidied.set(state.partition, state.sealed);
     }
     if (cleaned.some(({ erased }) => erased.length > 0)) await this.#warnOfFormerCopies();
@@ -202,6 +210,10 @@ export class Sweeper {
       if ((await this.#deps.damage.unlessCold(segment, rewrite)) !== true) lost.push(segment);
       tidied = earliest(tidied, segment.after);
     }
+    const needless = await this.#needlessSegments(state, tidied);
+    // The former versions of a lost segment are not deleted.
+    const hasLost = [...this.#deps.damage.lost.values()].some(({ partition }) => partition === state.partition);
+    const isSealed = sealedIds.length === erased.length && !isAfter(earliest(state.expired, state.tail), state.sealed);
     return {
       state,
       erased: sealedIds.filter((id) => !lost.some((segment) => isIn(id, segment))),
@@ -209,7 +221,8 @@ export class Sweeper {
         state.cleared,
         lost.reduce((id, { after }) => earliest(id, after), expired),
       ),
-      needless: await this.#needlessSegments(state, tidied),
+      needless,
+      isWhole: lost.length === 0 && !hasLost && isSealed,
     };
   }
 

@@ -36,8 +36,11 @@ export type RecoveryMark = { readonly number: number; readonly archive: string; 
 /** What the archiver of a site says about itself. */
 export type SiteReport = {
   readonly site: string;
-  /** Null unless it is a standby. `at`: when its last complete copy began, or it was set up. */
-  readonly copy: { readonly at: string; readonly failure: string | null } | null;
+  /**
+   * Null unless it is a standby. `at`: when its last complete copy began, or it was set up. `sweptAt`: the copy has no item that
+   * was erased before; absent if that is unknown, and in release 0.5.0.
+   */
+  readonly copy: { readonly at: string; readonly failure: string | null; readonly sweptAt?: string } | null;
   /** Absent in release 0.5.0. After a rollback to it, the file with the ids of the keys is no longer kept current. */
   readonly reportsKeys?: true;
 };

@@ -8,9 +8,12 @@ import { NO_ID } from '../../src/items/log-id.ts';
 import { storeJournal } from '../../src/archive/journal-file.ts';
 import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
 import { UNFINISHED } from '../../src/files/folder-store.ts';
+import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
+import { Archiver } from '../../src/archiver/archiver.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
-import type { MemoryFiles } from '../support/memory-files.ts';
+import { MemoryFiles } from '../support/memory-files.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
+import { waitFor } from '../../stack/wait.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
@@ -180,13 +183,63 @@ test('a file beside a missing segment is not removed by the sweep that misses th
 });
 
 test('a lost segment keeps only its own erasures due', async () => {
-  const { archiver, files, seal, erase, leaveLog, dueErasures } = await numberedPartition(redis);
+  const { archiver, files, state, seal, erase, leaveLog, dueErasures } = await numberedPartition(redis);
   const [lost] = await seal(2, 2);
   await leaveLog('trimmed', 4);
   await files.remove(lost!.name);
   await erase(1, 3);
   await archiver.sweeper.sweep();
-  expect(await dueErasures()).toEqual(['1-0']);
+  expect([await dueErasures(), (await state()).sweptMs]).toEqual([['1-0'], 0]);
+});
+
+test('a sweep notes when it began, so that an erasure during it does not count as swept', async () => {
+  const { archiver, state, seal, erase, beforeStep } = await numberedPartition(redis);
+  await seal(2, 2);
+  await erase(1);
+  const beforeMs = (await state()).readAtMs;
+  let duringMs = 0;
+  beforeStep('replace', async () => {
+    const { readAtMs } = await state();
+    await waitFor(async () => (duringMs = (await state()).readAtMs) > readAtMs, { what: 'no time passed', everyMs: 1 });
+    await erase(3);
+  });
+  await archiver.sweeper.sweep();
+  const { sweptMs } = await state();
+  expect([sweptMs >= beforeMs, sweptMs < duringMs]).toEqual([true, true]);
+  await archiver.sweeper.sweep();
+  expect((await state()).sweptMs).toBeGreaterThanOrEqual(duringMs);
+});
+
+test('a sweep notes no time while expired contents wait in the journal', async () => {
+  const { archiver, state, save, leaveLog } = await numberedPartition(redis);
+  await save(2);
+  await archiver.journal.write();
+  await leaveLog('expired', 1);
+  await archiver.sweeper.sweep();
+  expect((await state()).sweptMs).toBe(0);
+});
+
+test.each([
+  ['follows a sweep in its next pass', false],
+  ['does not count as swept while it keeps files, because the archive has a gap', true],
+])('a standby %s', async (_, hasGap) => {
+  const { context, files, state, seal, erase } = await numberedPartition(redis);
+  const [, other] = await seal(2, 2);
+  const { journal, sweeper } = new Archiver({ ...context, isOfSite: true }, { rebuilds: false });
+  const copy = new MemoryFiles();
+  const standby = new StandbyCopy(files, copy);
+  await erase(1);
+  await journal.write();
+  await standby.pass();
+  await copy.write(`${UNFINISHED}/cut-short`, Buffer.from('order 1'));
+  await sweeper.sweep();
+  await journal.write();
+  if (hasGap) await files.remove(other!.name);
+  await standby.pass();
+  expect([standby.sweptMs, await segmentsIn(copy)]).toEqual(
+    hasGap ? [0, ['0-2 v0', '0-2 v1', '2-4 v0']] : [(await state()).sweptMs, ['0-2 v1', '2-4 v0']],
+  );
+  expect(copy.bytes.has(`${UNFINISHED}/cut-short`)).toBe(false);
 });
 
 test('an erasure of release 0.3.0 is counted once, and not taken from another partition or a newer item', async () => {
@@ -209,7 +262,7 @@ test('an erasure of release 0.3.0 is counted once, and not taken from another pa
 });
 
 test('a cold segment is a problem until it is back, and delays only its own erasures', async () => {
-  const { archiver, files, seal, erase, reports, contentsIn } = await numberedPartition(redis);
+  const { archiver, files, state, seal, erase, reports, contentsIn } = await numberedPartition(redis);
   const [cold] = await seal(2, 2);
   const read = files.read.bind(files);
   files.read = (name, ...part) =>
@@ -218,6 +271,7 @@ test('a cold segment is a problem until it is back, and delays only its own eras
   await archiver.sweeper.sweep();
   expect(rewrites(reports)).toEqual([expect.stringMatching(/^warn: .* storage class/), 'erasure 2-4 v1']);
   expect(archiver.problems).toEqual([`${cold?.name} is in a cold storage class`]);
+  expect((await state()).sweptMs).toBe(0);
 
   files.read = read;
   await archiver.sweeper.sweep();

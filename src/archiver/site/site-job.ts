@@ -44,7 +44,7 @@ export class SiteJob {
   #isAnnounced = false;
   #copyDueMs = 0;
   /** The copy that was reported last. */
-  #reported = { startedMs: -Infinity, hasFailed: false };
+  #reported = { startedMs: -Infinity, hasFailed: false, sweptMs: 0 };
   /** The claim that Redis has been seen to know, and since when. */
   #noted = { key: '', sinceMs: 0 };
 
@@ -118,11 +118,17 @@ export class SiteJob {
     this.#copyDueMs = startedMs + Math.min(MAX_PAUSE_MS, Math.max(pauseMs, 5 * tookMs));
     onResult('copy', error);
     const hasFailed = error !== null;
-    const mayWait = hasFailed === this.#reported.hasFailed && this.#copyDueMs - this.#reported.startedMs <= REPORT_MS;
+    const sweptMs = this.#copy?.sweptMs ?? 0;
+    const isSame = hasFailed === this.#reported.hasFailed && sweptMs === this.#reported.sweptMs;
+    const mayWait = isSame && this.#copyDueMs - this.#reported.startedMs <= REPORT_MS;
     if (mayWait && holding.isBucket === true) return;
-    const copy = { at: new Date(this.copiedAtMs).toISOString(), failure: error && explain(error) };
+    const copy = {
+      at: new Date(this.copiedAtMs).toISOString(),
+      failure: error && explain(error),
+      ...(sweptMs > 0 && { sweptAt: new Date(sweptMs).toISOString() }),
+    };
     if (!(await this.#report(copy))) throw new Error(`${holding.place} has no ${HOLDING_LABEL}`);
-    this.#reported = { startedMs, hasFailed };
+    this.#reported = { startedMs, hasFailed, sweptMs };
   }
 
   async #pass(): Promise<void> {

@@ -1,7 +1,8 @@
 // Keeps the copy of a standby current. Most passes copy only new journal files, because a whole one lists both archives.
 import { readWhole } from '../../archive/file-reader.ts';
 import { type FileStore, writeVerified } from '../../files/file-store.ts';
-import { type JournalPart, readJournalParts } from '../../archive/journal-file.ts';
+import { UNFINISHED } from '../../files/folder-store.ts';
+import { type JournalPart, readJournalParts, readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
 import { JOURNAL, listOurs, listOursBackwards } from '../../archive/names.ts';
 import { copyArchive } from '../../archive/verify.ts';
@@ -26,16 +27,23 @@ export function onlyWhile(files: FileStore, check: () => Promise<void>): FileSto
   };
 }
 
+const sweptIn = (parts: readonly JournalPart[]): number =>
+  parts.length === 0 ? 0 : Math.min(...parts.map(({ sweptMs = 0 }) => sweptMs));
+
 /** While this stays the same, a journal file relies on no new segment, list of erased items or set-up. */
 const basisOf = (parts: readonly JournalPart[]): string =>
   parts.map(({ partition, sealed, counts, setup = '' }) => `${partition} ${sealed} ${counts.deleted} ${setup}`).join();
 
 export class StandbyCopy {
+  /** The copy has no item that was erased before this time, by the clock of the other site. 0 if that is unknown. */
+  sweptMs = 0;
   readonly #from: FileStore;
   readonly #to: FileStore;
   /** What the copy had after the last pass; null if that failed. */
   #known: { readonly archive: string | null; readonly newest: string; readonly basis: string } | null = null;
   #wholeMs = -Infinity;
+  /** The last sweep of which a whole pass has known. */
+  #seenSweptMs = 0;
   /** When a file of the copy was last written or deleted. */
   #changedMs = -Infinity;
 
@@ -61,18 +69,29 @@ export class StandbyCopy {
     const labels = await Promise.all([readLabel(this.#from), readLabel(this.#to)]);
     if (labels.some((label) => label !== known.archive)) return null;
     const fresh = await listOurs(this.#from, JOURNAL, known.newest);
-    for (const file of fresh) if (basisOf(await readJournalParts(this.#from, file)) !== known.basis) return null;
+    for (const file of fresh) {
+      const parts = await readJournalParts(this.#from, file);
+      if (basisOf(parts) !== known.basis || sweptIn(parts) !== this.#seenSweptMs) return null;
+    }
     for (const file of fresh) await writeVerified(this.#to, file.name, await readWhole(this.#from, file));
     return fresh.at(-1)?.name ?? known.newest;
   }
 
   async #copyAll(): Promise<void> {
     const startedMs = performance.now();
-    await copyArchive(this.#from, this.#to, () => {});
+    // Before the listings, so that they lack all files that this sweep has deleted.
+    const sweptMs = sweptIn(await readNewestParts(this.#from));
+    const unfinished = sweptMs === this.sweptMs ? [] : await Array.fromAsync(this.#to.list(UNFINISHED));
+    const { isExact } = await copyArchive(this.#from, this.#to, () => {});
+    for (const { name } of unfinished) await this.#to.remove(name);
+    if (isExact) this.sweptMs = sweptMs;
+    this.#seenSweptMs = sweptMs;
     this.#wholeMs = startedMs;
     for await (const file of listOursBackwards(this.#to, JOURNAL)) {
-      const basis = basisOf(await readJournalParts(this.#to, file));
-      this.#known = { archive: await readLabel(this.#to), newest: file.name, basis };
+      const parts = await readJournalParts(this.#to, file);
+      // A sweep has ended meanwhile, so the next pass is a whole one, too.
+      if (sweptIn(parts) !== sweptMs) return;
+      this.#known = { archive: await readLabel(this.#to), newest: file.name, basis: basisOf(parts) };
       return;
     }
   }

@@ -24,6 +24,7 @@ const NUMBERS = [
   'archived',
   'noted',
   'raised',
+  'sweptMs',
 ] as const;
 /** The fields of the counts; common.lua describes them. */
 export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS] as const;
@@ -39,6 +40,8 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly shard: string;
   /** What the state describes is confirmed only on this connection. After a reconnect, it may lead to another master. */
   readonly connection: { readonly redis: Redis; readonly stream: object };
+  /** By the clock of its master. */
+  readonly readAtMs: number;
   /** The last id that was given. */
   readonly tail: string;
   /** The entries up to this id have left the log: they are trimmed or expired. */
@@ -74,6 +77,7 @@ export type StateReply = [
     setup: [stamp: string, records: string[]] | null,
     versions?: [name: string, first: string, last: string][],
     unlistedDigests?: string[],
+    readAtMs?: number,
   ],
 ];
 
@@ -94,6 +98,7 @@ export function stateIn(
     ...numbers,
     status,
     archive: valueOf('archive'),
+    readAtMs: description[12] ?? 0,
     tail,
     left: latest(marks.expired, marks.trimmed),
     oldestUnsealed,

@@ -58,6 +58,7 @@ local function describe(keys, call, status)
     needsSetup and { setupStampOf(keys), redis.call('HGETALL', keys.setup.entries) } or false,
     keys.setup and call.isForJournal and keptVersionsIn(keys) or {},
     call.isForJournal and redis.call('SRANDMEMBER', keys.digests, MAX_ERASED) or {},
+    nowMs(),
   }
 end
 
@@ -162,6 +163,7 @@ end
 function steps.swept(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SREM', keys.sweep, id) end
   advance(keys, 'cleared', call.cleared)
+  if call.sweptMs then setCount(keys, 'sweptMs', call.sweptMs) end
   return 1
 end
 

@@ -82,7 +82,7 @@ test('a file that was cut is mended in the copy, and never copied from the archi
   const { files, segment, backup } = await withBackup();
   const cut = (files.bytes.get(segment) as Buffer).subarray(0, -1);
   await backup.write(segment, cut);
-  expect(await copy(files, backup)).toEqual({ copied: 1 });
+  expect(await copy(files, backup)).toEqual({ copied: 1, isExact: true });
   await files.write(segment, cut);
   await expect(copy(files, backup)).rejects.toMatchObject({ code: 'damaged' });
   expect(await problemsOf(backup)).toEqual([]);
@@ -108,7 +108,7 @@ test('a file of another program is no problem, and is not copied', async () => {
   const { files, backup } = await withBackup();
   await files.write(`${JOURNAL}/Thumbs.db`, Buffer.from('pictures'));
   expect(await problemsOf(files)).toEqual([]);
-  expect(await copy(files, backup)).toEqual({ copied: 0 });
+  expect(await copy(files, backup)).toEqual({ copied: 0, isExact: true });
 });
 
 test('an archive without its journal is not whole', async () => {
