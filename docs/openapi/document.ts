@@ -2,6 +2,7 @@
 import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } from 'zod-openapi';
 import { batchResult, batchTotals } from './batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
+import { erasureOperations } from './erasure-operations.ts';
 import { eventOperations } from './event-operations.ts';
 import { evidenceOperations } from './evidence-operations.ts';
 import { itemOperations } from './item-operations.ts';
@@ -72,6 +73,7 @@ export function openApiDocument(version: string): OpenApiDocument {
     paths: withKeys({
       ...itemOperations,
       ...batchOperations,
+      ...erasureOperations,
       ...sourceOperations,
       ...subscriptionOperations,
       ...setupOperations,

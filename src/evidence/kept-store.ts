@@ -54,6 +54,14 @@ export type KeptState = {
   readonly notKept: readonly NotKept[];
 };
 
+/** What is left of the webhooks that came up to a time. */
+export type KeptRemains = {
+  /** Those that still keep some, also removed sources. */
+  readonly sources: readonly { readonly name: string; readonly count: number }[];
+  /** When a webhook was last accepted or discarded, or has expired. It can be 0 if that is more than seven days ago. */
+  readonly goneMs: number;
+};
+
 /** All methods throw `ServiceFailure`. */
 export interface KeptStore {
   /** Counts what does not fit. Returns the bytes that each source of the webhooks has left. */
@@ -64,4 +72,6 @@ export interface KeptStore {
   remove(source: string, position: number): Promise<boolean>;
   /** Also forgets what was not kept. Returns how many there were. */
   removeAll(source: string): Promise<number>;
+  /** In one space. With null in all, and then the names include the spaces. */
+  remains(space: string | null, untilMs: number): Promise<KeptRemains>;
 }

@@ -1,6 +1,7 @@
 // What the applications need from outside. Each route takes its part.
 import type { EventEmitter } from 'node:events';
 import type { KeyCheck } from '../access/keyring.ts';
+import type { ReadErasureStatus } from '../erasure/status.ts';
 import type { KeptQueue } from '../evidence/kept-queue.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import type { Recorder } from '../evidence/recorder.ts';
@@ -82,6 +83,7 @@ export type AppDeps = OpsDeps &
     readonly hold: Hold | null;
     readonly store: ItemStore;
     readonly erasure: ItemErasure;
+    readonly erasureStatus: ReadErasureStatus;
     readonly feed: ItemFeed;
     readonly events: EventFinder;
     readonly maxFeedConsumers: number;

@@ -10,6 +10,7 @@ import { accessRoutes } from './evidence/access-routes.ts';
 import { noticeRoutes } from './notices/notice-routes.ts';
 import { sourceRoutes } from './evidence/source-routes.ts';
 import { allMetricsRoute, type MetricsTarget } from './routes/all-metrics-route.ts';
+import { erasureRoute } from './routes/erasure-route.ts';
 import { feedRoute } from './routes/feed-route.ts';
 import { itemRoutes } from './routes/item-routes.ts';
 import { healthRoutes, metricsRoute } from './routes/ops-routes.ts';
@@ -62,6 +63,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   await app.register(webhookRoutes, deps);
   recordWrongMethods(app, deps);
   itemRoutes(app, deps);
+  erasureRoute(app, deps);
   originalRoutes(app, deps);
   feedRoute(app, deps);
   sourceRoutes(app, deps);

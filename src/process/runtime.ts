@@ -19,6 +19,7 @@ import { EventFinder } from '../search/event-finder.ts';
 import { latestSnapshots } from '../status/snapshots.ts';
 import { allowedHostsOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
+import { readErasureStatus } from './erasure-status.ts';
 import { shutDown } from './shutdown.ts';
 import { type Start, type StartedFiles, startFiles } from './start-files.ts';
 import { type StartedStore, startStore } from './start-store.ts';
@@ -97,7 +98,7 @@ export async function start(
 
 function appDepsOf(
   { config, logger, readiness }: Start,
-  { keys, sourceWatch }: StartedFiles,
+  { keys, sourceWatch, holdingPlace }: StartedFiles,
   {
     store,
     site,
@@ -118,6 +119,7 @@ function appDepsOf(
     logger,
     readiness,
     erasure: store.erasure,
+    erasureStatus: (query) => readErasureStatus({ store, holdingPlace, site: config.SITE }, query),
     feed: store.feed,
     events: new EventFinder(store.eventLog, store.items, {
       isSaving: () => queue.pending > 0,

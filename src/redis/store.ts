@@ -1,4 +1,5 @@
 // Opens and closes everything that uses Redis.
+import type { StoreFacts } from '../erasure/status.ts';
 import type { FileStore } from '../files/file-store.ts';
 import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
@@ -24,6 +25,7 @@ import { DataLoss } from './data/data-loss.ts';
 import { StoredData } from './data/stored-data.ts';
 import { RedisSetupStore } from './stored-setup/setup-store.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
+import { readErasureFacts } from './erasure/erasure-facts.ts';
 import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { RedisHoldingStore } from './holding/holding-store.ts';
@@ -79,6 +81,8 @@ export type RedisStore = OpenStore & {
   readonly storedSetup: SetupStore;
   readonly notices: NoticeStore;
   readonly lastBackup: () => number;
+  /** Throws `ServiceFailure`. */
+  readonly erasureFacts: () => Promise<StoreFacts>;
   /** What keeps the archive from working, one sentence each. */
   readonly archiveProblems: () => readonly string[];
   /** A sentence while new items are dated in the future. */
@@ -175,6 +179,13 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       },
       channel: topology.statusChannel,
     },
+    erasureFacts: () =>
+      readErasureFacts({
+        shards,
+        target: settings.access.target,
+        allSets: () => topology.allSets(),
+        hasArchive: settings.archive !== undefined,
+      }),
     archiveProblems: () => archive.health?.problems ?? [],
     clockProblems: () => clock.problems,
     lastBackup: () => data.noted?.backup ?? 0,

@@ -65,7 +65,24 @@ describe('with the rights of an instance', async () => {
     expect(await kept.read('shop', 0)).toMatchObject({ count: 1, notKept: [] });
     const keys = await evidenceKeysIn(redis, keyspace.prefix);
     expect(keys).toHaveLength(3);
-    for (const key of keys) expect(Math.round((await redis.pttl(key)) / 86_400_000), key).toBe(7);
+    for (const key of keys)
+      expect(Math.round((await redis.pttl(key)) / 86_400_000), key).toBe(key.endsWith('kept.sources') ? 14 : 7);
+  });
+
+  test('an erasure learns what is left from before it in its own space, and when the last one has left', async () => {
+    const { kept } = await openTestStore();
+    const atMs = Date.now() - 60_000;
+    const earlier = (source: string): ToKeep => webhook(source, { atMs });
+    await add(kept, earlier('shop'), earlier('acme/shop'), earlier('acme/shop'), webhook('acme/shop'));
+    await add(kept, webhook('old/shop', { atMs: atMs - KEPT_AGE_MS }));
+    expect(await kept.remains('', atMs)).toEqual({ sources: [{ name: 'shop', count: 1 }], goneMs: 0 });
+    expect(await kept.remains('acme', atMs)).toEqual({ sources: [{ name: 'shop', count: 2 }], goneMs: 0 });
+    expect(await kept.remains('old', atMs)).toEqual({ sources: [], goneMs: atMs });
+
+    await kept.removeAll('shop');
+    expect((await kept.remains('', atMs)).goneMs).toBeGreaterThan(atMs);
+    expect(await kept.remains('acme', atMs)).toMatchObject({ goneMs: 0 });
+    expect(await kept.remains(null, atMs)).toMatchObject({ sources: [{ name: 'acme/shop', count: 2 }] });
   });
 });
 

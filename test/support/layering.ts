@@ -25,11 +25,13 @@ const RULES: Readonly<Record<string, Rule>> = {
   subscriptions: { ours: ['access', 'items'], packages: ['ipaddr.js', 'zod'] },
   setup: { ours: ['access', 'items', 'sources', 'subscriptions'], packages: ['zod'] },
   evidence: { ours: ['items', 'subscriptions'], packages: [] },
+  erasure: { ours: ['evidence'], packages: [] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
   notices: { ours: ['items', 'status', 'subscriptions'], packages: [] },
   redis: {
     ours: [
+      'erasure',
       'evidence',
       'archive',
       'files',
@@ -46,6 +48,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   },
   http: {
     ours: [
+      'erasure',
       'evidence',
       'access',
       'holding',
@@ -62,6 +65,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   },
   process: {
     ours: [
+      'erasure',
       'evidence',
       'access',
       'archive',
@@ -138,7 +142,7 @@ const ROOMS = [
   ['confirm'],
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'checks'],
-  ['read-through', 'holding', 'site', 'notices', 'stored-setup'],
+  ['read-through', 'holding', 'site', 'notices', 'stored-setup', 'erasure'],
   ['archiver-store'],
   ['topology'],
 ];

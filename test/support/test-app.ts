@@ -6,6 +6,7 @@ import type { KeyCheck } from '../../src/access/keyring.ts';
 import { KeptQueue } from '../../src/evidence/kept-queue.ts';
 import { Recorder } from '../../src/evidence/recorder.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
+import { readErasureStatus } from '../../src/process/erasure-status.ts';
 import { ProxyWatch } from '../../src/http/access/proxy-watch.ts';
 import { buildApp } from '../../src/http/app.ts';
 import { contentDiffers } from '../../src/items/content.ts';
@@ -177,6 +178,17 @@ export type TestApp = AsyncDisposable & {
   get(url: string, headers?: Headers): Promise<LightMyRequestResponse>;
 };
 
+/** One Redis node that has never rewritten its files. */
+const UNREPORTED = {
+  kept: NO_KEPT,
+  erasureFacts: async () => ({
+    nowMs: Date.now(),
+    sweptMs: null,
+    nodes: [{ name: 'redis-1:6379', cleanMs: 0 }],
+    noteMs: 8 * 86_400_000,
+  }),
+};
+
 function readyInstance(): Readiness {
   const readiness = new Readiness(Number.POSITIVE_INFINITY);
   readiness.storeResponded(true);
@@ -211,6 +223,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     submit: (request, waiter) => void items.save(request).then(waiter, waiter),
     store: items.store,
     erasure: items.erasure,
+    erasureStatus: (query) => readErasureStatus({ store: UNREPORTED, holdingPlace: undefined, site: undefined }, query),
     events: new EventFinder(items.eventLog, items.store),
     feed: new MemoryFeed(PARTITIONS),
     times: ENDLESS_TIMES,

@@ -5,6 +5,7 @@
 -- of "ID COST" by position. The hash `sources` has JSON for each source:
 --   bytes    the costs of the webhooks in its sorted set
 --   last     the last position that was given, as digits
+--   goneMs   when the last webhook has left. Its bytes are in the files of Redis until these are rewritten
 --   notKept  for each reason: count, firstMs and lastMs
 --
 -- Each source has a reserve that no other can take, and all share the rest. Nothing is removed to make room, so a flood
@@ -40,11 +41,15 @@ local function digits(number) return string.format('%.0f', number) end
 local function indexOf(source) return keys.indexStart .. source end
 local function recordOf(member) return keys.recordStart .. member:match('^%S+') end
 
-local function expireLater(key)
-  if may('PEXPIREAT', key, '1') then redis.pcall('PEXPIREAT', key, digits(now + call.maxAgeMs)) end
+local function expireAfter(key, ms)
+  if may('PEXPIREAT', key, '1') then redis.pcall('PEXPIREAT', key, digits(now + ms)) end
 end
 
 local states, changed = {}, {}
+
+local function noteGone(state, position)
+  state.goneMs = math.max(state.goneMs or 0, math.min(now, math.floor(tonumber(position) / 1000) + call.maxAgeMs))
+end
 
 -- Removes the webhooks between two positions, and returns how many there were.
 local function remove(source, first, last)
@@ -55,6 +60,7 @@ local function remove(source, first, last)
     for i, member in ipairs(members) do
       records[i], state.bytes = recordOf(member), math.max(0, state.bytes - tonumber(member:match('%d+$')))
     end
+    noteGone(state, redis.call('ZSCORE', indexOf(source), members[#members]))
     redis.call('DEL', unpack(records))
     redis.call('ZREM', indexOf(source), unpack(members))
     count, changed[source] = count + #members, true
@@ -68,7 +74,10 @@ local function stateOf(source)
   states[source] = state
   remove(source, '-inf', '(' .. digits((now - call.maxAgeMs + 1) * 1000))
   -- The whole sorted set can have expired.
-  if state.bytes > 0 and redis.call('ZCARD', indexOf(source)) == 0 then state.bytes, changed[source] = 0, true end
+  if state.bytes > 0 and redis.call('ZCARD', indexOf(source)) == 0 then
+    state.bytes, changed[source] = 0, true
+    noteGone(state, state.last)
+  end
   for reason, counted in pairs(state.notKept) do
     if now - counted.lastMs >= call.maxAgeMs then state.notKept[reason], changed[source] = nil, true end
   end
@@ -113,7 +122,7 @@ function calls.add()
   local rooms = {}
   for i, source in ipairs(call.sources) do
     rooms[i] = roomOf(source)
-    expireLater(indexOf(source))
+    expireAfter(indexOf(source), call.maxAgeMs)
   end
   return rooms
 end
@@ -141,15 +150,29 @@ function calls.removeAll()
   return remove(call.source, '-inf', '+inf')
 end
 
+-- Source, count and goneMs. Without `call.space`, of all spaces.
+function calls.remains()
+  local found = {}
+  for _, source in ipairs(redis.call('HKEYS', keys.sources)) do
+    if not call.space or (source:match('^(.*)/') or '') == call.space then
+      local goneMs = stateOf(source).goneMs or 0
+      found[#found + 1] = { source, redis.call('ZCOUNT', indexOf(source), '-inf', '(' .. call['until']), goneMs }
+    end
+  end
+  return found
+end
+
 local reply = calls[call.kind]()
 for source in pairs(changed) do
   local state = states[source]
   -- `last` stays as long as a reader can remember a position.
-  if state.bytes == 0 and next(state.notKept) == nil and now - tonumber(state.last) / 1000 >= call.maxAgeMs then
+  local usedMs = math.max(tonumber(state.last) / 1000, state.goneMs or 0)
+  if state.bytes == 0 and next(state.notKept) == nil and now - usedMs >= call.maxAgeMs then
     redis.call('HDEL', keys.sources, source)
   else
     redis.call('HSET', keys.sources, source, cjson.encode(state))
   end
 end
-if next(changed) then expireLater(keys.sources) end
+-- Twice the age, so that it still tells for a week when the last webhook has expired.
+if next(changed) then expireAfter(keys.sources, 2 * call.maxAgeMs) end
 return reply

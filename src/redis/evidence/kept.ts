@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import {
   KEPT_AGE_MS,
+  type KeptRemains,
   type KeptStore,
   type KeptWrite,
   NOT_KEPT_REASONS,
@@ -9,6 +10,7 @@ import {
   type ToKeep,
 } from '../../evidence/kept-store.ts';
 import { ServiceFailure } from '../../items/errors.ts';
+import { nameIn } from '../../items/space.ts';
 import { isRefusal, reasonOf } from '../connection/faults.ts';
 import { keptKeys, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
@@ -30,6 +32,7 @@ type Calls = {
   };
   remove: { args: { source: string; position: string }; reply: number };
   removeAll: { args: { source: string }; reply: number };
+  remains: { args: { space?: string; until: string }; reply: [source: Buffer, count: number, goneMs: number][] };
 };
 
 const positionIn = (digits: Buffer): number => Number(digits.toString());
@@ -75,6 +78,17 @@ export class RedisKeptStore implements KeptStore {
 
   removeAll(source: string): Promise<number> {
     return this.#run('removeAll', { source });
+  }
+
+  async remains(space: string | null, untilMs: number): Promise<KeptRemains> {
+    const all = await this.#run('remains', { ...(space !== null && { space }), until: String(1_000 * (untilMs + 1)) });
+    const sources = all
+      .filter(([, count]) => count > 0)
+      .map(([source, count]) => ({ name: space === null ? source.toString() : nameIn(source.toString()), count }));
+    return {
+      sources: sources.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      goneMs: Math.max(0, ...all.map(([, , goneMs]) => goneMs)),
+    };
   }
 
   async #room(sources: number): Promise<KeptRoom> {

@@ -51,6 +51,8 @@ export type Topology = {
   readonly statusChannel: StatusChannel;
   /** The current state of each shard; none without Sentinels or a Redis Cluster. */
   setReports(): readonly SetReport[];
+  /** Also the shards without a partition. */
+  allSets(): readonly SetReport[];
   /** Closes all connections after their replies, but after `graceMs` at the latest. */
   close(graceMs: number): Promise<void>;
 };
@@ -122,6 +124,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
       owners()
         .toSorted((a, b) => (a.name < b.name ? -1 : 1))
         .flatMap((shard) => watch.reportOf(shard) ?? []),
+    allSets: () => watch.shards.flatMap((shard) => watch.reportOf(shard) ?? []),
     async close(graceMs) {
       watch.close();
       url?.close();

@@ -90,6 +90,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
       },
     },
     setReports: () => both.flatMap((topology) => topology.setReports()),
+    allSets: () => both.flatMap((topology) => topology.allSets()),
     async close(graceMs) {
       polls.close();
       await Promise.all(both.map((topology) => topology.close(graceMs)));
