@@ -128,7 +128,7 @@ test('a replica that hung does not replace the master, even if it is the only on
   await pauseAll(hung);
   // From here on, writes are acknowledged without it.
   await becomes(master, other);
-  // The keeper needs a moment to mark it, see docs/guarantees.md, "Two faults at once".
+  // The keeper needs a moment to mark it, see docs/guarantees.md, "Several faults at once".
   const [keeper] = own.keepers;
   const looks = () => sampleOf(keeper!.url, 'keeper_polls_total');
   const before = await looks();
