@@ -23,6 +23,8 @@ export type Subscription = {
   readonly whenParked?: 'wait' | 'continue' | undefined;
   /** Where items have their version. Needs `orderKey`. */
   readonly outdated?: OutdatedRule | undefined;
+  /** No item is handed out sooner after it was saved. With `outdated` and `skip`, see `gathersBursts`. */
+  readonly delayMs?: number | undefined;
   /** Where it begins if the store does not know it yet. */
   readonly from: DeliveryStart;
 };
@@ -43,7 +45,7 @@ export type TakeOptions = {
   readonly current?: (() => Subscription | undefined) | undefined;
   /** Ends the wait; the result is then empty. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits over all instances. A Redis Cluster divides them by its masters; each master gets at least 1. */
+  /** Limits over all instances. A Redis Cluster divides them by its masters, except a rate below 1. */
   readonly limits?: { readonly leased?: number | undefined; readonly perSecond?: number | undefined } | undefined;
 };
 

@@ -11,9 +11,11 @@ import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { command, DECIDES_AT_ONCE, openTestStore, saved } from '../support/open-store.ts';
 
 const LONG_MS = 600_000;
+const DAY_MS = 86_400_000;
 
 const store = await openTestStore(DECIDES_AT_ONCE);
 const memory = new MemoryDeliveries();
+memory.nowMs = Date.now();
 
 const order = fc.constantFrom<Partial<Subscription>>(
   {},
@@ -50,6 +52,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ resend: fc.nat(20) }) },
   { weight: 2, arbitrary: fc.record({ setAside: fc.constantFrom('park', 'drop'), which: fc.nat(20) }) },
   { weight: 1, arbitrary: fc.record({ wanted: fc.subarray([1, 2, 3], { minLength: 1 }) }) },
+  // No item of this test is as old as the delay, so removing it stands for its end.
+  { weight: 2, arbitrary: fc.record({ delayMs: fc.constantFrom(DAY_MS, undefined) }) },
 );
 
 /** Does the same with both, and expects the same results. */
@@ -57,7 +61,7 @@ async function expectSame(work: (deliveries: Deliveries, side: 0 | 1) => Promise
   expect(await work(store.deliveries, 0)).toEqual(await work(memory, 1));
 }
 
-test('each item is delivered, settled, parked and replayed like in memory', async () => {
+test('each item is delayed, delivered, settled, parked and replayed like in memory', async () => {
   await fc.assert(
     fc.asyncProperty(order, fc.array(step, { minLength: 3, maxLength: 15 }), async (ordered, steps) => {
       const name = randomUUID();
@@ -77,6 +81,8 @@ test('each item is delivered, settled, parked and replayed like in memory', asyn
           positions.push(...places);
         } else if ('wanted' in next) {
           subscription = { ...subscription, where: where.parse({ '/order': next.wanted }) };
+        } else if ('delayMs' in next) {
+          subscription = { ...subscription, ...next };
         } else if ('resend' in next && positions.length > 0) {
           await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
         } else if ('setAside' in next && positions.length > 0) {

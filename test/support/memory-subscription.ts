@@ -315,11 +315,14 @@ export class MemorySubscription {
   }
 
   #nextFresh(subscription: Subscription): Entry | undefined {
+    const { delayMs } = subscription;
     const [ready] = this.#in('ready');
     if (ready !== undefined) return ready;
     for (let item = this.#store.items[this.#next]; item !== undefined; item = this.#store.items[this.#next]) {
       const gone = this.#store.gone.get(item.id);
       const wanted = gone === undefined ? decide(subscription, item) : null;
+      const isDelayed = delayMs !== undefined && Date.parse(item.createdAt) + delayMs > this.#store.nowMs;
+      if (wanted !== null && isDelayed) return undefined;
       if (wanted !== null && this.#blockage() !== null) return undefined;
       this.#next++;
       if (wanted === null) {

@@ -279,13 +279,17 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ retryParked: true }) },
 );
 
-test('shuffled versions with failures and replays leave a consumer on the newest of each object', async () => {
+test.each([
+  ['versions', [MARK, SKIP], 30, ['newest', 'tied', 'outdated', 'skipped', 'taken-over']],
+  ['bursts', [{ ...SKIP, delayMs: 1 }], 20, ['newest', 'skipped', 'overtaken']],
+])('shuffled %s with failures and replays leave a consumer on the newest of each object', async (...given) => {
+  const [, rules, numRuns, expected] = given;
   const store = await openRedisStore();
   const instances = [store.deliveries, await store.instance()];
   const seen = new Set<unknown>();
   const steps = fc.array(step, { minLength: 12, maxLength: 30 });
   const property = fc.asyncProperty(
-    fc.constantFrom(MARK, SKIP),
+    fc.constantFrom(...rules),
     fc.constantFrom({}, CONTINUE),
     steps,
     async (compared, whenParked, plan) => {
@@ -305,7 +309,9 @@ test('shuffled versions with failures and replays leave a consumer on the newest
           const highest = confirmed.get(id) ?? -1;
           const allowed = v < highest ? ['outdated'] : v > highest ? ['newest'] : ['newest', 'tied'];
           expect(allowed).toContain(one.freshness);
-          expect(compared === SKIP && one.freshness === 'outdated' && !resent.has(one.item.id)).toBe(false);
+          expect(compared !== MARK && one.freshness === 'outdated' && !resent.has(one.item.id)).toBe(false);
+          const [firstId, first] = [...saved].find(([, other]) => other.id === id)!;
+          if (first.v < v && !attempts.some(({ item }) => item.id === firstId)) seen.add('overtaken');
           if (one.freshness !== 'outdated') written.set(id, v);
           seen.add(one.freshness);
         }
@@ -368,6 +374,6 @@ test('shuffled versions with failures and replays leave a consumer on the newest
       await store.deliveries.remove(worker.name);
     },
   );
-  await fc.assert(property, { numRuns: 30, seed: 75, endOnFailure: true });
-  expect([...seen]).toEqual(expect.arrayContaining(['newest', 'tied', 'outdated', 'skipped', 'taken-over']));
+  await fc.assert(property, { numRuns, seed: 75, endOnFailure: true });
+  expect([...seen]).toEqual(expect.arrayContaining(expected));
 });

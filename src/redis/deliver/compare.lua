@@ -28,6 +28,17 @@ do
     storeTries(item.part, item.id, tries)
   end
 
+  -- The item of an order queue that is open or parked. That is the first, unless it was overtaken.
+  local function currentInQueue(name, key)
+    local function isCurrent(item) return withScore(item).score or parkedAt(item.part, item.id) end
+    local first = firstInQueue(name, key)
+    if not first or isCurrent(first) then return first end
+    for _, member in ipairs(membersInQueue(name, key)) do
+      local item = queuedIn(name, member)
+      if isCurrent(item) then return item end
+    end
+  end
+
   -- Returns false if a worker has another item of the object.
   local function reserve(home, item, one)
     local own = table.concat({ one.object, one.partition, memberOf(item) }, ' ')
@@ -35,9 +46,9 @@ do
     if other and other ~= own and isAtWorker(home, other) then return false end
     if other then command('ZREM', home.unqueued, other) end
     if item.key == one.orderKey then return true end
-    local first = firstInQueue(home.name, one.orderKey)
-    if first and isLeased(withScore(first)) then return false end
-    if first then voidLastAttempt(first) end
+    local current = currentInQueue(home.name, one.orderKey)
+    if current and isLeased(current) then return false end
+    if current then voidLastAttempt(current) end
     command('ZADD', home.unqueued, 0, own)
     return true
   end

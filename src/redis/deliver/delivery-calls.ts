@@ -37,15 +37,26 @@ export type TakeArgs = {
   readonly pulls: readonly { readonly max: number; readonly maxRetries: number; readonly leaseMs: number }[];
   readonly leased?: number | undefined;
   readonly perSecond?: number | undefined;
+  /** In place of `perSecond`: the instance has a turn for one item, see `turn`. */
+  readonly hasTurn?: true | undefined;
+  readonly delayMs?: number | undefined;
+  /** It delivers only the last of a burst. */
+  readonly gathers?: true | undefined;
   /** The last item was fresh. */
   readonly isRetryTurn: boolean;
   /** Partitions that were blocked, to look at them again. */
   readonly blocked: readonly number[];
-  readonly offer?: { readonly logs: readonly OfferedLog[]; readonly steps: readonly OfferStep[] } | undefined;
+  /** `isComplete`: it reaches the end of all logs. */
+  readonly offer?:
+    | { readonly logs: readonly OfferedLog[]; readonly steps: readonly OfferStep[]; readonly isComplete: boolean }
+    | undefined;
 };
 
-/** What ended a take although items may be left; empty for nothing. */
-export type TakeLimit = '' | 'pause' | 'rate' | 'concurrency' | 'order-queue';
+/** A queued item with its version. */
+export type Follower = { readonly partition: number; readonly id: string; readonly version: string };
+
+/** What ended a take although items may be left; empty for nothing. `burst`: ready items wait for a delayed one. */
+export type TakeLimit = '' | 'pause' | 'rate' | 'concurrency' | 'order-queue' | 'delay' | 'burst';
 
 /** `flags` has f if the script needs `filterText`, and r if the next turn is that of a retry. See take.lua for the others. */
 export type TakeReply =
@@ -80,6 +91,8 @@ export type DeliveryCalls = {
   halt: { args: { name: string; by: string }; reply: number[] };
   resume: { args: { name: string }; reply: number[] };
   take: { args: TakeArgs; reply: TakeReply };
+  /** 0 for a turn, or the ms until the next one. With `isUnused`, it gives one back. */
+  turn: { args: { name: string; perSecond: number; isUnused?: true }; reply: number };
   /** For each one 1: settled, 0: taken over, 2: too many are parked, -1: its partition is on another master. */
   settle: { args: { name: string; holdsKey: boolean; settlements: readonly ScriptSettlement[] }; reply: number[] };
   /** `orderKey` is the digest that the item has by now. The reply is empty for an item that no worker gets. */
@@ -92,6 +105,11 @@ export type DeliveryCalls = {
       attempts: readonly (Attempt & { orderKey: string })[];
     };
     reply: [freshness?: Freshness, outdatedBy?: string][];
+  };
+  /** See overtake.lua. */
+  overtake: {
+    args: { name: string; attempt: Attempt; followers: readonly Follower[] };
+    reply: [result: 'kept' | 'ended' | 'overtaken', line?: string];
   };
   forgetVersions: { args: { name: string }; reply: 1 };
   sweep: { args: { name: string; isFirst: boolean }; reply: 0 | 1 };
@@ -120,6 +138,8 @@ export type DeliveryCalls = {
     args: OfPart & { after: string; limit: number };
     reply: [id: string, atMs: number, attempts: number, reason: string][];
   };
+  /** "PARTITION ID" of the items that may overtake this one, in the order of their queue. */
+  followers: { args: { name: string; attempt: Attempt }; reply: string[] };
   history: { args: OfItem; reply: History | [] };
   states: { args: OfPart & { ids: readonly string[] }; reply: ScriptState[] };
   newestParked: {

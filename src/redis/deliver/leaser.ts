@@ -2,10 +2,12 @@
 import { hash } from 'node:crypto';
 import { ServiceFailure } from '../../items/errors.ts';
 import { isBefore, positionOf } from '../../items/log-id.ts';
+import { gathersBursts } from '../../subscriptions/delay.ts';
 import type { Delivery, Subscription, TakeOptions } from '../../subscriptions/deliveries.ts';
 import { decide, filterText, type Wanted } from '../../subscriptions/selection.ts';
 import type { Shards } from '../data/shards.ts';
 import { parseAttempt } from './attempt.ts';
+import { overtake } from './bursts.ts';
 import {
   type LogState,
   logsIn,
@@ -19,11 +21,11 @@ import type { Entry } from './log-cache.ts';
 import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
 import { withFreshness } from './compared-versions.ts';
 import { readFailure } from './retry-read.ts';
-import { withContents } from './taken-contents.ts';
+import { type Leased, withContents } from './taken-contents.ts';
 import type { Awaited } from './work-watch.ts';
 
-/** Nothing announces that another instance has ended a blockage or a pause, or that a partition has arrived. */
-const RECHECK_MS = 3_000;
+/** Nothing announces the end of a blockage or a pause at another instance, a changed delay, or that a partition has arrived. */
+export const RECHECK_MS = 3_000;
 const MAX_REACH = 256;
 /** After so many offers in a row whose first item was handed out here, no other instance seems to take any. */
 const OFFERS_UNTIL_ALONE = 16;
@@ -63,6 +65,17 @@ type Reply = {
   readonly nowMs: number;
 };
 
+type Limits = Pick<TakeArgs, 'leased' | 'perSecond' | 'hasTurn'>;
+
+/** `hasLeftOut`: no worker gets some of the leased items, so others may be due in their place. */
+type Prepared = Pick<Round, 'deliveries' | 'failure'> & { readonly hasLeftOut: boolean };
+
+/** The rate, if it is too low to be divided among the masters. Then each round needs a turn, see `turn` in take.lua. */
+export function rateOfTurns({ all }: Pick<Shards, 'all'>, pulls: readonly TakeOptions[]): number | undefined {
+  const perSecond = pulls.at(-1)?.limits?.perSecond;
+  return all.length > 1 && perSecond !== undefined && perSecond < 1 ? perSecond : undefined;
+}
+
 const isEarlier = (id: string, other: string): boolean => isBefore(positionOf(id, 0), positionOf(other, 0));
 
 export class Leaser {
@@ -86,7 +99,7 @@ export class Leaser {
   /** `hasEntry`: a new entry has ended a wait, and should not wait for a search for others. Throws `ServiceFailure`. */
   async round(subscription: Subscription, pulls: readonly TakeOptions[], hasEntry: boolean): Promise<Round> {
     const definition = this.#definitionOf(subscription);
-    const limits = this.#shareOf(pulls.at(-1)?.limits);
+    const limits = this.#shareOf(pulls);
     if (this.#logs === null) await this.#call(definition, [], limits, () => undefined);
     const before = this.#logs ?? [];
     const epoch = this.#master.cache.epoch();
@@ -96,7 +109,9 @@ export class Leaser {
     const offer = offered instanceof Error ? null : offered;
     // The connection can change while the call waits, or is repeated.
     const validOffer = (): TakeArgs['offer'] =>
-      offer !== null && epoch === this.#master.cache.epoch() ? { logs: offer.logs, steps: offer.steps } : undefined;
+      offer !== null && epoch === this.#master.cache.epoch()
+        ? { logs: offer.logs, steps: offer.steps, isComplete: offer.isComplete }
+        : undefined;
     const reply = await this.#call(definition, pulls, limits, validOffer);
     if (reply === 'again') return { deliveries: [], wait: null, failure: null };
     if (reply === 'elsewhere') return { deliveries: [], wait: { awaited: null, forMs: RECHECK_MS }, failure: null };
@@ -110,33 +125,68 @@ export class Leaser {
       const isTaken = taken.some(({ items }) => items.some((one) => nameOf(one) === first));
       this.#offersTakenFirst = isTaken ? this.#offersTakenFirst + 1 : 0;
     }
-    const {
-      deliveries: leased,
-      returned,
-      failure,
-    } = await withContents(taken, {
-      subscription,
-      offered: (validOffer() && offer?.entries) ?? new Map(),
-      cache: this.#master.cache,
-      deadlineMs: this.#deps.masters.deadlineMs(),
-    });
-    // If this fails, they are due again after their lease.
-    if (returned.length > 0) await this.#deps.settle(subscription, returned).catch(() => {});
-    const deliveries = await withFreshness(this.#deps.masters, subscription, leased, limits.perSecond).catch(
-      (error: unknown) => {
-        const released = leased
-          .flat()
-          .map(({ attempt }) => ({ ...parseAttempt(attempt), verdict: 'release' as const }));
-        this.#deps.settle(subscription, released).catch(() => {});
-        throw error;
-      },
-    );
-    // A skipped item lets the next one of its order key begin.
-    const hasLeftOut = returned.length > 0 || deliveries.some((some, i) => some.length !== leased[i]?.length);
+    const entries = (validOffer() && offer?.entries) ?? new Map<string, Entry>();
+    const prepared = await this.#prepare(subscription, taken, entries, limits.perSecond);
+    const { deliveries, hasLeftOut, failure } = gathersBursts(subscription)
+      ? await this.#lastOfBursts(subscription, prepared, limits.perSecond)
+      : prepared;
     const wait = hasLeftOut ? null : this.#waitAfter(subscription, pulls, limits, { before, offer, reply });
     const isFutile = wait === null && deliveries.every((some) => some.length === 0);
     this.#reach = isFutile ? Math.min(MAX_REACH, this.#reach * 4) : 1;
     return { deliveries, wait, failure: failure ?? this.#failureAfter(offered) };
+  }
+
+  /** Adds the contents and the freshness to leased items. */
+  async #prepare(
+    subscription: Subscription,
+    taken: readonly Leased[],
+    offered: ReadonlyMap<string, Entry>,
+    perSecond: number | undefined,
+  ): Promise<Prepared> {
+    const { masters, settle } = this.#deps;
+    const sources = { subscription, offered, cache: this.#master.cache, deadlineMs: masters.deadlineMs() };
+    const { deliveries: leased, returned, failure } = await withContents(taken, sources);
+    // If this fails, they are due again after their lease.
+    if (returned.length > 0) await settle(subscription, returned).catch(() => {});
+    const deliveries = await this.#orRelease(
+      subscription,
+      leased,
+      withFreshness(masters, subscription, leased, perSecond),
+    );
+    // A skipped item lets the next one of its order key begin.
+    const hasLeftOut = returned.length > 0 || deliveries.some((some, i) => some.length !== leased[i]?.length);
+    return { deliveries, hasLeftOut, failure };
+  }
+
+  /** Replaces each item by the highest version that waits behind it. */
+  async #lastOfBursts(subscription: Subscription, first: Prepared, perSecond: number | undefined): Promise<Prepared> {
+    const replace = async (): Promise<Prepared> => {
+      const deps = { masters: this.#deps.masters, cache: this.#master.cache };
+      const overtaken = await overtake(deps, subscription, first.deliveries.flat());
+      if (overtaken.size === 0) return first;
+      const taken = first.deliveries.map((some) => ({
+        items: some.flatMap((one) => overtaken.get(one) ?? []),
+        leasedUntilMs: some[0]?.leasedUntilMs ?? 0,
+      }));
+      const { deliveries: higher, failure } = await this.#prepare(subscription, taken, new Map(), perSecond);
+      const deliveries = first.deliveries.map((some, i) => [
+        ...some.filter((one) => !overtaken.has(one)),
+        ...(higher[i] ?? []),
+      ]);
+      return { deliveries, hasLeftOut: true, failure: first.failure ?? failure };
+    };
+    return this.#orRelease(subscription, first.deliveries, replace());
+  }
+
+  /** If the work fails, the items need not wait for the end of their leases. */
+  async #orRelease<T>(subscription: Subscription, leased: Round['deliveries'], work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      const released = leased.flat().map(({ attempt }) => ({ ...parseAttempt(attempt), verdict: 'release' as const }));
+      this.#deps.settle(subscription, released).catch(() => {});
+      throw error;
+    }
   }
 
   #definitionOf(subscription: Subscription): Definition {
@@ -150,19 +200,25 @@ export class Leaser {
   }
 
   /** Each master of a Redis Cluster gets its share of the limits. */
-  #shareOf({ leased, perSecond }: TakeOptions['limits'] = {}): Pick<TakeArgs, 'leased' | 'perSecond'> {
-    const masters = this.#deps.shards.all.length;
+  #shareOf(pulls: readonly TakeOptions[]): Limits {
+    const { shards } = this.#deps;
+    const { leased, perSecond } = pulls.at(-1)?.limits ?? {};
+    const masters = shards.all.length;
     return {
       leased: leased && Math.max(1, Math.floor(leased / masters)),
-      perSecond: perSecond && perSecond / masters,
+      ...(rateOfTurns(shards, pulls) === undefined
+        ? { perSecond: perSecond && perSecond / masters }
+        : { hasTurn: true }),
     };
   }
 
   /** Returns the error if the logs cannot be read, because items that are due can still be handed out. */
   async #offer({ subscription, decisions }: Definition, logs: readonly LogState[], needed: number) {
-    const isOrdered = subscription.orderKey !== undefined;
+    const hasOrderKey = subscription.orderKey !== undefined;
+    // The first delayed item ends an offer, so no earlier one may be missing from it.
+    const isOrdered = hasOrderKey || subscription.delayMs !== undefined;
     const isAlone = this.#offersTakenFirst >= OFFERS_UNTIL_ALONE;
-    const positions = logs.filter(({ isBlocked }) => isOrdered || !isBlocked);
+    const positions = logs.filter(({ isBlocked }) => hasOrderKey || !isBlocked);
     const decideOnce = (entry: Entry): Wanted | null => {
       if (!decisions.has(entry)) decisions.set(entry, decide(subscription, entry.item));
       return decisions.get(entry) ?? null;
@@ -184,7 +240,7 @@ export class Leaser {
   async #call(
     { subscription, filter, filterText: text }: Definition,
     pulls: readonly TakeOptions[],
-    limits: Pick<TakeArgs, 'leased' | 'perSecond'>,
+    limits: Limits,
     offer: () => TakeArgs['offer'],
   ): Promise<Reply | 'again' | 'elsewhere'> {
     const args = {
@@ -195,6 +251,8 @@ export class Leaser {
       filterText: this.#needsFilter ? text : undefined,
       pulls: pulls.map(({ max, maxRetries = max, leaseMs }) => ({ max, maxRetries, leaseMs })),
       ...limits,
+      delayMs: subscription.delayMs,
+      gathers: gathersBursts(subscription) || undefined,
       isRetryTurn: this.#isRetryTurn,
       blocked: (this.#logs ?? []).filter(({ isBlocked }) => isBlocked).map(({ partition }) => partition),
     };
@@ -224,11 +282,14 @@ export class Leaser {
     { before, offer, reply }: { before: readonly LogState[]; offer: CandidateBatch | null; reply: Reply },
   ): Wait | null {
     const { logs, limit, waitMs } = reply;
-    if (limit === 'pause' || limit === 'rate') return { awaited: null, forMs: Math.min(waitMs, RECHECK_MS) };
+    const forMs = Math.min(waitMs, RECHECK_MS);
+    // The ready items of a burst would end a wait for open ones at once.
+    if (limit === 'pause' || limit === 'rate' || limit === 'burst') return { awaited: null, forMs };
     if (limit === 'concurrency') {
       return { awaited: { name, logs, newAfter: [], open: { leasedBelow: leased } }, forMs: Infinity };
     }
     const open = pulls.every(({ maxRetries }) => maxRetries === 0) ? 'ready' : 'due';
+    if (limit === 'delay') return { awaited: { name, logs, newAfter: [], open }, forMs };
     const free = logs.filter(({ isBlocked }) => !isBlocked);
     const isReadToEnd = offer?.isComplete === true && free.every((log) => isAtEndOf(offer, log));
     if (isReadToEnd) {

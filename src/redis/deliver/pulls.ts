@@ -3,7 +3,7 @@ import type { Delivery, Subscription, TakeOptions } from '../../subscriptions/de
 import { parseAttempt } from './attempt.ts';
 import { NEWS, type News } from './delivery-calls.ts';
 import type { Master } from './delivery-masters.ts';
-import { Leaser, type LeaserDeps, type Wait } from './leaser.ts';
+import { Leaser, type LeaserDeps, rateOfTurns, RECHECK_MS, type Wait } from './leaser.ts';
 
 /** Bounds the work of one script. A round has at least one pull. */
 const MAX_ITEMS_IN_ROUND = 200;
@@ -106,15 +106,25 @@ export class Pulls {
     const waits = new Map<Master, Wait>();
     try {
       const masters = inRandomRotation(this.#deps.masters.all);
+      const perSecond = rateOfTurns(
+        this.#deps.shards,
+        pulls.map((pull) => pull.options),
+      );
+      const turn = perSecond === undefined ? null : { name: subscription.name, perSecond };
+      const turnMs = turn === null ? 0 : await this.#deps.masters.at(0, 'turn', turn);
+      const untilTurn = { awaited: null, forMs: Math.min(turnMs, RECHECK_MS) };
+      if (turnMs > 0) return new Map(masters.map((master) => [master, untilTurn]));
       for (const master of masters) {
         const options = pulls.map((pull) => pull.options);
         const { deliveries, wait, failure } = await this.#leaserAt(master).round(subscription, options, hasEntry);
         for (const [i, pull] of pulls.entries()) this.#deliver(pull, deliveries[i] ?? []);
         pulls = pulls.filter((pull) => this.#pulls.has(pull));
         if (failure !== null) throw failure;
+        if (turn !== null && deliveries.flat().length > 0) return null;
         if (pulls.length === 0) return null;
         if (wait !== null) waits.set(master, wait);
       }
+      if (turn !== null) await this.#deps.masters.at(0, 'turn', { ...turn, isUnused: true });
       return waits.size === masters.length ? waits : null;
     } catch (error) {
       for (const pull of pulls) if (this.#pulls.delete(pull)) pull.result.reject(error);

@@ -1,7 +1,7 @@
 -- Reads the state of subscriptions and of their items. Writes nothing. delivery-calls.ts describes the replies.
 
 local reports = {}
-for name in ('names space indexed state parked newestParked open failures repeats states history'):gmatch('%a+') do
+for name in ('names space indexed state parked newestParked open failures repeats states history followers'):gmatch('%a+') do
   reports[name] = true
 end
 

@@ -2,7 +2,7 @@
 -- changes `open`, `parked` or the order queues.
 --
 --   unread    after `pos`
---   queued    only in its order queue: an earlier item with its key is not finished
+--   queued    only in its order queue: another item with its key has its turn. That is the first, or see overtake.lua
 --   ready     in `open` with the score 0: no worker has tried it
 --   leased    in `open`; the score is the end of the lease, less half a millisecond if the item was alone in its pull
 --   waiting   in `open`; the score is minus the time of the next attempt
@@ -75,6 +75,11 @@ local function firstInQueue(name, key)
   return member and queuedIn(name, member)
 end
 
+-- The first item, and as many behind it as one of them can overtake.
+local function membersInQueue(name, key)
+  return list('ZRANGEBYLEX', queuesOf(name), '[' .. key .. ' ', '(' .. key .. '!', 'LIMIT', 0, 1000)
+end
+
 -- Returns the state of an item, and the item unless it is unread or finished. A ready item counts as waiting.
 local function find(part, id)
   if isAfter(id, part.pos) then return hasExpired(part.log, id) and STATE.finished or STATE.unread end
@@ -141,7 +146,7 @@ local function passExpired(part)
   moveTo(part, expired, part.passed + missed)
 end
 
--- unread -> queued, or leased. Returns the item unless it is queued; then the caller must lease it.
+-- unread -> queued, ready or leased. Returns the item unless it is queued; then the caller must lease or dequeue it.
 local function admit(part, id, key)
   local item = itemOf(part, id, key)
   moveTo(part, id, part.passed + 1)
@@ -221,6 +226,13 @@ local function release(item, tries, untilMs)
   storeTries(item.part, item.id, tries)
   setScore(item, READY)
   tell(item.part.name, DUE)
+end
+
+-- leased -> queued: no worker has got the item. The caller must lease another one of its queue.
+local function requeue(item, tries)
+  tries.uncounted = tries.uncounted + 1
+  storeTries(item.part, item.id, tries)
+  command('ZREM', item.part.open, memberOf(item))
 end
 
 -- ready, leased, waiting -> parked. Unless it holds its key, the next item of that key begins.

@@ -18,8 +18,13 @@ local NEVER_MS = 253402300799000
 local handedOut = {}
 
 -- The time when the next item may leave, which is at most a second ago.
-local function nextByRate(call, rateMs)
+local function nextByRate(call, home, rateMs)
   local eachMs = 1000 / call.perSecond
+  -- It is left from a lower rate, or from before the clock went back, and could be hours ahead.
+  if rateMs > now + eachMs + 1 then
+    rateMs = now + eachMs
+    setField(home, 'rate', string.format('%.3f', rateMs))
+  end
   return math.max(rateMs, now - math.max(1000, eachMs) + eachMs), eachMs
 end
 
@@ -31,8 +36,9 @@ local function roomFor(call, parts, rateMs, pausedMs)
     room, limit = call.leased, 'concurrency'
     for _, part in ipairs(parts) do room = room - countLeased(part) end
   end
+  if call.hasTurn and room > 1 then room, limit = 1, '' end
   if call.perSecond then
-    local nextMs, eachMs = nextByRate(call, rateMs)
+    local nextMs, eachMs = nextByRate(call, parts[1], rateMs)
     local ready = math.max(0, math.floor((now - nextMs) / eachMs) + 1)
     if ready < room then
       room, limit, waitMs = ready, 'rate', math.ceil(nextMs + ready * eachMs - now)
@@ -104,6 +110,8 @@ local function follow(take, step)
     return nil, (isOrdered or not take.blocked[part]) and isAfter(step.id, part.pos)
   elseif step.unwanted then
     return passOver(part, step.id, step.unwanted)
+  elseif delay.holdsBack(take, part, step.id) then
+    return nil, true
   elseif isBlocked(take, part) then
     return nil, isOrdered
   elseif step.key == '' then
@@ -231,8 +239,9 @@ local function takeFrom(take)
 
   take.needsFilter = not hasFilter(call, parts)
   local offer = not take.needsFilter and call.offer and isValid(call.offer, call.name) and call.offer
-  take.nextReady, take.nextDueAgain = fromParts(take, readyIn), fromParts(take, dueAgainIn)
   take.nextOffered = fromOffer(take, offer and offer.steps or {})
+  take.nextReady = fromParts(take, call.gathers and delay.gather(take, offer) or readyIn)
+  take.nextDueAgain = fromParts(take, dueAgainIn)
   -- All are chosen first, because a short lease would make an item due again at once.
   local chosen = {}
   for i, pull in ipairs(call.pulls) do chosen[i] = choose(take, pull) end
@@ -241,12 +250,23 @@ local function takeFrom(take)
 
   local handed = room - take.room
   if call.perSecond and handed > 0 then
-    local nextMs, eachMs = nextByRate(call, rateMs)
+    local nextMs, eachMs = nextByRate(call, parts[1], rateMs)
     setField(parts[1], 'rate', string.format('%.3f', nextMs + handed * eachMs))
   end
   if handed == allowed then
     take.limit, take.waitMs = limit, waitMs
   end
+end
+
+-- A rate below one a second cannot be divided among the masters of a Redis Cluster, or each would hand out an item at once. So
+-- partition 0 gives out turns for one item. Returns 0 for a turn, or how long to wait for the next one.
+function run.turn(call)
+  local home = partOf(logAt(0), call.name)
+  if not home.pos then return 0 end
+  local nextMs, eachMs = nextByRate(call, home, tonumber(command('HGET', home.state, 'rate') or 0))
+  if nextMs > now and not call.isUnused then return math.ceil(nextMs - now) end
+  setField(home, 'rate', string.format('%.3f', call.isUnused and nextMs - eachMs or nextMs + eachMs))
+  return 0
 end
 
 local function isSeeking(parts)

@@ -14,7 +14,8 @@ const MAX_SIZE = 8_388_608;
 const READ_AT_ONCE = 16;
 const UNREADABLE_PAUSE_MS = 5_000;
 
-type Pull = { readonly items: readonly Taken[]; readonly leasedUntilMs: number };
+/** What one pull has got. */
+export type Leased = { readonly items: readonly Taken[]; readonly leasedUntilMs: number };
 type Sources = {
   readonly subscription: Subscription;
   readonly offered: ReadonlyMap<string, Entry>;
@@ -31,7 +32,7 @@ type WithContents = {
   readonly failure: ServiceFailure | null;
 };
 
-export async function withContents(pulls: readonly Pull[], sources: Sources): Promise<WithContents> {
+export async function withContents(pulls: readonly Leased[], sources: Sources): Promise<WithContents> {
   const all = pulls.flatMap(({ items }) => items);
   const read = await readEntries(
     all.filter((taken) => !sources.offered.has(nameOf(taken))),

@@ -25,7 +25,7 @@ do
   local UNITS_MS = { t = { 0.001 }, n = { 1000, 1 }, s = {} }
 
   -- 1 if `a` is higher, -1 if lower, 0 for a tie. Nil if one is a number and the other a time.
-  local function orderOf(a, b)
+  function versions.orderOf(a, b)
     if a:sub(1, 1) ~= b:sub(1, 1) then return nil end
     local mainA, stepA = a:match('^(%w+)-(%d*)$')
     local mainB, stepB = b:match('^(%w+)-(%d*)$')
@@ -45,7 +45,7 @@ do
   function versions.freshnessOf(home, one)
     if not one.object then return 'unknown' end
     local stored = storedOf(home, one.object)
-    local order = not stored and 1 or orderOf(one.version, stored.version)
+    local order = not stored and 1 or versions.orderOf(one.version, stored.version)
     if not order then return 'unknown' end
     if order == 0 and (stored.isTied or stored.itemId ~= itemIdOf(one)) then return 'tied', stored end
     return order < 0 and 'outdated' or 'newest', stored
