@@ -167,7 +167,7 @@ export type SubscriptionState = {
   readonly filtered?: number | null;
   /** Which of `unread` and `done` can include items that it does not want. */
   readonly estimates?: readonly string[];
-  /** The limit that holds items back now, such as `concurrency`, `rate` or `pause`. */
+  /** The limit that holds items back now, such as `concurrency`, `rate`, `delay` or `pause`. */
   readonly limit?: string | null;
   /** Until when a worker has paused it, for example after a 429 of its receiver. */
   readonly pausedUntil?: string | null;
@@ -186,6 +186,8 @@ export type SubscriptionState = {
   readonly setup?: SubscriptionSetup | null;
   /** Null unless it has `outdated`. Services before 0.5.0 omit it. */
   readonly outdated?: OutdatedCounts | null;
+  /** For how long the oldest unfinished item has been due. A delay does not count. Services up to 0.5.0 omit it. */
+  readonly behindSeconds?: number | null;
 };
 
 /**
@@ -215,6 +217,7 @@ export type SubscriptionSetup = {
     readonly as: string;
     readonly timeoutSeconds: number;
     readonly concurrency: number;
+    /** Also if the entry has `perMinute`. It can be a fraction. */
     readonly perSecond: number | null;
   } | null;
   /** For people: a sentence for each condition of `where`. */
@@ -228,6 +231,8 @@ export type SubscriptionSetup = {
     /** `mark` or `skip`. */
     readonly then: string;
   };
+  /** Only with `delay`. */
+  readonly delaySeconds?: number;
   readonly leaseSeconds: number;
   /** The last one repeats. */
   readonly retryAfterSeconds: readonly number[];
@@ -281,7 +286,7 @@ export type ItemDelivery = {
   readonly outcome?: string | null;
   /** If it was skipped or marked as outdated: the id of the item with the higher version. */
   readonly outdatedBy?: string;
-  /** When the lease ends, or the next attempt begins. */
+  /** When the lease or the delay ends, or the next attempt begins. */
   readonly dueAt: string | null;
   readonly attempts: readonly {
     readonly attempt: number;

@@ -53,7 +53,7 @@ export type ItemAction = 'resend' | 'park' | 'drop';
 export type TimelineDelivery = EventDelivery & {
   /** As in `ItemDelivery`. */
   readonly outdatedBy?: string;
-  /** When the lease ends, or the next attempt begins. */
+  /** When the lease or the delay ends, or the next attempt begins. */
   readonly dueAt: string | null;
   /** Its last error, while it is parked. This is known even if its attempts no longer are. */
   readonly parkedBecause: string | null;

@@ -244,7 +244,7 @@ function tableOf(states: readonly SubscriptionState[]): string {
     ...states.map((state) => [
       state.name,
       state.state,
-      state.oldestUnfinishedAt === null ? '-' : ageOf(state.oldestUnfinishedAt),
+      behindOf(state),
       ...COLUMNS.map((column) => `${state.estimates?.includes(column) === true ? '~' : ''}${state[column] ?? '-'}`),
       state.lastFailure === null
         ? '-'
@@ -280,8 +280,14 @@ function versionsOf({ outdated }: SubscriptionState): string[] {
   ];
 }
 
-function ageOf(time: string): string {
-  const seconds = Math.max(0, Math.round((Date.now() - Date.parse(time)) / 1_000));
+function behindOf({ oldestUnfinishedAt: oldest, behindSeconds }: SubscriptionState): string {
+  if (oldest === null) return '-';
+  return typeof behindSeconds === 'number' ? durationOf(behindSeconds) : ageOf(oldest);
+}
+
+const ageOf = (time: string): string => durationOf(Math.max(0, Math.round((Date.now() - Date.parse(time)) / 1_000)));
+
+function durationOf(seconds: number): string {
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
 }

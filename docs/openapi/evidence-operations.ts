@@ -83,7 +83,7 @@ const timeline = z
         }),
         outdatedBy,
         isFailing: z.boolean().meta({ description: 'An attempt has failed or was put off, and more will follow.' }),
-        dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
+        dueAt: time.nullable().meta({ description: 'When the lease or the delay ends, or the next attempt begins.' }),
         parkedBecause: text(
           'Its last error, while it is parked. This is known even if its attempts no longer are.',
         ).nullable(),

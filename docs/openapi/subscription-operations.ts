@@ -98,7 +98,7 @@ const setup = z
         as: z.enum(['item', 'original', 'slack', 'discord', 'teams', 'text']),
         timeoutSeconds: z.int(),
         concurrency: z.int(),
-        perSecond: z.int().nullable(),
+        perSecond: z.number().nullable().meta({ description: 'Also if the entry has `perMinute`.' }),
       })
       .nullable(),
     filter: z.array(z.string()).meta({ description: 'For people: a sentence for each condition of `where`.' }),
@@ -113,6 +113,7 @@ const setup = z
         then: z.enum(['mark', 'skip']),
       })
       .optional(),
+    delaySeconds: z.int().optional().meta({ description: 'Only with `delay`.' }),
     leaseSeconds: z.number(),
     retryAfterSeconds: z.array(z.number()).meta({ description: 'The last one repeats.' }),
     parkAfter: z.union([z.strictObject({ seconds: z.number() }), z.strictObject({ attempts: z.int() })]),
@@ -149,6 +150,9 @@ const state = z
     oldestUnfinishedAt: time.nullable().meta({
       description: 'When the oldest item was saved that is neither done nor parked. Null if there is none.',
     }),
+    behindSeconds: count(
+      'For how long that item has been due. A `delay` does not count. Null for clients in a space.',
+    ).nullable(),
     unread: count('Items that it has not looked at yet; see `estimates`. Null for clients in a space.').nullable(),
     leased: count('Items that a worker has now.'),
     waiting: count('Items that wait for their next attempt, or for an earlier one with the same order key.'),
@@ -198,6 +202,7 @@ const STATE = {
   warnings: [],
   problems: [],
   oldestUnfinishedAt: ITEM.createdAt,
+  behindSeconds: 2,
   unread: 3,
   leased: 1,
   waiting: 0,
@@ -249,7 +254,7 @@ const history = z
             'How it was finished. `done`: a worker confirmed it. `filtered`: the subscription did not want it. `dropped`: by an operator. `skipped`: the subscription began or continued after it. `expired`: its content expired first. `outdated`: it was not delivered, because a higher version was confirmed. Null if it is not finished, or if that is no longer known.',
         }),
         outdatedBy,
-        dueAt: time.nullable().meta({ description: 'When the lease ends, or the next attempt begins.' }),
+        dueAt: time.nullable().meta({ description: 'When the lease or the delay ends, or the next attempt begins.' }),
         attempts: z.array(z.strictObject({ attempt: z.int(), at: time, outcome: z.string(), answer })),
       }),
     ),

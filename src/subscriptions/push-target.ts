@@ -111,11 +111,21 @@ export const pushTarget = z
       .default(10)
       .describe('The maximum number of concurrent requests, over all push workers.'),
     perSecond: z
-      .int()
-      .min(1)
+      .number()
+      .min(0.0001)
       .max(10_000)
       .optional()
-      .describe('The maximum number of requests per second, over all push workers. Unset: no limit.'),
+      .describe(
+        'The maximum number of requests per second, over all push workers. It can be a fraction. Unset: no limit.',
+      ),
+    perMinute: z
+      .int()
+      .min(1)
+      .max(600_000)
+      .optional()
+      .describe(
+        'The same limit per minute, in place of `perSecond`. With 12, there is one request every five seconds.',
+      ),
     allow: z
       .array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16'))
       .max(16)
@@ -131,6 +141,10 @@ export const pushTarget = z
   .refine(({ as, appendPath }) => as === 'original' || appendPath !== true, {
     path: ['appendPath'],
     message: 'needs "as": "original"',
+  })
+  .refine(({ perSecond, perMinute }) => perSecond === undefined || perMinute === undefined, {
+    path: ['perMinute'],
+    message: 'cannot be combined with perSecond; remove one of them',
   })
   .refine(({ url, urlFile }) => (url === undefined) !== (urlFile === undefined), 'needs either url or urlFile')
   .refine(

@@ -43,7 +43,7 @@ function choiceText(choice: Choice): string {
 const conditionText = ({ text, choices }: Condition): string => `${text} ${choices.map(choiceText).join(', or ')}`;
 
 export function shownSetup(consumer: Consumer) {
-  const { push, where, orderKey, whenParked, outdated, leaseMs, retryAfterMs, parkAfter } = consumer;
+  const { push, where, orderKey, whenParked, outdated, delayMs, leaseMs, retryAfterMs, parkAfter } = consumer;
   return {
     push:
       push === undefined
@@ -59,6 +59,7 @@ export function shownSetup(consumer: Consumer) {
     orderKey: orderKey ?? null,
     whenParked: orderKey === undefined ? null : (whenParked ?? 'wait'),
     ...(outdated && { outdated }),
+    ...(delayMs !== undefined && { delaySeconds: delayMs / 1_000 }),
     leaseSeconds: leaseMs / 1_000,
     retryAfterSeconds: retryAfterMs.map((ms) => ms / 1_000),
     parkAfter: 'ms' in parkAfter ? { seconds: parkAfter.ms / 1_000 } : parkAfter,

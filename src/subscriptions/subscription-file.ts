@@ -72,6 +72,11 @@ const subscription = z
     from: deliveryStart
       .default('now')
       .describe('Where a new subscription begins: `now`, `beginning`, or a time such as `2027-01-31T00:00:00Z`.'),
+    delay: duration
+      .optional()
+      .describe(
+        'No item is delivered sooner after it was saved, such as `30s`, up to `30d`. With `outdated` and `"then": "skip"`, only the last version of a burst is delivered. See docs/delay.md.',
+      ),
     leaseSeconds: z
       .int()
       .min(1)
@@ -155,13 +160,15 @@ export const subscriptionFile = z.strictObject({
 export function readSubscriptions(text: string): ReadonlyMap<string, Consumer> {
   const { subscriptions } = parseFile(subscriptionFile, text);
   return new Map(
-    Object.entries(subscriptions).map(([name, { leaseSeconds, retryAfter, sources, ...rest }]) => [
+    Object.entries(subscriptions).map(([name, { delay, leaseSeconds, retryAfter, sources, ...rest }]) => [
       name,
       {
         ...rest,
         // Nobody wants a heartbeat every five minutes without asking for it.
         ...(rest.space === SERVICE_SPACE && { sources: [inSpace(SERVICE_SPACE, 'notices')] }),
         ...(sources && { sources: sources.map((source) => inSpace(rest.space, source)) }),
+        ...(delay !== undefined && { delayMs: delay }),
+        ...(rest.push?.perMinute !== undefined && { push: { ...rest.push, perSecond: rest.push.perMinute / 60 } }),
         name,
         leaseMs: leaseSeconds * UNIT_MS.s,
         retryAfterMs: retryAfter,

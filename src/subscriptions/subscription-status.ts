@@ -1,4 +1,5 @@
 // Whether a subscription delivers items, and what is wrong if not.
+import { gathersBursts, longestDelayMs } from './delay.ts';
 import type { Blockage, SubscriptionState } from './deliveries.ts';
 import type { Consumer } from './subscription-file.ts';
 
@@ -43,22 +44,46 @@ function problemOf(blockage: Blockage): string {
   }
 }
 
-export const LIMITS = ['waiting-items', 'parked-items', 'order-queue', 'pause', 'concurrency', 'rate'] as const;
+export const LIMITS = [
+  'waiting-items',
+  'parked-items',
+  'order-queue',
+  'pause',
+  'concurrency',
+  'rate',
+  'delay',
+] as const;
 
 /** The limit that holds items back now, or null. */
 export function limitOf(
-  consumer: Pick<Consumer, 'push'> | undefined,
+  consumer: Pick<Consumer, 'push' | 'delayMs' | 'outdated'> | undefined,
   known: SubscriptionState,
 ): (typeof LIMITS)[number] | null {
   if (known.halt) return null;
   if (known.blockedBy !== null) return known.blockedBy.limit;
   if (known.pausedUntilMs !== null) return 'pause';
-  if (consumer?.push === undefined || known.unread + known.waiting === 0) return null;
-  if (known.leased >= consumer.push.concurrency) return 'concurrency';
-  return known.isAtRate && consumer.push.perSecond !== undefined ? 'rate' : null;
+  if (consumer === undefined || known.unread + known.waiting === 0) return null;
+  const { push, delayMs } = consumer;
+  if (push !== undefined && known.leased >= push.concurrency) return 'concurrency';
+  if (known.isAtRate && push?.perSecond !== undefined) return 'rate';
+  const held = known.unread + (gathersBursts(consumer) ? known.waiting : 0);
+  return delayMs !== undefined && held > 0 && behindSecondsOf(known, consumer) === 0 ? 'delay' : null;
 }
 
 const secondsSince = (ms: number): number => Math.max(0, Math.round((Date.now() - ms) / 1_000));
+
+/** For how long the oldest unfinished item has been due. A delay is no lag. */
+export const behindSecondsOf = (
+  { oldestUnfinishedMs }: SubscriptionState,
+  consumer: Pick<Consumer, 'delayMs' | 'outdated'> = {},
+): number => (oldestUnfinishedMs === null ? 0 : secondsSince(oldestUnfinishedMs + longestDelayMs(consumer)));
+
+/** With bursts, some items wait all the time. A failure from before they were due says nothing about them. */
+function hasFailed({ lastFailure, oldestUnfinishedMs }: SubscriptionState, consumer: Consumer | undefined): boolean {
+  if (lastFailure === null) return false;
+  if (consumer === undefined || !gathersBursts(consumer)) return true;
+  return lastFailure.atMs >= (oldestUnfinishedMs ?? Infinity) + (consumer.delayMs ?? 0);
+}
 
 /** The entry that `npm run up` writes. It takes every item, and has no worker. */
 const isExample = ({ name, from, space, sources, where, push }: Consumer): boolean =>
@@ -67,10 +92,10 @@ const isExample = ({ name, from, space, sources, where, push }: Consumer): boole
 /** The figures from which the status page and the list of problems are made. */
 export const countsOf = (state: SubscriptionState, consumer: Consumer | undefined) => ({
   name: state.name,
-  behindSeconds: state.oldestUnfinishedMs === null || state.halt !== null ? 0 : secondsSince(state.oldestUnfinishedMs),
+  behindSeconds: state.halt === null ? behindSecondsOf(state, consumer) : 0,
   problem: statusOf(consumer, state).problem,
   ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
-  ...(state.lastFailure !== null && { hasFailed: true }),
+  ...(hasFailed(state, consumer) && { hasFailed: true }),
   ...(consumer?.push !== undefined && state.timeouts.own + state.timeouts.ofProxy > 0 && { timeouts: state.timeouts }),
   ...(consumer !== undefined && isExample(consumer) && { isExample: true as const }),
   unread: state.unread,

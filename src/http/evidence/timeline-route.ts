@@ -7,6 +7,7 @@ import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import { isUndecided } from '../../search/event-states.ts';
+import { dueMsWithDelay } from '../../subscriptions/delay.ts';
 import type { Deliveries, ItemState } from '../../subscriptions/deliveries.ts';
 import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
@@ -55,7 +56,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
         outcome: isUnwanted ? 'filtered' : state.outcome,
         outdatedBy: state.outdatedBy,
         isFailing: state.isFailing,
-        dueAt: timeOf(state.dueMs),
+        dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, consumer, position.ms)),
         parkedBecause: reasons[index] ?? null,
         actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item) : [],
       };

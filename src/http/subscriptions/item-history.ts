@@ -7,6 +7,7 @@ import { eventWith, identityOf, NO_DETAILS, type NewItem } from '../../items/con
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { spaceOf } from '../../items/space.ts';
+import { dueMsWithDelay } from '../../subscriptions/delay.ts';
 import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { hasScope } from '../evidence/access-routes.ts';
@@ -90,7 +91,7 @@ export async function historyOf(
       state,
       outcome: ending,
       outdatedBy,
-      dueAt: timeOf(dueMs),
+      dueAt: timeOf(dueMsWithDelay({ state, dueMs }, deps.consumers().get(subscription), position.ms)),
       attempts: attemptsJson(
         attempts,
         kept?.notes.filter((note) => note.kind === 'attempt' && note.subscription === subscription),

@@ -6,7 +6,7 @@ import type { SubscriptionState } from '../../subscriptions/deliveries.ts';
 import { isSelective } from '../../subscriptions/selection.ts';
 import { shownSetup } from '../../subscriptions/shown-setup.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
-import { countsOf, limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
+import { behindSecondsOf, countsOf, limitOf, statusOf } from '../../subscriptions/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -53,6 +53,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     warnings: state?.versionsLostMs === undefined ? warnings : [...warnings, lostVersionsText(state.versionsLostMs)],
     problems: counts ? problemsOfSubscription(counts) : [],
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
+    behindSeconds: isWhole ? (state === null ? 0 : behindSecondsOf(state, consumer)) : null,
     unread: isWhole ? unread : null,
     leased,
     waiting,

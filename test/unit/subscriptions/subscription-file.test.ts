@@ -113,6 +113,17 @@ test('a receiver gets items as JSON, ten at a time, and has 15 seconds for each'
   expect(pushWith({})).toMatchObject({ as: 'item', concurrency: 10, timeoutSeconds: 15, accept: [], allow: [] });
 });
 
+test('a rate can be below one a second, and is given in one unit', () => {
+  expect([{ perSecond: 0.2 }, { perMinute: 12 }].map((rate) => pushWith(rate)?.perSecond)).toEqual([0.2, 0.2]);
+  expect(() => pushWith({ perSecond: 0.00001 })).toThrow('perSecond');
+  expect(() => pushWith({ perSecond: 1, perMinute: 12 })).toThrow('perMinute: cannot be combined with perSecond');
+});
+
+test('a delay is a time with a unit', () => {
+  expect(subscriptionWith({ delay: '30s' }).delayMs).toBe(30_000);
+  for (const delay of [30, '30', '0s', '31d']) expect(() => subscriptionWith({ delay })).toThrow('one.delay: ');
+});
+
 const namesOf = (length: number): string[] => Array.from({ length }, (_, n) => `name-${n}`);
 const headerFilesOf = (count: number) => Object.fromEntries(namesOf(count).map((name) => [name, 'file']));
 
@@ -127,6 +138,7 @@ test.each<[string, number, number, (n: number) => unknown]>([
   ['timeoutSeconds', 1, 300, (n) => pushWith({ timeoutSeconds: n })],
   ['concurrency', 1, 100, (n) => pushWith({ concurrency: n })],
   ['perSecond', 1, 10_000, (n) => pushWith({ perSecond: n })],
+  ['perMinute', 1, 600_000, (n) => pushWith({ perMinute: n })],
 ])('the size of %s is from %i to %i', (member, least, most, read) => {
   for (const size of [least, most]) expect(() => read(size)).not.toThrow();
   for (const size of [least - 1, most + 1]) expect(() => read(size)).toThrow(member);

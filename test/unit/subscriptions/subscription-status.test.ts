@@ -47,3 +47,30 @@ test.each([
   const state = { ...BEHIND, name, oldestUnfinishedMs: 0, halt: null, lastFailure: null, parked: 0, missed: 0 };
   expect(problemsOfSubscription(countsOf(state as SubscriptionState, consumer)).map(({ kind }) => kind)).toEqual(kinds);
 });
+
+const BURSTS = { orderKey: '/id', outdated: JSON.parse('{"version":"/v","then":"skip"}') as object };
+const HOUR_MS = 3_600_000;
+
+test.each([
+  [{ delay: '2h' }, 1.9, 0, 'delay'],
+  [{ delay: '2h' }, 5, 3, null],
+  [{ delay: '2h', ...BURSTS }, 3.9, 0, 'delay'],
+  [{ delay: '2h', ...BURSTS }, 5, 1, null],
+])('with %j, an item of %d hours is %d behind, and the limit is %s', (entry, hours, behindHours, limit) => {
+  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } })).get('shop');
+  const oldestUnfinishedMs = Date.now() - hours * HOUR_MS;
+  const state = { ...BEHIND, oldestUnfinishedMs, halt: null, lastFailure: null } as SubscriptionState;
+  expect(countsOf(state, consumer).behindSeconds / 3_600).toBeCloseTo(behindHours, 1);
+  expect(limitOf(consumer, state)).toBe(limit);
+});
+
+test.each([
+  [3, []],
+  [0, ['items-failing']],
+])('items that wait for the end of a burst have, %i hours after a failure, the problems %j', (hours, kinds) => {
+  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop: { delay: '2h', ...BURSTS } } }));
+  const nowMs = Date.now();
+  const times = { oldestUnfinishedMs: nowMs - 3 * HOUR_MS, lastFailure: { atMs: nowMs - hours * HOUR_MS } };
+  const state = { ...BEHIND, ...times, waiting: 1, halt: null } as SubscriptionState;
+  expect(problemsOfSubscription(countsOf(state, consumer.get('shop'))).map(({ kind }) => kind)).toEqual(kinds);
+});

@@ -5,6 +5,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
 import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { itemAt } from '../../../../src/items/item.ts';
 import type { SubscriptionState } from '../../../../src/subscriptions/deliveries.ts';
 import { Dispatcher } from '../../../../src/subscriptions/dispatcher.ts';
 import { PUSH_KEY, sharedSubscriptionApp } from '../../../support/subscription-app.ts';
@@ -335,6 +336,24 @@ test('a worker learns when its lease ends, and gets the request of an item only 
   expect(plain).toMatchObject({ leaseSeconds: 7, deliveries: [{ leasedUntil: '2027-01-01T00:00:07.000Z' }] });
   expect(plain.deliveries[0]).not.toHaveProperty('original');
   expect(await take('shop', { original: true })).toMatchObject({ original: { bodyBase64: btoa('2') } });
+});
+
+test('a delayed item says when it is due, and is no lag', async () => {
+  const push = { url: 'https://a.example/', secretFile: 'a.secret', perMinute: 12 };
+  changeFile({ later: { from: 'beginning', delay: '2h', push } });
+  deliveries.nowMs = Date.now();
+  const position = { ms: deliveries.nowMs - 5_400_000, seq: 0, partition: 3 };
+  const item = itemAt(position, { content: { kind: 'json', text: '1' }, details: {} }, 'shop');
+  deliveries.add(item);
+  using taking = vi.spyOn(deliveries, 'take');
+
+  expect(await pull('later')).toEqual([]);
+
+  expect(taking.mock.lastCall?.[1].limits?.perSecond).toBe(0.2);
+  const setup = { delaySeconds: 7_200, push: { perSecond: 0.2 } };
+  expect(await read('subscriptions/later')).toMatchObject({ unread: 1, behindSeconds: 0, limit: 'delay', setup });
+  const dueAt = new Date(position.ms + 7_200_000).toISOString();
+  expect(await read(`items/${item.id}/deliveries`)).toMatchObject({ deliveries: [{ state: 'unread', dueAt }] });
 });
 
 test('a pull keeps the limits of the receiver, and waits less long than a proxy', async () => {
