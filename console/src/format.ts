@@ -33,6 +33,18 @@ export function exactDuration(seconds: number): string {
   return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`;
 }
 
+const SHARE = new Intl.NumberFormat('en', { maximumFractionDigits: 2 });
+
+/** A rate limit: a whole number per second or minute, or else per the first unit in which it is at least 1. */
+export function rateText(perSecond: number): string {
+  const rates = Object.entries({ second: 1, minute: 60, hour: 3_600, day: 86_400 }).map(
+    ([unit, seconds]) => [Math.round(perSecond * seconds * 100) / 100, unit] as const,
+  );
+  const whole = rates.slice(0, 2).find(([one]) => one >= 1 && Number.isInteger(one));
+  const [count, unit] = whole ?? rates.find(([one]) => one >= 1) ?? rates.at(-1)!;
+  return `${SHARE.format(count)} per ${unit}`;
+}
+
 export const shortDuration = (ms: number): string =>
   ms < 1_000 ? `${Math.round(ms) || '<1'} ms` : `${number(ms / 1_000)} s`;
 

@@ -4,7 +4,7 @@ import type { AttemptEntry, ItemAction, SubscriptionState, Timeline, TimelineDel
 import { duration, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
-import { isSetUp } from '../subscriptions/backlog.tsx';
+import { gathersBursts, isSetUp } from '../subscriptions/backlog.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -20,7 +20,7 @@ const DONE: Readonly<Record<string, string>> = {
 const WHY_NOT: Readonly<Record<string, string>> = {
   leased: 'a worker has it now',
   unread: 'nobody has taken it yet, and it comes in its turn',
-  queued: 'it waits for an earlier event with the same order key',
+  queued: 'it waits for another event with the same order key',
   finished: 'it is finished already',
   'not-wanted': 'the filter of the subscription leaves it out',
   'not-found': 'it was erased, or its content has expired',
@@ -65,6 +65,12 @@ function holdUpOf({ name, state, problem, pausedAt, pausedUntil }: SubscriptionS
   if (pausedAt && problem === null) return `${name} is paused. The event waits until it is resumed.`;
   if (problem !== null) return `${name} is ${state}. ${sentence(problem)}`;
   return pausedUntil ? [`${name} has asked for a pause, which ends `, <Ago key="end" at={pausedUntil} />, '.'] : null;
+}
+
+function whyPending({ state, dueAt }: Pick<TimelineDelivery, 'state' | 'dueAt'>, hasBursts: boolean) {
+  const ofBursts = hasBursts ? ' If a newer version of its object is delivered first, this one is skipped.' : '';
+  if (state !== 'unread' || dueAt === null) return `${lookOf('pending').meaning}${ofBursts}`;
+  return ['It is delayed, and is due ', <Ago key="due" at={dueAt} />, `.${ofBursts}`];
 }
 
 /** Before that, the page may not know yet that a worker has taken it. */
@@ -129,7 +135,9 @@ function Delivery({
             <StatusBadge status={status} />
           </div>
           <p class="muted">
-            {status === 'pending' && holdUp !== null ? 'It waits for the subscription.' : lookOf(status).meaning}
+            {status === 'pending' && holdUp !== null && 'It waits for the subscription.'}
+            {status === 'pending' && holdUp === null && whyPending({ state, dueAt }, gathersBursts(owner?.setup))}
+            {status !== 'pending' && lookOf(status).meaning}
             {status === 'failing' && dueAt !== null && <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />}
           </p>
           {outdatedBy !== undefined && (

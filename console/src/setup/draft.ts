@@ -34,7 +34,8 @@ export function oneOrListIn(text: string): string | string[] | undefined {
 }
 
 /** Any other text stays as it is, so that the service names the mistake. */
-export const numberIn = (text: string): number | string => (/^\d{1,9}$/.test(text.trim()) ? Number(text) : text.trim());
+export const numberIn = (text: string): number | string =>
+  /^\d{1,9}(\.\d{1,6})?$/.test(text.trim()) ? Number(text) : text.trim();
 
 /** As in the files, a number that a double would round becomes a text. Throws a `SyntaxError`. */
 export const parsed = (json: string): unknown =>

@@ -11,8 +11,13 @@ export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed'> &
 
 export function backlogOf(state: SubscriptionState): Backlog {
   const { oldestUnfinishedAt: oldest } = state;
-  return { ...state, behindSeconds: oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000 };
+  const behindSeconds = state.behindSeconds ?? (oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000);
+  return { ...state, behindSeconds };
 }
+
+/** Whether it delivers only the last of a burst. */
+export const gathersBursts = (setup: SubscriptionState['setup']): boolean =>
+  setup?.delaySeconds !== undefined && setup.outdated?.then === 'skip';
 
 /** One that was removed from the file keeps its position, and can deliver nothing. The pause of a person is no problem. */
 export const isSetUp = ({ state, problem }: Pick<Backlog, 'state' | 'problem'>): boolean =>

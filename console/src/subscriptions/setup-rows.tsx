@@ -1,10 +1,11 @@
 // Where a subscription delivers, what it wants, and what it does when that fails.
 import type { SubscriptionSetup } from '../../../client/index.ts';
-import { counted, exactDuration, number } from '../format.ts';
+import { counted, exactDuration, rateText } from '../format.ts';
 import type { Rows } from '../setup/entry-card.tsx';
+import { gathersBursts } from './backlog.tsx';
 
 export function setupRows(setup: SubscriptionSetup): Rows {
-  const { push, filter, orderKey, whenParked, outdated, leaseSeconds } = setup;
+  const { push, filter, orderKey, whenParked, outdated, delaySeconds, leaseSeconds } = setup;
   const conditions = filter.map((condition, index) => (
     <p key={condition}>
       {index > 0 && <span class="muted">and </span>}
@@ -19,6 +20,7 @@ export function setupRows(setup: SubscriptionSetup): Rows {
   return [
     ['Address', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
     ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
+    ...(delaySeconds === undefined ? [] : [['Delay', delayText(delaySeconds, gathersBursts(setup))] as const]),
     ['Retries', retryText(setup)],
     ['Order', orderKey === null ? 'None: no event waits for another.' : order],
     ...(outdated === undefined ? [] : [['Outdated', <OutdatedRule key="rule" {...outdated} />] as const]),
@@ -61,6 +63,13 @@ function OutdatedRule({ version = [], steps = {}, per = [], then }: NonNullable<
   );
 }
 
+function delayText(seconds: number, hasBursts: boolean): string {
+  const delay = exactDuration(seconds);
+  return hasBursts
+    ? `Of the versions of an object that arrive within ${delay}, only the newest is delivered, ${delay} to ${exactDuration(2 * seconds)} after it was saved.`
+    : `An event is delivered ${delay} after it was saved.`;
+}
+
 function retryText({ retryAfterSeconds, parkAfter }: SubscriptionSetup): string {
   if ('attempts' in parkAfter && parkAfter.attempts === 1) return 'None: an event is parked when it fails.';
   const pauses = retryAfterSeconds.map(exactDuration);
@@ -79,6 +88,6 @@ function retryText({ retryAfterSeconds, parkAfter }: SubscriptionSetup): string 
 }
 
 function limitsText({ concurrency, perSecond, timeoutSeconds }: Push): string {
-  const rate = perSecond === null ? '' : `, and ${number(perSecond)} per second`;
+  const rate = perSecond === null ? '' : `, and ${rateText(perSecond)}`;
   return `${counted(concurrency, 'request')} at a time${rate}. The receiver has ${exactDuration(timeoutSeconds)} to answer.`;
 }

@@ -13,7 +13,7 @@ import { Figure, Heading, Notice } from '../ui/parts.tsx';
 import { Ago, Clock } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { aboutText, backlogOf, behindText, countText, isSetUp, StateBadge } from './backlog.tsx';
+import { aboutText, backlogOf, behindText, countText, gathersBursts, isSetUp, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 import { RemovedNotice } from './removed-notice.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
@@ -135,6 +135,7 @@ function Notices(state: SubscriptionState) {
 function Figures(state: SubscriptionState) {
   const { name, leased, waiting, parked, oldestUnfinishedAt: oldest, limit, outdated } = state;
   const backlog = backlogOf(state);
+  const hasBursts = gathersBursts(state.setup);
   const pathOf = (wanted: string): string => eventsPath({ subscription: name, state: wanted });
   return (
     <div class="figures">
@@ -162,8 +163,8 @@ function Figures(state: SubscriptionState) {
       <Figure
         label="Waiting"
         value={number(waiting)}
-        note="for a retry or their turn"
-        tone={waiting > 0 && isSetUp(state) ? 'warn' : 'plain'}
+        note={hasBursts ? 'for a retry or a newer version' : 'for a retry or their turn'}
+        tone={waiting > 0 && isSetUp(state) && !hasBursts ? 'warn' : 'plain'}
         href={pathOf('waiting')}
       />
       <Figure

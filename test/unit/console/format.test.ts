@@ -1,6 +1,6 @@
-// The labels of a plot's time axis.
+// The labels of a plot's time axis, and of a rate limit.
 import { expect, test } from 'vitest';
-import { tickText } from '../../../console/src/format.ts';
+import { rateText, tickText } from '../../../console/src/format.ts';
 
 // Without a zone, these are local times, as the labels are.
 test.each([
@@ -10,4 +10,15 @@ test.each([
   ['2026-03-06T00:00:00', 86_400_000, '6 Mar'],
 ])('%s, with labels %i ms apart, is %s', (time, stepMs, label) => {
   expect(tickText(Date.parse(time), stepMs)).toBe(label);
+});
+
+test.each([
+  [20, '20 per second'],
+  [100 / 60, '100 per minute'],
+  [0.2, '12 per minute'],
+  [1 / 60, '1 per minute'],
+  [0.001, '3.6 per hour'],
+  [0.0001, '8.64 per day'],
+])('a limit of %d per second is %s', (perSecond, text) => {
+  expect(rateText(perSecond)).toBe(text);
 });
