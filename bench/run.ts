@@ -12,6 +12,7 @@ import { failover } from './scenarios/failover.ts';
 import { footprint } from './scenarios/footprint.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
+import { rewrite } from './scenarios/rewrite.ts';
 import { shards } from './scenarios/shards.ts';
 import { sizes } from './scenarios/sizes.ts';
 import { small } from './scenarios/small.ts';
@@ -31,6 +32,7 @@ const SCENARIOS: readonly Scenario[] = [
   stored,
   archive,
   rebuild,
+  rewrite,
   takeover,
   failover,
   footprint,
