@@ -8,7 +8,7 @@ import { engineProgram, findProgram, PATH } from './engine.ts';
 import type { Command, Exit, Launcher, Running } from './launcher.ts';
 import { Watchdog } from './watchdog.ts';
 
-const INHERITED = ['HOME', 'USER', 'TMPDIR', 'LANG', 'TZ', 'REDIS_SERVER', 'NODE_COMPILE_CACHE'];
+const INHERITED = ['HOME', 'USER', 'TMPDIR', 'LANG', 'TZ', 'REDIS_SERVER', 'REDIS_REWRITE', 'NODE_COMPILE_CACHE'];
 
 /** Its processes end a few seconds after this process at the latest. */
 export class LocalLauncher implements Launcher {

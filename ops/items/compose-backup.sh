@@ -191,7 +191,7 @@ start_drill() {
     <"$backup/redis-all.tar" >/dev/null
   # If memory runs out, the kernel ends the drill, and not the service.
   docker run --detach --init --name "$drill_name" --oom-score-adj 1000 --env ANNOUNCE=127.0.0.1 --env SECRETS=/data/secrets/replication \
-    --env REDIS_MAXMEMORY=1000gb --env "REDIS_KEY_PREFIX=$(value_in "$facts" keyPrefix)" "$@" "$(image_of redis-1)" sh /ops/redis/start-small.sh >/dev/null
+    --env REDIS_MAXMEMORY=1000gb --env REDIS_REWRITE=off --env "REDIS_KEY_PREFIX=$(value_in "$facts" keyPrefix)" "$@" "$(image_of redis-1)" sh /ops/redis/start-small.sh >/dev/null
   until [ "$(docker exec --env SECRETS=/data/secrets/operator "$drill_name" sh /ops/redis/cli.sh 127.0.0.1:6379 ping 2>/dev/null)" = PONG ]; do
     [ "$(docker inspect --format '{{.State.Running}}' "$drill_name")" = true ] || { docker logs --tail 5 "$drill_name" >&2; fail 'Redis cannot load the backup.'; }
     sleep 1

@@ -162,7 +162,7 @@ start_redis() {
   drill_dir=$1
   sh "$home/ops/redis/make-secrets.sh" "$drill_dir/redis/secrets" >/dev/null
   drill_port=$(node "$steps" free-port)
-  REDIS_DIR=$drill_dir/redis/redis-1 REDIS_PORT=$drill_port REDIS_BIND=127.0.0.1 ANNOUNCE=127.0.0.1 REDIS_MAXMEMORY=1000gb \
+  REDIS_DIR=$drill_dir/redis/redis-1 REDIS_PORT=$drill_port REDIS_BIND=127.0.0.1 ANNOUNCE=127.0.0.1 REDIS_MAXMEMORY=1000gb REDIS_REWRITE=off \
     SECRETS=$drill_dir/redis/secrets/replication REDIS_KEY_PREFIX=$(value_in "$facts" keyPrefix) \
     sh "$home/ops/redis/start-small.sh" >"$scratch/redis.log" 2>&1 &
   redis_pid=$!

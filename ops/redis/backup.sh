@@ -86,7 +86,10 @@ link_all() {
   while read -r file; do ln "$files/$file" "$copy/appendonlydir/$file" || return 1; done <"$copy/names"
   ! is_stale
 }
-trap 'rm -rf "$copy"; [ -z "$target" ] || rm -f "$target.$$.new"' EXIT
+# For rewrite.sh, which deletes the links of a killed backup. A process id would not do: this can run in another container.
+while sleep 5 && kill -0 "$$"; do touch -c "$copy"; done >/dev/null 2>&1 &
+toucher=$!
+trap 'kill "$toucher" 2>/dev/null || true; rm -rf "$copy"; [ -z "$target" ] || rm -f "$target.$$.new"' EXIT
 trap 'exit 1' INT TERM HUP
 tries=$TRIES
 while is_stale || ! link_all 2>/dev/null; do
@@ -95,8 +98,11 @@ while is_stale || ! link_all 2>/dev/null; do
   sleep 0.5
 done
 
-# tar ends with 1 if a file grew. That is fine.
-pack() { tar -C "$copy" -cf - appendonlydir 2>/dev/null || [ $? -eq 1 ] || { echo 'backup: tar failed' >&2; exit 1; }; }
+# tar ends with 1 if a file grew, which is fine, but also if one was removed.
+pack() {
+  tar -C "$copy" -cf - appendonlydir 2>/dev/null || [ $? -eq 1 ] || { echo 'backup: tar failed' >&2; exit 1; }
+  [ -e "$copy/names" ] || { echo 'backup: failed, because it was paused, and the node has deleted its files. Run it again' >&2; exit 1; }
+}
 if [ -z "$target" ]; then
   pack
 else

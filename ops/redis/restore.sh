@@ -25,6 +25,8 @@ missing=$(awk '$1 == "file" { print $2 }' "$manifest" | while read -r file; do
   [ -e "$new/appendonlydir/$file" ] || printf ' %s' "$file"
 done)
 [ -z "$missing" ] || refuse "the backup lacks these files:$missing"
+# It is about the former files, see rewrite.sh.
+rm -f "$dir/rewritten"
 mv "$new/appendonlydir" "$dir/appendonlydir"
 # The new Sentinels cannot confirm that this node has the newest data; see start-redis.sh.
 : >"$dir/start-as-master"

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # Common functions of start-redis.sh and start-cluster-node.sh. Source it after ask.sh. Reads ANNOUNCE, ANNOUNCE_PORT,
-# REDIS_BIND, REDIS_PORT, REDIS_DIR and DURABILITY, which start-redis.sh and start-cluster-node.sh describe.
+# REDIS_BIND, REDIS_PORT, REDIS_DIR, DURABILITY and REDIS_REWRITE, which start-redis.sh and start-cluster-node.sh describe.
 
 : "${ANNOUNCE:?ANNOUNCE is not set}"
 port=${REDIS_PORT:-6379}
@@ -15,6 +15,11 @@ SILENT_SECONDS=30
 
 # A log that cannot be written must not keep the node from starting, or from stopping when its disk rejects data.
 say() { printf '%s: %s\n' "$(basename "$0" .sh)" "$*" || true; }
+
+case ${REDIS_REWRITE:-on} in
+  on | off) ;;
+  *) say "refused: REDIS_REWRITE must be on or off, not \"$REDIS_REWRITE\"" >&2 && exit 1 ;;
+esac
 
 has_data() {
   bytes=$(cat "$dir"/appendonlydir/*.aof "$dir"/appendonlydir/*.rdb 2>/dev/null | head -c $((EMPTY_BYTES + 1)) | wc -c)
@@ -141,10 +146,13 @@ run_node() {
     # In a separate file, because CONFIG REWRITE would change the users here, and ACL LOAD can reload only a separate file.
     printf '%s\n' "aclfile $(quoted "$dir/users.acl")" "masteruser $role" "masterauth $password" "$lines"
     if [ "${DURABILITY:-}" = disk ]; then echo 'appendfsync always'; fi
+    # rewrite.sh reads the comment, and makes the file.
+    if [ "${REDIS_REWRITE:-}" = off ]; then echo '# REDIS_REWRITE=off'; elif [ -e "$dir/no-preamble" ]; then echo 'aof-use-rdb-preamble no'; fi
   } >"$dir/node.conf.new"
   mv "$dir/node.conf.new" "$dir/node.conf"
   touch "$dir/alive" 2>/dev/null || true
   until flush; do wait_because "the disk of $dir rejects data: $error"; done
   if [ -z "${syncs_itself:-}" ]; then flush_while_alive "$$" & fi
+  if [ "${REDIS_REWRITE:-}" != off ] || [ -e "$dir/rewritten" ]; then sh "$here/rewrite.sh" beside "$$" & fi
   exec "$engine" "$dir/node.conf" "$@"
 }

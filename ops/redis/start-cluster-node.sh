@@ -20,7 +20,7 @@
 #   DOWN_AFTER_MS       a node that is silent for so long counts as down           (2000)
 #   REPLICA_NO_FAILOVER the initial value of cluster-replica-no-failover: "yes" until the keeper has seen the node in sync
 #                       and sets "no". Without a keeper, set "no" here, or there is never a failover.  (yes)
-#   REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX, DURABILITY  as for start-redis.sh
+#   REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX, DURABILITY, REDIS_REWRITE  as for start-redis.sh
 # Further arguments go to redis-server, and override the configuration files.
 set -eu
 

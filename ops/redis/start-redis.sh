@@ -30,6 +30,7 @@
 #   REPLICA_PRIORITY   the initial value of replica-priority: 0 until the keeper has seen the node in sync and sets 100.
 #                      Without a keeper, set 100 here, or there is never a failover.           (0)
 #   DURABILITY         disk: write to the disk before each reply, as DURABILITY=disk of the service needs (once a second)
+#   REDIS_REWRITE      off: do not remove erased items from the files every day, see rewrite.sh  (on)
 # Further arguments go to redis-server, and override the configuration files.
 set -eu
 

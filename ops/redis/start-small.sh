@@ -3,7 +3,8 @@
 #
 #   REDIS_MAXMEMORY    as for "maxmemory"                                                      (128mb)
 #
-# ANNOUNCE, REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX and further arguments: as for start-redis.sh.
+# ANNOUNCE, REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX, REDIS_REWRITE and further arguments: as for
+# start-redis.sh.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)

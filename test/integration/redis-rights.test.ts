@@ -51,7 +51,9 @@ const AT_NODES: Partial<Record<Role, string>> = {
     'zadd(sub,archive) zrange(sub,archive) zrangebylex(archive) zrem(archive) zscore(archive)',
   keeper:
     'client|setinfo client|setname cluster|failover cluster|nodes cluster|replicate config|get config|set exec info multi ping replicaof role',
-  replication: `cluster|failover cluster|nodes ${COMMAND} dbsize exec hset(meta) info multi ping psync replconf replicaof`,
+  replication:
+    `bgrewriteaof cluster|failover cluster|nodes ${COMMAND} config|set dbsize eval(meta) exec hmget(counts,meta) hset(meta) ` +
+    'info multi ping psync readonly replconf replicaof time',
   sentinel:
     'client|kill client|pause client|setinfo client|setname client|unpause config|rewrite exec failover info multi ping publish(hello) role script|kill slaveof subscribe(hello)',
   exporter: 'client|setinfo client|setname info latency|histogram latency|latest ping slowlog|get slowlog|len',

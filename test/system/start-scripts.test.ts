@@ -16,7 +16,7 @@ function start(script: string, answer: string, programs = {}, env = {}, files = 
     { 'redis-cli': `sleep 2; printf '${answer}'`, 'redis-server': ':', ...programs },
     dir,
     ['sh', '-c', `exec sh "$0" ${redirection}`, join(OPS, script)],
-    { ANNOUNCE: '10.0.0.1', REDIS_DIR: join(dir, 'data'), SECRETS: join(dir, 'secrets'), ...env },
+    { ANNOUNCE: '10.0.0.1', REDIS_DIR: join(dir, 'data'), SECRETS: join(dir, 'secrets'), REDIS_REWRITE: 'off', ...env },
   );
 }
 
@@ -58,6 +58,7 @@ test.each([
   ['a node of a Sentinel set', { 'data/sentinels': 'id' }, {}, 'belongs to a set of several nodes'],
   ['data of unknown origin', { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) }, {}, 'belongs to a set of several'],
   ['a size without a unit', {}, { REDIS_MAXMEMORY: '256' }, 'REDIS_MAXMEMORY must be a size such as 256mb'],
+  ['a misspelled switch', {}, { REDIS_REWRITE: 'false' }, 'REDIS_REWRITE must be on or off'],
 ])('the small set-up does not start with %s', (_what, files, env, reason) => {
   const { status, stderr } = start('start-small.sh', '', {}, env, files);
   expect([status, stderr]).toEqual([1, expect.stringContaining(reason)]);
