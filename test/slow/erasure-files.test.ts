@@ -1,78 +1,179 @@
-// After the steps in docs/erasure.md, no file of any node contains the erased item.
-import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+// Once a Redis node reports a rewrite, none of its files contains what was erased before, also after faults.
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { placeOf } from '../../src/redis/data/keys.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import { placeOf } from '../../src/redis/data/keys.ts';
-import { waitFor } from '../../stack/wait.ts';
+import type { RedisSet } from '../../stack/redis-set.ts';
+import { LONGEST_MS } from '../../stack/wait.ts';
 import { accessTo, command, openTestStore, saved } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { atNode, runScript } from '../support/ops-script.ts';
+import { ownRedisCluster, ownRedisSet } from '../support/own-redis-set.ts';
+import {
+  eagerNodes,
+  erase,
+  filesWith,
+  KEYSPACE,
+  META,
+  reportOf,
+  requestRewrites,
+  saveBetween,
+  untilLogged,
+} from '../support/rewrites.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const WAIT = { timeoutMs: 40_000, everyMs: 100 };
-const PIECE_LENGTH = 8;
+const MARKER = 'erika.beispiel@example.com';
 
-/** The files of a node that contain part of the text. Its parts cannot be compressed, because files may be. */
-function filesWith(node: RedisNode, text: string): string[] {
-  const pieces = text.match(new RegExp(`.{${PIECE_LENGTH}}`, 'g')) ?? [];
-  return readdirSync(node.dir, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name))
-    .filter((path) => {
-      const bytes = readFileSync(path, 'latin1');
-      return pieces.some((piece) => bytes.includes(piece));
-    });
+const ask = (node: RedisNode, ...words: [string, ...string[]]) => askRedis(node, words, LONGEST_MS);
+
+/** By default, a failover would take longer than the test. */
+async function startSet(options: Parameters<typeof ownRedisSet>[0] = {}) {
+  const set = await ownRedisSet({ ...eagerNodes(), downAfterMs: 600_000, ...options });
+  const store = await openTestStore({ access: accessTo(set.sentinels), keyspace: KEYSPACE });
+  const position = await saveBetween(store, MARKER);
+  for (const node of set.nodes) expect(filesWith(node.dir, MARKER), node.name).not.toEqual([]);
+  const [master, second, third] = set.nodes as [RedisNode, RedisNode, RedisNode];
+  return { set, master, second, third, eraseMarker: () => erase(store, position) };
 }
 
-async function info(node: RedisNode, name: string): Promise<string | undefined> {
-  return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(String(await askRedis(node, ['INFO'])))?.[1];
+/** Looks at the files of each node as soon as it has reported. */
+async function expectCleaned(master: RedisNode, nodes: readonly RedisNode[], atMs: number): Promise<void> {
+  await Promise.all(
+    nodes.map(async (node) => {
+      await expect.poll(() => reportOf(master, node.address), { message: node.name }).toBeGreaterThanOrEqual(atMs);
+      expect(filesWith(node.dir, MARKER), node.name).toEqual([]);
+    }),
+  );
 }
 
-async function rewrite(node: RedisNode): Promise<void> {
-  const isOver = async () =>
-    (await info(node, 'aof_rewrite_in_progress')) === '0' && (await info(node, 'aof_rewrite_scheduled')) === '0';
-  // After a full copy a replica starts its own rewrite, whose input may still have the erased item.
-  await waitFor(isOver, { ...WAIT, what: `${node.name} did not end the rewrite that it had begun` });
-  await askRedis(node, ['CONFIG', 'SET', 'aof-use-rdb-preamble', 'no']);
-  await askRedis(node, ['BGREWRITEAOF']);
-  await waitFor(isOver, { ...WAIT, what: `${node.name} did not rewrite its append-only file` });
-  expect(await info(node, 'aof_last_bgrewrite_status')).toBe('ok');
+async function expectOthersKept({ nodes }: RedisSet): Promise<void> {
+  for (const node of nodes)
+    await expect.poll(() => ask(node, 'XLEN', 'test-items:{0}'), { message: node.name }).toBe(2);
 }
 
-// Redis only marks an erased entry if its block has others, and a snapshot contains the whole block.
-test.each([
-  ['alone in its block of the log', false],
-  ['beside another one', true],
-])(
-  'a content %s that was copied to a new replica and erased is in no file after every node has rewritten its files',
-  async (_where, isNeighbour) => {
-    // Long enough that there is no failover while the replica is down.
-    await using own = await ownRedisSet({ downAfterMs: 60_000 });
-    const { nodes } = own;
-    await using store = await openTestStore({ access: accessTo(own.sentinels) });
-    const secret = randomBytes(60).toString('base64');
-    const partitionOf = (text: string): number => placeOf(store.keyspace, command(text).identity).partition;
-    const other = Array.from({ length: 1_000 }, (_, i) => `a content that stays ${i}`).find(
-      (text) => (partitionOf(text) === partitionOf(secret)) === isNeighbour,
-    ) as string;
-    const [position] = await saved(store, command(secret), command(other));
-    for (const node of nodes) expect(filesWith(node, secret), node.name).not.toEqual([]);
+test('a node that is killed during its rewrite, and then down, reports only when it has finished one', async () => {
+  const { set, master, second, third, eraseMarker } = await startSet();
+  await eraseMarker();
+  await ask(third, 'CONFIG', 'SET', 'rdb-key-save-delay', '60000000');
+  const atMs = await requestRewrites(second);
+  await expect.poll(() => readdirSync(third.dir).join()).toContain('temp-rewriteaof');
+  await third.kill();
 
-    // A full copy is another file in another format.
-    const replica = nodes[2] as RedisNode;
-    await replica.kill();
-    rmSync(join(replica.dir, 'appendonlydir'), { recursive: true });
-    await replica.start();
-    const isBack = async () => (await info(replica, 'master_link_status').catch(() => '')) === 'up';
-    await waitFor(isBack, { ...WAIT, what: 'the replica did not come back' });
+  // They may have to wait until its turn is over.
+  await expectCleaned(master, [master, second], atMs);
+  expect(await reportOf(master, third.address)).toBe(0);
+  expect(filesWith(third.dir, MARKER)).not.toEqual([]);
 
-    expect(await waitFor(() => store.erasure.erase(position!), { ...WAIT, what: 'not erased' })).toBe('erased');
-    for (const node of nodes) await rewrite(node);
-    // The file of an earlier full copy stays on the replica.
-    expect(filesWith(replica, secret)).toEqual([join(replica.dir, 'dump.rdb')]);
-    for (const node of nodes) rmSync(join(node.dir, 'dump.rdb'), { force: true });
-    for (const node of nodes) expect(filesWith(node, secret), node.name).toEqual([]);
-    expect(filesWith(nodes[0] as RedisNode, other)).not.toEqual([]);
-  },
-);
+  await third.start();
+  await expectCleaned(master, [third], atMs);
+  await expectOthersKept(set);
+});
+
+test('a replica that has not got the erasure does not report', async () => {
+  const { master, third, eraseMarker } = await startSet({ refuses: true });
+  // It runs and answers, and cannot log in at its master.
+  await ask(third, 'CONFIG', 'SET', 'masterauth', 'wrong');
+  await ask(third, 'CLIENT', 'KILL', 'TYPE', 'master');
+  await eraseMarker();
+  // A request at the master would not reach it.
+  await ask(third, 'CONFIG', 'SET', 'replica-read-only', 'no');
+  await ask(third, 'HSET', META, 'rewrite-request', '1');
+  await untilLogged(third, 'this node tries again: this node is not in sync with its master');
+  expect(await reportOf(master, third.address)).toBe(0);
+});
+
+test('after a failover, a full copy brings the erased bytes from the memory of the master, and they leave again', async () => {
+  const { set, master, second, eraseMarker } = await startSet({ downAfterMs: 2_000 });
+  await eraseMarker();
+  const atMs = await requestRewrites(master);
+  await expectCleaned(master, set.nodes, atMs);
+  await set.settled();
+
+  await master.kill();
+  await expect.poll(() => set.master()).not.toBe(master.address);
+  const successor = await set.masterNode();
+  expect(
+    (await ask(successor, 'EVAL', "return redis.call('DUMP', KEYS[1])", '1', 'test-items:{0}')) as string,
+  ).toContain(MARKER);
+  await master.start();
+  await untilLogged(master, 'Full resync from');
+  await set.settled();
+  await expect.poll(() => existsSync(join(master.dir, 'dump.rdb'))).toBe(false);
+  await expectCleaned(successor, set.nodes, atMs);
+
+  // A new disk has no report, whatever Redis remembers of the old one.
+  const replica = successor === second ? master : second;
+  await replica.kill();
+  rmSync(replica.dir, { recursive: true });
+  const replacedMs = Date.now();
+  await replica.start();
+  await expectCleaned(successor, [replica], replacedMs);
+  await expectOthersKept(set);
+});
+
+test('a backup during a rewrite is whole', async () => {
+  const { set, master, second, eraseMarker } = await startSet();
+  await eraseMarker();
+  await ask(second, 'CONFIG', 'SET', 'rdb-key-save-delay', '1000000');
+  const atMs = await requestRewrites(master);
+  await expect.poll(() => readdirSync(second.dir).join()).toContain('temp-rewriteaof');
+  const dir = temporaryFolder('restored');
+  const tar = join(dir, 'backup.tar');
+  expect(await runScript('backup.sh', [tar], { env: { ...atNode(set, second), NOTE: 'no' } })).toMatchObject({
+    code: 0,
+  });
+  await expectCleaned(master, set.nodes, atMs);
+
+  const env = { REDIS_DIR: join(dir, 'redis-1') };
+  expect(await runScript('restore.sh', [], { env, from: tar })).toMatchObject({ code: 0 });
+  await expectOthersKept(await ownRedisSet({ ...eagerNodes(dir), replicas: 0, sentinels: 1, keepers: 0 }));
+});
+
+test('a node cleans its files beside a master of release 0.5.0, and reports when that is updated', async () => {
+  const { master, second, eraseMarker } = await startSet({ refuses: true });
+  await eraseMarker();
+  const setRights = (...rules: string[]) => ask(master, 'ACL', 'SETUSER', 'replication', ...rules);
+  await setRights('clearselectors', '(~test-meta:{0} +hset)');
+  const atMs = Date.now();
+  await ask(master, 'HSET', META, 'rewrite-request', '1');
+  await untilLogged(second, 'rewrite: the files have nothing');
+  expect([filesWith(second.dir, MARKER), await reportOf(master, second.address)]).toEqual([[], 0]);
+
+  await ask(master, 'ACL', 'LOAD');
+  await expectCleaned(master, [master, second], atMs);
+});
+
+test('in a Redis Cluster, the nodes of every shard report to the master of the first partition', async () => {
+  const keyspace = { ...KEYSPACE, partitions: 2 };
+  const cluster = await ownRedisCluster({
+    ...eagerNodes(),
+    shards: 2,
+    replicas: 1,
+    partitions: 2,
+    downAfterMs: 60_000,
+  });
+  const nodes = cluster.nodes.map(({ host, port }) => ({ host, port }));
+  const store = await openTestStore({ access: { ...accessTo('any:1'), target: { kind: 'cluster', nodes } }, keyspace });
+  const inSecond = (start: string) =>
+    Array.from({ length: 100 }, (_, i) => command(`${start} ${i}`)).find(
+      ({ identity }) => placeOf(keyspace, identity).partition === 1,
+    )!;
+  const [position] = await saved(store, inSecond(MARKER), inSecond('stays'));
+  await erase(store, position!);
+  const owners = await Promise.all(
+    (await cluster.masters()).map((node) =>
+      reportOf(node, 'any').then(
+        () => [node],
+        () => [],
+      ),
+    ),
+  );
+  const withMarker = cluster.nodes.filter(({ dir }) => filesWith(dir, MARKER).length > 0);
+  expect(withMarker).toHaveLength(2);
+  expect(withMarker).not.toContain(owners.flat()[0]);
+
+  const atMs = await requestRewrites(withMarker[1]!);
+  await expectCleaned(owners.flat()[0]!, cluster.nodes, atMs);
+  for (const { dir } of withMarker) expect(filesWith(dir, 'stays')).not.toEqual([]);
+});
