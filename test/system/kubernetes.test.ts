@@ -226,6 +226,15 @@ test.skipIf(!hasHelm())('the client "first" is there only if the values name no 
   expect(clientsOf({ clients: { first: null, shop: {} } })).toEqual(['shop']);
 });
 
+test.skipIf(!hasHelm())('the Redis nodes get REDIS_REWRITE=off, which YAML reads as false (needs helm)', () => {
+  for (const REDIS_REWRITE of ['off', false]) {
+    const nodes = manifestsOf({ settings: { REDIS_REWRITE } }).find(
+      ({ kind, metadata }) => kind === 'StatefulSet' && metadata.name === 'items-redis',
+    );
+    expect(JSON.stringify(nodes)).toContain('{"name":"REDIS_REWRITE","value":"off"}');
+  }
+});
+
 const backupJobOf = (values: object): Manifest | undefined =>
   manifestsOf({ backups: { enabled: true }, ...values }).find(({ kind }) => kind === 'Job');
 

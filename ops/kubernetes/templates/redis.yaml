@@ -60,7 +60,7 @@ spec:
   template:
     metadata:
       {{ include "pod-labels" $part }}
-      annotations: { checksum/scripts: {{ ($.Files.Glob "files/redis/{*.acl,redis.conf,ask.sh,run-node.sh,start-*.sh}").AsConfig | sha256sum }} }
+      annotations: { checksum/scripts: {{ ($.Files.Glob "files/redis/{*.acl,redis.conf,ask.sh,run-node.sh,rewrite*,start-*.sh}").AsConfig | sha256sum }} }
     spec:
       {{- include "pod" (list $ $role 999) | nindent 6 }}
       {{- include "spread" $part | nindent 6 }}
@@ -100,6 +100,10 @@ spec:
               "REDIS_PORT" "6379"
               "SENTINEL_PORT" "26379"
             ) | trim | nindent 12 }}
+            {{- if and (eq $role "redis") (hasKey $.Values.settings "REDIS_REWRITE") }}
+            {{- /* YAML reads on and off as true and false. */}}
+            - { name: REDIS_REWRITE, value: {{ toString $.Values.settings.REDIS_REWRITE | replace "true" "on" | replace "false" "off" | quote }} }
+            {{- end }}
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports: [{ name: {{ $role }}, containerPort: {{ $port }} }]
           {{- if eq $role "redis" }}
