@@ -54,7 +54,11 @@ test('from the moment that its keys are deleted, an instance neither saves nor c
     .poll(() => store.checks.obstacles)
     .toMatchObject([{ text: expect.stringContaining('has lost its data') }]);
   expect(await store.ping()).toBe(false);
-  expect((await keysOf(keyspace)).filter((key) => /:(items|index|meta):/.test(key))).toEqual([]);
+  const keys = await keysOf(keyspace);
+  expect(keys.filter((key) => /:(items|index):/.test(key))).toEqual([]);
+  // A periodic check that was under way can leave a note there, such as that of the loss. Only a layout opens Redis for saves.
+  const metas = await Promise.all(keys.filter((key) => key.includes(':meta:')).map((key) => redis.hgetall(key)));
+  expect(metas.filter((meta) => 'partitions' in meta)).toEqual([]);
 });
 
 test('its archiver rebuilds Redis without a command, and the instance goes on and reports the loss', async () => {
