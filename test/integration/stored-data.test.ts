@@ -252,6 +252,13 @@ test('after an older backup was restored, no partition gets compressed contents 
   expect([await data.check(), mayCompress()]).toEqual([null, [false, false, false]]);
 });
 
+test('data that has forgotten items still gets compressed contents', async () => {
+  const { data } = storedData('sentinel');
+  await data.check();
+  await write('meta:{1}', { version: 8 });
+  expect([await data.check(), data.mayCompress(1)]).toEqual([null, true]);
+});
+
 test('a connection counts as checked only after it has shown the layout', async () => {
   const { data, client } = storedData('sentinel');
   await data.check();
@@ -265,8 +272,8 @@ test('a connection counts as checked only after it has shown the layout', async 
 test('a running instance notices data of a newer version', async () => {
   const { data } = storedData('sentinel');
   await data.check();
-  await write('meta:{2}', { version: 8 });
-  expect(await data.check()).toContain('has format 8');
+  await write('meta:{2}', { version: 9 });
+  expect(await data.check()).toContain('has format 9');
 });
 
 /** For a user that may not read the hash of the first release. */

@@ -40,9 +40,10 @@ test('data of 0.1.0 needs its layout in the settings of 0.2.0, and no deduplicat
   expect(await check(redis, '0.1.0')).toMatch(/^1 .*\n- It knows no deduplication keys/);
 });
 
-test('data that this version has begun cannot go to 0.3.0', async () => {
+test('data that this version has begun can go to 0.5.0, but not to 0.3.0', async () => {
   const server = await RedisServer.started();
   await new ServiceProcess({ REDIS_URL: server.url }).ready();
+  expect(await check(server, '0.5.0')).toMatch(/^0 /);
   expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 7/);
 });
 

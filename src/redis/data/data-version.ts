@@ -12,7 +12,9 @@ export const SHARED_VERSION = 5;
 const LEGACY_VERSION = 2;
 /** Format 5 with entries that are only in the archive, which earlier releases would skip. It is set before the first trim. */
 const TRIMMED_VERSION = 6;
-const VERSIONS = [LEGACY_VERSION, SHARED_VERSION, TRIMMED_VERSION, DATA_VERSION];
+/** Format 7 with an archive that has forgotten items. Only FORGET_AFTER leads to it, so all other data can go back to 0.5.0. */
+export const FORGETTING_VERSION = 8;
+const VERSIONS = [LEGACY_VERSION, SHARED_VERSION, TRIMMED_VERSION, DATA_VERSION, FORGETTING_VERSION];
 
 /** The fields of a hash that describes the data, as stored. */
 export type Meta = Readonly<Record<string, string>>;
@@ -55,7 +57,7 @@ export function decideLayout(metas: readonly Meta[], former: Meta): Layout | str
 
 function unknownVersion(version: number): string {
   const text = `the data in Redis has format ${version}, and this version of the service can use formats ${VERSIONS.join(', ')}`;
-  return version > DATA_VERSION
+  return version > FORGETTING_VERSION
     ? `${text}: start the newer version that was used last, or restore a backup from before its first start`
     : `${text}: export the items with the version that saved them, and import them into an empty Redis`;
 }

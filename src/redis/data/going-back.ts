@@ -1,7 +1,7 @@
 // What an earlier release would expose or misread in the stored data.
 import { spaceOf } from '../../items/space.ts';
 import { storedEntryIn } from '../../setup/stored-entry.ts';
-import { describe, SHARED_VERSION, versionIn } from './data-version.ts';
+import { describe, FORGETTING_VERSION, SHARED_VERSION, versionIn } from './data-version.ts';
 import { itemsKey, type Layout, metaKey, setupKeys } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 import { type EntryFields, readEntries, savedItem, sourceIn } from './stream-entry.ts';
@@ -22,6 +22,15 @@ const RESTORE = 'Stay with this version, or restore a backup from before';
 
 /** Add one for everything new in the data that an earlier release would get wrong. */
 const OBSTACLES: readonly Obstacle[] = [
+  {
+    since: '0.5.1',
+    async find(shards) {
+      const format = await highestFormat(shards);
+      return format >= FORGETTING_VERSION
+        ? `The data has format ${format}, because FORGET_AFTER has removed items from the archive. Its rebuild would miscount the items, and could lose some. ${RESTORE} FORGET_AFTER was set.`
+        : null;
+    },
+  },
   {
     since: '0.4.1',
     async find(shards) {

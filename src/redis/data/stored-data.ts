@@ -115,7 +115,7 @@ export class StoredData {
   isCheckedAt = ({ stream }: Redis): boolean => this.#checked.has(stream);
 
   /** Whether no earlier release can read this partition any more. */
-  mayCompress = (partition: number): boolean => this.#versions.get(partition) === DATA_VERSION;
+  mayCompress = (partition: number): boolean => (this.#versions.get(partition) ?? 0) >= DATA_VERSION;
 
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {

@@ -27,7 +27,7 @@ describe('the layout', () => {
 
 describe('is refused', () => {
   test.each<[string, readonly Meta[], Meta, RegExp]>([
-    ['a newer format', [{ ...metaOf(DEFAULT), version: '8' }], {}, /has format 8, .*: start the newer version/],
+    ['a newer format', [{ ...metaOf(DEFAULT), version: '9' }], {}, /has format 9, .*: start the newer version/],
     ['a format without a release', [{ ...metaOf(DEFAULT), version: '4' }], {}, /has format 4, .*: export the items/],
     ['such a one before there were partitions', [], { ...FORMER, version: '1' }, /has format 1, .*: export the items/],
     [
@@ -56,7 +56,8 @@ describe('is refused', () => {
 
 test.each<[string, Meta, boolean]>([
   ['all its fields', { id: 'any' }, true],
-  ['a newer format', { version: '8' }, false],
+  ['the format of FORGET_AFTER', { version: '8' }, true],
+  ['a newer format', { version: '9' }, false],
   ['format 2', { version: '2' }, false],
   ['other partitions', { partitions: '12' }, false],
   ['other buckets', { buckets: '4096' }, false],
