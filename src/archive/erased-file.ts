@@ -1,4 +1,4 @@
-// Lists of erased ids. They stay for ever, so that no rebuild and no restored backup brings an erased item back.
+// Lists of erased ids. They keep a rebuild or a restored backup from bringing an erased item back, so only FORGET_AFTER deletes them.
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { FileWriter } from './file-writer.ts';

@@ -135,10 +135,10 @@ export class FileWriter {
 export async function storeSegment(
   files: FileStore,
   writer: FileWriter,
-  { partition, after, last, expired }: AboutSegment,
+  { partition, after, last, expired, forgotten }: AboutSegment,
   version: number,
 ): Promise<Segment> {
-  const bytes = writer.finish({ partition, after, last, expired });
+  const bytes = writer.finish({ partition, after, last, expired, forgotten });
   const segment = newSegment({ partition, after, last, version, items: writer.items }, bytes);
   await writeVerified(files, segment.name, bytes);
   return segment;

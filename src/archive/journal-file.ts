@@ -3,6 +3,7 @@ import { unlessLost } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { FileWriter } from './file-writer.ts';
+import type { Forgotten } from './forgotten.ts';
 import type { IdRange } from '../items/log-id.ts';
 import { JOURNAL, listOursBackwards, newJournalName } from './names.ts';
 import type { KeptVersions, VersionPage } from './version-pages.ts';
@@ -31,6 +32,8 @@ export type JournalPart = IdRange & {
   readonly sealed: string;
   /** Contents have expired up to this id. */
   readonly expired: string;
+  /** Only after FORGET_AFTER has removed items. `counts.expired` includes them. */
+  readonly forgotten?: Forgotten;
   readonly counts: Counts;
   /** The layout of the data, and what else the service has noted about itself. */
   readonly meta: Readonly<Record<string, string>>;

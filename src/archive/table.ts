@@ -1,4 +1,5 @@
 // The table at the end of each file, which says where its parts are.
+import type { Forgotten } from './forgotten.ts';
 
 /** A test reads the archive of every release with it. */
 export const FORMAT = 1;
@@ -38,4 +39,6 @@ export type AboutSegment = {
   readonly after: string;
   readonly last: string;
   readonly expired: string;
+  /** Only if the file leaves out forgotten items. The mark can lie behind its range. */
+  readonly forgotten?: Forgotten;
 };

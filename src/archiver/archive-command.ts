@@ -236,7 +236,7 @@ type Options = CommandDeps & { readonly acceptsLoss: boolean };
 async function rebuild({ reconciler }: Archiver, { files }: Context, { say }: Options): Promise<number> {
   if ((await readLabel(files)) === null) throw new Error(`${files.place} has no archive.`);
   const states = await reconciler.allStates();
-  const items = states.reduce((sum, { saved, deleted }) => sum + saved - deleted, 0);
+  const items = states.reduce((sum, { saved, deleted, forgotten }) => sum + saved - deleted - forgotten.items, 0);
   say(`Redis has all that the archive has: ${counted(items, 'item')}.`);
   return 0;
 }

@@ -3,7 +3,9 @@ import type { ErasedDigest } from '../archive/digest-file.ts';
 import { readErased } from '../archive/erased-file.ts';
 import { FileError, unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
-import { isAfter, latest, NO_ID } from '../items/log-id.ts';
+import { type Forgotten, forgottenAfter, furthest } from '../archive/forgotten.ts';
+import { IdSet } from '../archive/id-set.ts';
+import { isAfter, latest, NO_ID, splitItemId } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
 import type { SavedSubscriptions } from '../archive/journal-file.ts';
 import type { ItemKey } from '../archive/line.ts';
@@ -14,6 +16,7 @@ import { type IndexEntry, indexEntryOf } from '../redis/archiver-store/archiver-
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
+import { FORGETTING_VERSION } from '../redis/data/data-version.ts';
 import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { readAllDigests, restoreDigests } from './erased-digests.ts';
@@ -54,13 +57,13 @@ export async function catchUp(
     if (journaled === undefined)
       throw new FileError('refused', `no journal file describes partition ${state.partition}`);
     checkLayout(context, journaled);
-    const plan = await ChainPlan.make(context, state, journaled);
+    const { plan, forgotten } = await planFor(context, state, journaled);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
     const setup = state.partition === 0 ? await findSetup(context, journaled) : null;
     const { setup: stamp } = journaled.newest;
     if (stamp !== undefined && stamp !== setup?.stamp && stamp !== state.setup?.stamp) losses.push(LOST_SETUP);
     const digests = allDigests.get(state.partition) ?? [];
-    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, erased, digests, setup }));
+    partitions.push(new PartitionCatchUp(context, { state, journaled, plan, forgotten, erased, digests, setup }));
   }
   if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
   for (const loss of losses) observer.noticed('warn', `lost: ${loss}`);
@@ -79,6 +82,24 @@ export async function catchUp(
   observer.caughtUp(added);
 }
 
+/** Forgotten items count as expired from the start, so that no plan misses them. */
+async function planFor(context: Context, state: PartitionState, journaled: Journaled) {
+  const { newest } = journaled;
+  const planWith = (forgotten: Forgotten): Promise<ChainPlan> => {
+    const marks = { expired: latest(state.expired, forgotten.last), left: latest(state.left, forgotten.last) };
+    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled);
+  };
+  // An erasure lowers the count without moving the mark, so of two equal marks the newer one counts.
+  const known =
+    state.round < newest.round
+      ? furthest(newest.forgotten, state.forgotten)
+      : furthest(state.forgotten, newest.forgotten);
+  const plan = await planWith(known);
+  const mayHaveMore = Number(versionOf(state.meta, newest.meta)) >= FORGETTING_VERSION;
+  const forgotten = mayHaveMore ? furthest(known, await plan.forgottenInFiles()) : known;
+  return { plan: forgotten === known ? plan : await planWith(forgotten), forgotten };
+}
+
 /** Instances that could not read the archive at their start may have given an empty Redis another layout. */
 function checkLayout({ store: { keyspace } }: Context, { newest: { meta } }: Journaled): void {
   if (Number(meta['partitions']) === keyspace.partitions && Number(meta['buckets']) === keyspace.buckets) return;
@@ -91,13 +112,13 @@ async function findSetup({ files }: Context, { newest }: Journaled): Promise<Sav
   return (await readSetup(files, newest.setup)) ?? (await readSetup(files));
 }
 
-async function readAllErased({ files }: Context): Promise<{ erased: ReadonlySet<string>; losses: string[] }> {
-  const erased = new Set<string>();
+async function readAllErased({ files }: Context): Promise<{ erased: IdSet; losses: string[] }> {
+  const erased = new IdSet();
   const losses: string[] = [];
   for (const file of await listOurs(files, ERASED)) {
     const ids = await unlessLost(readErased(files, file));
     if (ids === null) losses.push(`the list of erased items ${file.name}`);
-    for (const id of ids ?? []) erased.add(id);
+    for (const id of ids ?? []) erased.add(splitItemId(id));
   }
   return { erased, losses };
 }
@@ -106,8 +127,8 @@ type Found = {
   readonly state: PartitionState;
   readonly journaled: Journaled;
   readonly plan: ChainPlan;
-  /** Item ids. */
-  readonly erased: ReadonlySet<string>;
+  readonly forgotten: Forgotten;
+  readonly erased: IdSet;
   readonly digests: readonly ErasedDigest[];
   readonly setup: SavedSetup | null;
 };
@@ -132,14 +153,15 @@ class PartitionCatchUp {
     this.#found = found;
     this.#reader = new PartitionReader(context.store.keyspace, state);
     this.#round = Math.max(state.round, journaled.newest.round) + 1;
-    this.#expired = journaled.newest.expired;
+    this.#expired = latest(journaled.newest.expired, found.forgotten.last);
   }
 
   /** Returns how many items Redis lacked. */
   async restore(): Promise<number> {
-    const { state, plan, erased, digests, setup } = this.#found;
-    // First, because an erased item may have been saved again.
-    if (erased.size > 0 && state.tail !== NO_ID) {
+    const { state, plan, forgotten, erased, digests, setup } = this.#found;
+    // First, because a forgotten or erased item may have been saved again.
+    if (forgotten.last !== NO_ID) await this.#forget();
+    if (!erased.isEmpty && state.tail !== NO_ID) {
       for await (const keys of this.#reader.index()) await this.#erase(keys);
     }
     await restoreDigests(this.#context, state, this.#round, digests);
@@ -147,9 +169,10 @@ class PartitionCatchUp {
     this.last = chain.at(-1)?.last ?? NO_ID;
     await this.#writeCatalog(chain);
     let added = 0;
-    for (const segment of chain) if (isAfter(segment.last, state.sealed)) added += await this.#index(segment);
+    const known = latest(state.sealed, forgotten.last);
+    for (const segment of chain) if (isAfter(segment.last, known)) added += await this.#index(segment);
     const { newest } = this.#found.journaled;
-    const counted = plan.lost.length > 0 ? await recount(this.#reader, newest) : null;
+    const counted = plan.lost.length > 0 ? await recount(this.#reader, newest, forgotten) : null;
     this.#lost = counted?.lost ?? 0;
     if (this.#lost > 0)
       this.#context.observer.noticed('warn', `lost: ${this.#lost} items of partition ${state.partition}`);
@@ -162,7 +185,7 @@ class PartitionCatchUp {
 
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
   async finish(archive: string, newest: string, isUnexpected: boolean): Promise<void> {
-    const { state, journaled } = this.#found;
+    const { state, journaled, forgotten } = this.#found;
     const { meta, counts: known } = journaled.newest;
     const counts = { ...known, deleted: known.deleted + this.#lost };
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
@@ -172,12 +195,23 @@ class PartitionCatchUp {
     const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...notes, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
-    await this.#context.store.catchUp(state, this.#round, 'finish', args);
+    await this.#context.store.catchUp(state, this.#round, 'finish', { ...args, ...forgottenAfter(NO_ID, forgotten) });
   }
 
   /** Otherwise it only lacks its catalog. */
   get #isOlder(): boolean {
     return this.#found.state.round < this.#found.journaled.newest.round;
+  }
+
+  /** A restored backup can still have the contents and the digests of forgotten items. */
+  async #forget(): Promise<void> {
+    const { store } = this.#context;
+    const { state, forgotten } = this.#found;
+    await store.catchUp(state, this.#round, 'expire', { last: forgotten.last });
+    for await (const keys of this.#reader.index()) {
+      for (const some of chunksOf(keys.filter(this.#isForgotten), KEYS_PER_STEP))
+        await store.catchUp(state, this.#round, 'unindex', { items: some.map(this.#entryOf) });
+    }
   }
 
   async #writeCatalog(chain: readonly Segment[]): Promise<void> {
@@ -197,7 +231,7 @@ class PartitionCatchUp {
     const { files, store } = this.#context;
     const { state } = this.#found;
     const file = await openSegment(files, segment, 'parts');
-    const keys = await file.keys();
+    const keys = (await file.keys()).filter((key) => !this.#isForgotten(key));
     this.#expired = latest(this.#expired, file.table.about.expired);
     await this.#checkLogIsIn(segment, keys);
     await this.#erase(keys);
@@ -240,7 +274,9 @@ class PartitionCatchUp {
     }
   }
 
-  readonly #isErased = ({ id, partition }: ItemKey): boolean => this.#found.erased.has(`${id}-${partition}`);
+  readonly #isErased = (key: ItemKey): boolean => this.#found.erased.has(key);
+
+  readonly #isForgotten = ({ id }: ItemKey): boolean => !isAfter(id, this.#found.forgotten.last);
 
   readonly #entryOf = (key: ItemKey): IndexEntry => indexEntryOf(this.#context.store.keyspace, key);
 }

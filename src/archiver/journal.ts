@@ -2,6 +2,7 @@
 import pLimit from 'p-limit';
 import { storeErased } from '../archive/erased-file.ts';
 import { FileWriter } from '../archive/file-writer.ts';
+import { forgottenAfter } from '../archive/forgotten.ts';
 import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
@@ -166,6 +167,7 @@ export class Journal {
       last,
       sealed,
       expired,
+      ...forgottenAfter(NO_ID, state.forgotten),
       counts,
       meta,
       subscriptions,

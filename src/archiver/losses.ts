@@ -1,5 +1,6 @@
 // Records a loss that a person has accepted: the items leave the index, so that a repeat is saved anew, and count as missed.
 import { openSegment } from '../archive/file-reader.ts';
+import type { Forgotten } from '../archive/forgotten.ts';
 import { isAfter, msOf } from '../items/log-id.ts';
 import type { JournalPart, SavedKey, SavedSubscriptions } from '../archive/journal-file.ts';
 import type { Segment } from '../archive/names.ts';
@@ -35,7 +36,11 @@ export type Recount = { readonly lost: number; readonly subscriptions: SavedSubs
  * For a rebuild without some files, whose ids nobody knows: compares the counts of the journal with the rebuilt index. Null if
  * the journal lacks the count, as that of release 0.4.0 does.
  */
-export async function recount(reader: PartitionReader, journaled: JournalPart): Promise<Recount | null> {
+export async function recount(
+  reader: PartitionReader,
+  journaled: JournalPart,
+  forgotten: Forgotten,
+): Promise<Recount | null> {
   const { saved, deleted } = journaled.counts;
   if (saved === undefined) return null;
   const parts = Object.entries(journaled.subscriptions).map(([name, keys]) => {
@@ -47,7 +52,7 @@ export async function recount(reader: PartitionReader, journaled: JournalPart): 
     found += ids.length;
     for (const part of parts) part.unread += ids.filter((id) => isAfter(id, part.state.get('pos') ?? id)).length;
   }
-  const lost = Math.max(0, saved - deleted - found);
+  const lost = Math.max(0, saved - deleted - forgotten.items - found);
   const subscriptions = parts.map(({ name, keys, state, unread }) => {
     if (!state.has('pos')) return [name, keys] as const;
     const missed = Math.min(lost, Math.max(0, saved - Number(state.get('passed') ?? 0) - unread));

@@ -1,6 +1,7 @@
 // Writes segments. Their items are read from Redis, so journal files are never merged, only deleted.
 import pLimit from 'p-limit';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
+import { forgottenAfter } from '../archive/forgotten.ts';
 import { earliest, type IdRange, isAfter, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { itemIn, type Line } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
@@ -116,12 +117,15 @@ export async function copyFromRedis(
   const { after } = range;
   const storeUpTo = async (last: string) => {
     const expired = isAfter(state.expired, after) ? earliest(state.expired, last) : NO_ID;
-    return { segment: await storeSegment(files, writer, { partition, after, last, expired }, version), writer };
+    const about = { partition, after, last, expired, ...forgottenAfter(after, state.forgotten) };
+    return { segment: await storeSegment(files, writer, about, version), writer };
   };
 
   let last = earliest(range.last, latest(after, state.left));
   if (isAfter(last, after)) {
-    const keys = await reader.indexedKeys({ after, last }, maxBytes === undefined ? undefined : MAX_KEYS);
+    // Forgotten items stay in the index for a while, and must not return to a file.
+    const remembered = { after: latest(after, state.forgotten.last), last };
+    const keys = await reader.indexedKeys(remembered, maxBytes === undefined ? undefined : MAX_KEYS);
     for (const key of keys) {
       const line = isAfter(key.id, state.expired) ? lines?.get(key.id) : undefined;
       if (line === undefined) writer.addKey(key);

@@ -1,8 +1,9 @@
-// Removes erased items and expired contents from the files, and deletes the files that nobody can need any more.
+// Removes erased and forgotten items and expired contents from the files, and deletes the files that nobody can need any more.
 import { unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
 import type { StoredFile } from '../files/file-store.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
+import { type Forgotten, forgottenAfter, NOTHING_FORGOTTEN } from '../archive/forgotten.ts';
 import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
 import { JOURNAL, listOurs, listSegments, type Segment } from '../archive/names.ts';
@@ -15,6 +16,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import { deleteExpiredDigests } from './erased-digests.ts';
+import { Forgetter, isForgetting, mayBecomeStub } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
@@ -40,7 +42,8 @@ type Inventory = {
   readonly states: readonly PartitionState[];
   /** The ids of erased items that may be in a file, by partition. */
   readonly erased: ReadonlyMap<number, readonly string[]>;
-  readonly hasErased: boolean;
+  /** Whether the journal files can have erased or forgotten items. */
+  readonly mustEmptyJournal: boolean;
   readonly journalFiles: readonly StoredFile[];
 };
 
@@ -49,6 +52,7 @@ type Cleaned = {
   readonly state: PartitionState;
   readonly erased: readonly string[];
   readonly cleared: string;
+  readonly unfiled: string;
   readonly needless: readonly StoredFile[];
   /** False if a file can still have an erased item or an expired content. */
   readonly isWhole: boolean;
@@ -64,6 +68,7 @@ export class Sweeper {
   readonly #context: Context;
   readonly #deps: SweeperDeps;
   readonly #gatherer: Gatherer;
+  readonly #forgetter: Forgetter;
   /** By the name of the journal file. */
   #journalRanges = new Map<string, JournalRanges>();
   /** For each partition, the id up to which its folder has no needless files. A bucket charges for listings. */
@@ -73,6 +78,7 @@ export class Sweeper {
     this.#context = context;
     this.#deps = deps;
     this.#gatherer = new Gatherer(context.files);
+    this.#forgetter = new Forgetter(context, deps.damage);
   }
 
   /** Afterwards no file has an item that was erased before the call, unless a segment is lost or cold. */
@@ -106,40 +112,55 @@ export class Sweeper {
   async #takeInventory(): Promise<Inventory> {
     const { reconciler, journal } = this.#deps;
     const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
-    for (const state of await reconciler.allStates()) await noteLegacyErasures(this.#context, state);
+    const first = await reconciler.allStates();
+    for (const state of first) await noteLegacyErasures(this.#context, state);
+    await this.#markForgotten(first);
     const setupFiles = await listOurs(this.#context.files, SETUP);
-    // This lists the erasures in the archive, which must come before their items leave its files.
+    // This writes erasures and `forgotten` into the archive, which must come before their items leave its files.
     const { states } = await journal.write();
     const erased = new Map<number, string[]>();
     for (const state of states) erased.set(state.partition, await this.#readerOf(state).erasuresToSweep(MAX_ERASURES));
     const hasErased = [...erased.values()].some(({ length }) => length > 0);
-    return { unfinished, setupFiles, states, erased, hasErased, journalFiles: await this.#readJournal() };
+    const journalFiles = await this.#readJournal();
+    const mustEmptyJournal = hasErased || states.some((state) => this.#hasForgottenInJournal(state));
+    return { unfinished, setupFiles, states, erased, mustEmptyJournal, journalFiles };
+  }
+
+  /** Only sealed items can be counted. */
+  async #markForgotten(states: readonly PartitionState[]): Promise<void> {
+    if (!states.some(({ forgettable, sealed }) => isAfter(forgettable, sealed))) return this.#forgetter.mark(states);
+    await this.#sealAll();
+    await this.#forgetter.mark(await this.#deps.reconciler.allStates());
   }
 
   /** Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed. */
-  async #sealIfNeeded({ states, hasErased, journalFiles }: Inventory): Promise<void> {
-    if (hasErased || !this.#isJournalWhole(journalFiles, states)) await this.#sealAll();
+  async #sealIfNeeded({ states, mustEmptyJournal, journalFiles }: Inventory): Promise<void> {
+    if (mustEmptyJournal || !this.#isJournalWhole(journalFiles, states)) await this.#sealAll();
   }
 
-  async #rewriteSegments({ erased }: Inventory): Promise<Cleaned[]> {
+  async #rewriteSegments({ erased, states }: Inventory): Promise<Cleaned[]> {
     const cleaned: Cleaned[] = [];
     for (const state of await this.#deps.reconciler.allStates()) {
       await this.#deps.damage.checkSome(state);
-      cleaned.push(await this.#clean(state, erased.get(state.partition) ?? []));
+      // Not that of the newer state, which no journal file may have yet.
+      const { forgotten = NOTHING_FORGOTTEN } = states.find(({ partition }) => partition === state.partition) ?? {};
+      cleaned.push(await this.#clean(state, erased.get(state.partition) ?? [], forgotten));
     }
     return cleaned;
   }
 
   async #deleteObsoleteFiles(
-    { unfinished, hasErased, journalFiles }: Inventory,
+    { unfinished, mustEmptyJournal, journalFiles, states: journaled }: Inventory,
     cleaned: readonly Cleaned[],
   ): Promise<void> {
     const { files, probe } = this.#context;
+    const lists = journaled.some(isForgetting) ? await this.#forgetter.needlessLists(journaled) : [];
     // It runs twice. The states at hand say whether a checkpoint is worth a file. Only those in the checkpoint outlast a power
     // cut, so only they may decide what is deleted.
     const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
-      ...journalFiles.slice(0, hasErased ? undefined : -1).filter((file) => this.#isSealed(file, states)),
+      ...journalFiles.slice(0, mustEmptyJournal ? undefined : -1).filter((file) => this.#isSealed(file, states)),
       ...cleaned.flatMap(({ needless }) => needless),
+      ...lists,
     ];
     if (journalFiles.length === 0 || needlessOf(cleaned.map(({ state }) => state)).length > 0) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
@@ -158,10 +179,11 @@ export class Sweeper {
   }
 
   async #recordProgress({ states }: Inventory, cleaned: readonly Cleaned[]): Promise<void> {
-    for (const { state, erased: ids, cleared, isWhole } of cleaned) {
+    for (const { state, erased: ids, cleared, unfiled, isWhole } of cleaned) {
       const first = states.find(({ partition }) => partition === state.partition);
       const isClean = isWhole && first !== undefined && hasTakenAll(first, ids);
       await this.#context.store.step(state, 'swept', { ids, cleared, ...(isClean && { sweptMs: first.readAtMs }) });
+      if (isAfter(unfiled, state.unfiled)) await this.#context.store.step(state, 'unfiled', { last: unfiled });
       this.#tidied.set(state.partition, state.sealed);
     }
     if (cleaned.some(({ erased }) => erased.length > 0)) await this.#warnOfFormerCopies();
@@ -187,8 +209,10 @@ export class Sweeper {
     }
   }
 
-  /** Rewrites the segments of a partition that have erased items or expired contents. */
-  async #clean(state: PartitionState, erased: readonly string[]): Promise<Cleaned> {
+  /** Rewrites the segments of a partition that have erased or forgotten items, or expired contents. */
+  async #clean(state: PartitionState, erased: readonly string[], forgotten: Forgotten): Promise<Cleaned> {
+    const forgets = isAfter(forgotten.last, state.unfiled);
+    if (forgets) await this.#forgetter.stub(state, forgotten);
     const { catalog } = this.#readerOf(state);
     const expired = earliest(state.expired, state.sealed);
     const due = new Map<string, Segment>();
@@ -202,11 +226,15 @@ export class Sweeper {
         add(segment);
       }
     }
+    if (forgets) {
+      for (const segment of await catalog.after(forgotten.last, 1))
+        if (isAfter(forgotten.last, segment.after)) add(segment);
+    }
 
     const lost: Segment[] = [];
-    let tidied = this.#tidied.get(state.partition) ?? NO_ID;
+    let tidied = forgets ? NO_ID : (this.#tidied.get(state.partition) ?? NO_ID);
     for (const segment of due.values()) {
-      const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds));
+      const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds), forgotten);
       if ((await this.#deps.damage.unlessCold(segment, rewrite)) !== true) lost.push(segment);
       tidied = earliest(tidied, segment.after);
     }
@@ -221,20 +249,26 @@ export class Sweeper {
         state.cleared,
         lost.reduce((id, { after }) => earliest(id, after), expired),
       ),
+      unfiled: lost.reduce((id, { after }) => earliest(id, after), forgotten.last),
       needless,
       isWhole: lost.length === 0 && !hasLost && isSealed,
     };
   }
 
   /** Returns false if the segment cannot be read. */
-  async #rewrite(state: PartitionState, segment: Segment, erased: ReadonlySet<string>): Promise<boolean> {
+  async #rewrite(
+    state: PartitionState,
+    segment: Segment,
+    erased: ReadonlySet<string>,
+    forgotten: Forgotten,
+  ): Promise<boolean> {
     const { files, store, observer, probe } = this.#context;
     const reader = await unlessLost(openSegment(files, segment, 'whole'));
     if (reader === null) return this.#deps.damage.found(state, segment);
     this.#deps.damage.lost.delete(segment.name);
     const { about } = reader.table;
     const keys = await reader.keys();
-    const kept = keys.filter(({ id }) => !erased.has(id));
+    const kept = keys.filter(({ id }) => !erased.has(id) && isAfter(id, forgotten.last));
     const expired = earliest(state.expired, segment.last);
     const hasExpired = keys.some(({ id }) => isIn(id, { after: about.expired, last: expired }));
     if (kept.length === keys.length && !hasExpired) return true;
@@ -249,13 +283,13 @@ export class Sweeper {
     const next = await storeSegment(
       files,
       writer,
-      { ...about, expired: latest(about.expired, expired) },
+      { ...about, expired: latest(about.expired, expired), ...forgottenAfter(segment.after, forgotten) },
       segment.version + 1,
     );
     await probe?.('rewritten');
     const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(next) });
     if (!isReplaced) throw new Interrupted('another archiver is sweeping');
-    observer.rewritten(next, kept.length < keys.length ? 'erasure' : 'expiry');
+    observer.rewritten(next, keys.some(({ id }) => erased.has(id)) ? 'erasure' : 'expiry');
     return true;
   }
 
@@ -276,6 +310,7 @@ export class Sweeper {
     return listed.filter((file) => {
       if ([...lost, ...absent].some((one) => isAfter(one.last, file.after) && isAfter(file.last, one.after)))
         return false;
+      if (mayBecomeStub(file, current)) return false;
       const same = byRange.get(`${file.after} ${file.last}`);
       return same === undefined ? isAfter(sealed, file.after) : same.name !== file.name && same.version >= file.version;
     });
@@ -304,6 +339,12 @@ export class Sweeper {
     const hasGap = ({ partition, sealed, journaled }: PartitionState): boolean =>
       gapsIn({ after: sealed, last: journaled }, ranges.get(partition) ?? []).length > 0;
     return files.length === this.#journalRanges.size && !states.some(hasGap);
+  }
+
+  #hasForgottenInJournal(state: PartitionState): boolean {
+    const hasSome = ({ partition, after }: JournalRanges[number]): boolean =>
+      partition === state.partition && isAfter(state.forgotten.last, after);
+    return isForgetting(state) && this.#journalRanges.values().some((ranges) => ranges.some(hasSome));
   }
 
   /** An unreadable file counts, because it has caused all items to be sealed. */

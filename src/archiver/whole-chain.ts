@@ -2,6 +2,7 @@
 import { unlessLost } from '../files/errors.ts';
 import { openFile, openSegment } from '../archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
+import { type Forgotten, furthest } from '../archive/forgotten.ts';
 import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { chainOf, type Journaled } from '../archive/inventory.ts';
 import { type ArchivedItem, itemIn } from '../archive/line.ts';
@@ -60,7 +61,17 @@ export class ChainPlan {
       { after: NO_ID, last: earliest(state.expired, this.#inRedis) },
       { after: state.left, last: this.#inRedis },
     ];
-    this.lost = gaps.flatMap((gap) => gapsIn(gap, [...inRedis, ...journal]));
+    this.lost = gaps.flatMap((gap) =>
+      gapsIn(gap, [{ after: NO_ID, last: state.forgotten.last }, ...inRedis, ...journal]),
+    );
+  }
+
+  /** What the first segments say about forgotten items. A copy of an archive can have them without their journal file. */
+  async forgottenInFiles(): Promise<Forgotten> {
+    const read = (segment: Segment) => unlessLost(openSegment(this.#context.files, segment, 'parts'));
+    // The stub, and the segment in whose range the mark lies.
+    const files = await Promise.all(this.#parts.chain.slice(0, 2).map(read));
+    return furthest(...files.map((file) => file?.table.about.forgotten));
   }
 
   /** Writes segments for the gaps, and returns all in order. */

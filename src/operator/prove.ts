@@ -108,7 +108,7 @@ export const countItems: Step = async (_args, deps) => {
     return found;
   };
   const states = await retryUntil(performance.now() + CONNECT_MS, readStates, () => true);
-  const items = states.reduce((sum, { saved, deleted }) => sum + saved - deleted, 0);
+  const items = states.reduce((sum, { saved, deleted, forgotten }) => sum + saved - deleted - forgotten.items, 0);
   const newestMs = msOf(latest(...states.filter(({ saved }) => saved > 0).map(({ tail }) => tail)));
   deps.say(items === 0 ? 'no items' : `${counted(items, 'item')}, the newest from ${timeText(newestMs)}`);
   return 0;

@@ -36,6 +36,7 @@ import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
 import { ContentExpiry } from './save/content-expiry.ts';
 import { RedisAnswerTally } from './save/answer-tally.ts';
+import { Forgetting } from './save/forgetting.ts';
 import type { LockObserver } from './save/content-locks.ts';
 import { RedisItemErasure } from './save/item-erasure.ts';
 import { KeyClaims } from './save/key-claims.ts';
@@ -53,6 +54,8 @@ export type StoreSettings = Omit<TopologySettings, 'keyspace' | 'guardShard'> & 
   readonly deadlineMs: number;
   /** How long contents are kept. Undefined: for ever. */
   readonly contentRetentionMs?: number | undefined;
+  /** How long items are known at all. Undefined: for ever. It needs a `contentRetentionMs` that is no longer. */
+  readonly forgetAfterMs?: number | undefined;
   /** Where items are that have left Redis. */
   readonly archive?: FileStore | undefined;
   /** While it returns false, the store fails as if Redis were away. It needs `archive`. */
@@ -97,7 +100,7 @@ const timeOfSeconds = (seconds: number): string | null => (seconds === 0 ? null 
 
 /** Opens the connections and returns at once, even if Redis is unreachable. */
 export function openStore(settings: StoreSettings, observers: StoreObservers, hooks: StoreHooks = {}): RedisStore {
-  const { deadlineMs, contentRetentionMs } = settings;
+  const { deadlineMs, contentRetentionMs, forgetAfterMs } = settings;
   const keyspace = new StoredKeyspace(settings.keyspace.prefix);
   const { kind } = settings.access.target;
   const guard = settings.archive && new ArchiveGuard(keyspace, settings.archive, settings.isSiteActive);
@@ -136,6 +139,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     contentRetentionMs === undefined
       ? null
       : new ContentExpiry(shards, contentRetentionMs, (error) => observers.expiryFailed(error), trimmedKeys);
+  const forgetting = forgetAfterMs === undefined ? null : new Forgetting(shards, forgetAfterMs);
   return {
     checks: archive.watch.addedTo(checks, guard),
     saves: {
@@ -170,7 +174,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     tally,
     reports: {
       sets: () => topology.setReports(),
-      storage: () => readStorage(shards, contentRetentionMs ?? null),
+      storage: () => readStorage(shards, contentRetentionMs ?? null, forgetAfterMs),
       backup() {
         const { target } = settings.access;
         // The provider makes those of a managed Redis.
@@ -216,6 +220,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         await clock.check();
         checks.hasLayout(null);
         expiry?.run();
+        forgetting?.run(({ message }) => observers.dataNoticed('error', `old items cannot be forgotten: ${message}`));
         evidence.run(expiry !== null);
         archive.watch.run();
         archive.health?.run();
@@ -229,6 +234,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       feed.close();
       deliveries.close();
       expiry?.close();
+      forgetting?.close();
       evidence.close();
       archive.watch.close();
       archive.health?.close();

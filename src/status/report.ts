@@ -157,6 +157,10 @@ export type StorageReport = {
   readonly limitBytes: number | null;
   /** How long contents are kept. Null: for ever. */
   readonly retentionMs: number | null;
+  /** FORGET_AFTER, if it is set. */
+  readonly forgetAfterMs?: number;
+  /** Those of the expired items that are forgotten, if there are any. They need no memory. */
+  readonly forgotten?: number;
 };
 
 /** The backlog of a subscription. `missed` items expired or were lost before they were done. */
@@ -240,6 +244,8 @@ export type Snapshot = {
   readonly storage: StorageReport | null;
   /** See `secondsUntilFull`, at the average rate of `past`. */
   readonly fullInSeconds: number | null;
+  /** Only if FORGET_AFTER keeps Redis from ever being full at that rate: the size at which the index stops growing. */
+  readonly steadyIndexBytes?: number;
 };
 
 /** Exchanges messages between instances. */

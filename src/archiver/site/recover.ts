@@ -2,11 +2,12 @@
 import { readErased } from '../../archive/erased-file.ts';
 import { explain, FileError, unlessLost } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
+import { IdSet } from '../../archive/id-set.ts';
 import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import { ERASED, listOurs } from '../../archive/names.ts';
 import { identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
-import { msOf, parseItemId } from '../../items/log-id.ts';
+import { msOf, parseItemId, splitItemId } from '../../items/log-id.ts';
 import type { ItemErasure } from '../../items/ports.ts';
 import { saveConfirmed, type StoredOutcome, type Submit } from '../../items/save.ts';
 import { savedItem } from '../../redis/data/stream-entry.ts';
@@ -42,6 +43,7 @@ export type RecoverDeps = SitePlaces & {
   readonly handOverMs: number;
   /** Whether to give up what cannot be recovered. */
   readonly acceptsLoss: boolean;
+  readonly forgetAfterMs?: number | undefined;
 };
 
 type Store = { readonly submit: Submit; readonly erasure: ItemErasure };
@@ -125,24 +127,30 @@ async function bring(
   const { erasedThere, unapplied } = await erasuresIn(other, own, losses);
   // After the cut, an id of the old site can name another item here.
   const toErase = new Set(unapplied.flatMap((id) => (isShared(cut, id) ? id : (ownIdOf.get(id) ?? []))));
-  const counts = { erased: 0, saved: 0, known: 0 };
+  const counts = { erased: 0, saved: 0, known: 0, old: 0 };
+  const rememberedSinceMs = Date.now() - (deps.forgetAfterMs ?? Infinity);
   // First, because an erased item may have been saved again.
   for (const id of toErase) {
     const position = parseItemId(id);
     if (position !== null && (await store.erasure.erase(position, null)) === 'erased') counts.erased++;
   }
 
-  const isWanted = (id: string): boolean => !erasedThere.has(id) && !ownIdOf.has(id);
+  const isWanted = (id: string): boolean => !erasedThere.has(splitItemId(id)) && !ownIdOf.has(id);
   const late = lateItems(other, cut, (text) => losses.push(text));
   for await (const batch of batchesOf(late, isWanted)) {
     const outcomes = await Promise.all(batch.map((item) => saveAgain(store, item, toErase)));
     const ids = outcomes.map(({ item }, i) => [itemIdOf(batch[i] as ArchivedItem), item.id] as const);
     await writeRecovered(holding, from, { into, ids });
     for (const { kind } of outcomes) counts[kind === 'saved' ? 'saved' : 'known']++;
+    counts.old += batch.filter(({ id }, i) => outcomes[i]?.kind === 'saved' && msOf(id) < rememberedSinceMs).length;
     if (batch.length === BATCH_ITEMS) say(`${counts.saved + counts.known} items so far`);
   }
 
   say(`Recovered items: ${counts.saved}. Already here: ${counts.known}. Repeated erasures: ${counts.erased}.`);
+  if (counts.old > 0)
+    say(
+      `Recovered items that are older than FORGET_AFTER: ${counts.old}. If this site has already saved and forgotten the same events, consumers get them twice.`,
+    );
   for (const loss of losses) say(`Not recovered: ${loss}.`);
   if (losses.length > 0) say('Run this again, because a sweep may have been replacing files. What remains is lost.');
   if (!isFinal)
@@ -170,14 +178,14 @@ async function recoveredBefore(
 /** The rebuild has applied the lists that were copied. These can also name an item that came after the cut. */
 async function erasuresIn(other: FileStore, own: FileStore, losses: string[]) {
   const copied = new Set((await listOurs(own, ERASED)).map(({ name }) => name));
-  const erasedThere = new Set<string>();
+  const erasedThere = new IdSet();
   const unapplied: string[] = [];
   for (const file of await listOurs(other, ERASED)) {
     const isApplied = copied.has(file.name);
     const ids = await unlessLost(readErased(isApplied ? own : other, file));
     if (ids === null) losses.push(`the erasures in ${file.name}, which is damaged`);
     for (const id of ids ?? []) {
-      erasedThere.add(id);
+      erasedThere.add(splitItemId(id));
       if (!isApplied) unapplied.push(id);
     }
   }

@@ -1,5 +1,6 @@
 // The archiver's steps in Redis. Each is confirmed by the replicas like a save: Redis commits, and the files only store.
 import { readFileSync } from 'node:fs';
+import type { Forgotten } from '../../archive/forgotten.ts';
 import type { Counts, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { ItemKey } from '../../archive/line.ts';
 import type { SavedSetup } from '../../archive/setup-file.ts';
@@ -25,7 +26,7 @@ import { erasedKeyStart } from '../save/erased-note.ts';
 import { type PartitionState, STATE_FIELDS, stateIn, type StateReply } from './partition-state.ts';
 
 const SOURCE = withIds(
-  ['common', 'steps', 'catch-up', 'run']
+  ['common', 'steps', 'forget', 'catch-up', 'run']
     .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
     .join('\n'),
 );
@@ -38,7 +39,7 @@ export const indexEntryOf = (keyspace: Keyspace, { digest, id }: ItemKey): Index
   id,
 ];
 
-/** The arguments of steps.lua. `member` and `old` are members of the catalog. */
+/** The arguments of steps.lua and forget.lua. `member` and `old` are members of the catalog. */
 type Steps = {
   journaled: { last: string };
   seal: { after: string; last: string; member: string; sealedItems: number };
@@ -51,11 +52,17 @@ type Steps = {
   lose: { items: readonly IndexEntry[] };
   note: { ids: readonly string[]; unnoted: number };
   addToMeta: { meta: object };
+  allowForgetting: object;
+  forget: { after: string; last: string; items: number; deleted: number };
+  stub: { old: readonly string[]; member: string };
+  unfiled: { last: string };
 };
 
-/** The arguments of catch-up.lua. */
+/** The arguments of catch-up.lua and forget.lua. */
 type CatchUpSteps = {
   catalog: { added: readonly string[]; removed: readonly string[] };
+  expire: { last: string };
+  unindex: { items: readonly IndexEntry[] };
   erase: { items: readonly IndexEntry[] };
   index: { items: readonly IndexEntry[]; last: string };
   subscription: { name: string; saved: SavedSubscriptions[string] };
@@ -67,6 +74,7 @@ type CatchUpSteps = {
     last: string;
     clock: string;
     expired: string;
+    forgotten?: Forgotten;
     counts: Counts;
     unnoted: number;
     meta: object;

@@ -110,6 +110,7 @@ function catchUp.finish(keys, call)
   advance(keys, 'clock', call.clock)
   advance(keys, 'expired', call.expired)
   removeUpTo(keys, markOf(keys, 'expired'))
+  if call.forgotten then restoreForgotten(keys, call.forgotten) end
   finishCounts(keys, call.counts)
   redis.call('HSET', keys.counts, 'archive', call.archive)
   setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))

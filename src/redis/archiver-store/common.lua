@@ -1,6 +1,6 @@
 #!lua flags=allow-oom,allow-cross-slot-keys
--- What steps.lua and catch-up.lua share. With run.lua, they are one script. It also runs when Redis is full, because it frees
--- memory.
+-- What steps.lua, forget.lua and catch-up.lua share. With run.lua, they are one script. It also runs when Redis is full,
+-- because it frees memory.
 --
 -- ARGV:
 --   1 step   the name of a function in `steps` or `catchUp`
@@ -28,7 +28,7 @@
 local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'
 -- See data-version.ts.
-local TRIMMED_VERSION, COMPRESSED_VERSION = 6, 7
+local TRIMMED_VERSION, COMPRESSED_VERSION, FORGETTING_VERSION = 6, 7, 8
 
 local steps, catchUp = {}, {}
 

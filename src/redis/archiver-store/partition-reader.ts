@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { compareIds, type IdRange, isAfter, isIn, latest } from '../../items/log-id.ts';
 import type { ArchivedItem, ItemKey } from '../../archive/line.ts';
 import { identityOfEvent } from '../../items/content.ts';
-import { archiveKeys, itemsKey, type Keyspace } from '../data/keys.ts';
+import { archiveKeys, countsKey, itemsKey, type Keyspace } from '../data/keys.ts';
 import { readEntries, savedItem, sourceIn, type StreamEntry } from '../data/stream-entry.ts';
 import { archivedItemOf } from '../read-through/archived-entry.ts';
 import { Catalog } from '../read-through/catalog.ts';
@@ -74,6 +74,11 @@ export class PartitionReader {
     const found = await existing(this.#redis, this.#keyspace, keys);
     checkConnection(this.#state);
     return found;
+  }
+
+  /** The number of erasures by now. */
+  async deleted(): Promise<number> {
+    return Number(await this.#redis.hget(countsKey(this.#keyspace, this.#state.partition), 'deleted'));
   }
 
   /** Ids of erased items that the archive lists, and whose bytes may still be in a file. */

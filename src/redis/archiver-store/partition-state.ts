@@ -1,6 +1,7 @@
 // What the archiver knows of a partition: the reply of the step `state`, see steps.lua.
 import type { Redis } from 'ioredis';
 import { latest, NO_ID } from '../../items/log-id.ts';
+import type { Forgotten } from '../../archive/forgotten.ts';
 import type { Counts, SavedKey, SavedSubscriptions } from '../../archive/journal-file.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SavedSetup } from '../../archive/setup-file.ts';
@@ -13,7 +14,7 @@ import { segmentOf } from '../read-through/catalog.ts';
  */
 export type Status = 'current' | 'behind' | 'unknown' | 'foreign';
 
-const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared'] as const;
+const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared', 'forgettable', 'unfiled'] as const;
 const NUMBERS = [
   'round',
   'saved',
@@ -26,10 +27,10 @@ const NUMBERS = [
   'raised',
   'sweptMs',
 ] as const;
-/** The fields of the counts; common.lua describes them. */
-export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS] as const;
+/** The fields of the counts; common.lua and save/forget-items.lua describe them. */
+export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS, 'forgotten', 'forgottenItems'] as const;
 
-/** Those of readers, and two that only the archiver needs. */
+/** Those of readers, and those that only the archiver needs. */
 type AllWatermarks = Record<(typeof MARKS)[number], string>;
 type Numbers = Record<(typeof NUMBERS)[number], number>;
 
@@ -46,6 +47,7 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly tail: string;
   /** The entries up to this id have left the log: they are trimmed or expired. */
   readonly left: string;
+  readonly forgotten: Forgotten;
   readonly oldestUnsealed: string | null;
   /** The oldest segment whose entries are in the log. */
   readonly untrimmed: Segment | null;
@@ -101,6 +103,8 @@ export function stateIn(
     readAtMs: description[12] ?? 0,
     tail,
     left: latest(marks.expired, marks.trimmed),
+    // `unfiled` is ahead while the instances finish what they began without an archive.
+    forgotten: { last: latest(valueOf('forgotten') ?? NO_ID, marks.unfiled), items: Number(valueOf('forgottenItems')) },
     oldestUnsealed,
     untrimmed: untrimmed === null ? null : segmentOf(place.partition, untrimmed),
     erasures,

@@ -75,6 +75,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
 /**
  * A hash with the counts `saved`, `duplicates`, `replayed`, `deleted` and `commits`. Scripts explain their own fields:
  * - `expire-contents.lua`: `expired` and `sourced`
+ * - `forget-items.lua`: `forgotten`, and the other marks of FORGET_AFTER
  * - `erase-item.lua`: `moving` and `erasedMs`
  * - `notices.lua`: `own`
  * - `save-items.lua`: `clock`, only in partition 0

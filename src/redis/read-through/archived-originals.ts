@@ -7,6 +7,7 @@ import { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
+import { countsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import { savedItem } from '../data/stream-entry.ts';
 import { entryOf } from './archived-entry.ts';
@@ -81,8 +82,16 @@ export class ArchivedOriginals implements SaveStore {
     withoutKey: Verdict = verdict,
   ): Promise<Verdict | Error> {
     const [key] = await this.#archive.keys(redis, verdict.position.partition, only(id), 1);
-    if (key === undefined) return withoutKey;
+    if (key === undefined)
+      return (await this.#isForgotten(redis, command, verdict)) ? this.#saveAsOwn(command) : withoutKey;
     return isOfOtherSource(key, command) ? this.#saveAsOwn(command) : verdict;
+  }
+
+  /** Until a forgotten item has left the index, it must not turn an event of another source into a duplicate. */
+  async #isForgotten(redis: Redis, { identity }: SaveCommand, { position }: Duplicate): Promise<boolean> {
+    if (identity.shared === undefined) return false;
+    const marks = await redis.hmget(countsKey(this.#shards.keyspace, position.partition), 'forgotten', 'unfiled');
+    return marks.some((mark) => mark !== null && !isAfter(idOf(position), mark));
   }
 
   /** See `findShared` in save-items.lua, which cannot see the source of such an entry. */

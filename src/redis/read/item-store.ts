@@ -80,7 +80,7 @@ export class RedisItemStore implements ItemStore {
   }
 
   async counts(): Promise<ItemCounts> {
-    const { archived: _, ...counts } = await this.#read(() => readCounts(this.#shards));
+    const { archived: _, forgotten: __, ...counts } = await this.#read(() => readCounts(this.#shards));
     return counts;
   }
 
@@ -98,10 +98,10 @@ export class RedisItemStore implements ItemStore {
   }
 }
 
-const COUNTED = ['saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired', 'own'];
+const COUNTED = ['saved', 'duplicates', 'replayed', 'deleted', 'archived', 'expired', 'own', 'forgottenItems'];
 
 /** Adds up the counts of all partitions, without the service's own items. `archived` are stored, but not in Redis. Throws the errors of ioredis. */
-async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archived: number }> {
+async function readCounts(shards: Shards): Promise<ItemCounts & Record<'archived' | 'forgotten', number>> {
   const { keyspace } = shards;
   const replies = await readEach(shards, 'commands', allPartitions(keyspace), async (redis, partition) => {
     const [counts, inRedis] = await Promise.all([
@@ -113,7 +113,7 @@ async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archi
     const ownStored = afterMs === null ? own : await redis.zcount(ownItemsKey(keyspace, partition), afterMs, '+inf');
     return { counts, inRedis, own, ownStored, hasExpired: expiredUpTo !== null };
   });
-  const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, archived: 0, expired: 0 };
+  const total = { saved: 0, duplicates: 0, replayed: 0, deleted: 0, stored: 0, archived: 0, expired: 0, forgotten: 0 };
   for (const { counts, inRedis, own, ownStored, hasExpired } of replies) {
     const [saved = 0, duplicates = 0, replayed = 0, deleted = 0, archived = 0] = counts.map(Number);
     const stored = Math.max(0, inRedis + archived - ownStored);
@@ -124,14 +124,21 @@ async function readCounts(shards: Shards): Promise<ItemCounts & { readonly archi
     total.deleted += deleted;
     total.stored += stored;
     // Items may be saved or erased between the two reads.
-    if (hasExpired) total.expired += Math.max(0, saved - own - deleted - stored);
+    const expired = hasExpired ? Math.max(0, saved - own - deleted - stored) : 0;
+    total.expired += expired;
+    // The number of forgotten items includes the service's own.
+    total.forgotten += Math.min(expired, Number(counts[7] ?? 0));
   }
   return total;
 }
 
 /** The memory use of all masters. Throws the errors of ioredis. */
-export async function readStorage(shards: Shards, retentionMs: number | null): Promise<StorageReport> {
-  const [{ stored, archived, expired }, archive, ...infos] = await Promise.all([
+export async function readStorage(
+  shards: Shards,
+  retentionMs: number | null,
+  forgetAfterMs?: number,
+): Promise<StorageReport> {
+  const [{ stored, archived, expired, forgotten }, archive, ...infos] = await Promise.all([
     readCounts(shards),
     shards.shardOf(0).commands.hget(countsKey(shards.keyspace, 0), 'archive'),
     ...shards.all.map(({ commands }) => commands.info('memory')),
@@ -147,5 +154,7 @@ export async function readStorage(shards: Shards, retentionMs: number | null): P
     dataBytes: sum('used_memory_dataset'),
     limitBytes: sum('maxmemory') || null,
     retentionMs,
+    ...(forgetAfterMs !== undefined && { forgetAfterMs }),
+    ...(forgotten > 0 && { forgotten }),
   };
 }

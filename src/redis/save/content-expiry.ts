@@ -22,7 +22,7 @@ const CLOCK_MARGIN_MS = 2_000;
  * The wall-clock time without forward jumps, so that contents are not removed too soon. After a corrected clock or a suspended
  * machine, it lags until the process restarts.
  */
-const steadyNowMs = (): number => Math.floor(Math.min(Date.now(), performance.timeOrigin + performance.now()));
+export const steadyNowMs = (): number => Math.floor(Math.min(Date.now(), performance.timeOrigin + performance.now()));
 
 /** Every instance runs one. They need no coordination, because the script is idempotent. */
 export class ContentExpiry {

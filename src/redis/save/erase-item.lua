@@ -34,8 +34,9 @@ local note, noteText, noteTtlMs, newRecords, digests = ARGV[5], ARGV[6], ARGV[7]
 
 -- See archive/common.lua for these fields.
 local function tellArchiver(wasInLog)
-  local archive, expired = unpack(redis.call('HMGET', counts, 'archive', 'expired'))
+  local archive, expired, forgotten = unpack(redis.call('HMGET', counts, 'archive', 'expired', 'forgotten'))
   if not archive then return end
+  if not isAfter(id, forgotten) then redis.call('HINCRBY', counts, 'forgottenItems', -1) end
   if not wasInLog and isAfter(id, expired) then redis.call('HINCRBY', counts, 'archived', -1) end
   if type(redis.pcall('SADD', erased, id)) ~= 'number' then return end
   redis.call('HINCRBY', counts, 'noted', 1)

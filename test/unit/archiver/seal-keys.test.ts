@@ -1,5 +1,6 @@
 // Items whose contents expired before they were sealed: their keys fill segments of a limited size, and none is left out.
 import { expect, test, vi } from 'vitest';
+import { NOTHING_FORGOTTEN } from '../../../src/archive/forgotten.ts';
 import type { ItemKey } from '../../../src/archive/line.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { copyFromRedis } from '../../../src/archiver/seal.ts';
@@ -22,7 +23,13 @@ test.each([
     }
   });
   const context = { files: new MemoryFiles(), store: { keyspace: { prefix: '' } } } as unknown as Context;
-  const state = { partition: 0, expired: LAST, left: LAST, connection: {} } as PartitionState;
+  const state = {
+    partition: 0,
+    expired: LAST,
+    left: LAST,
+    forgotten: NOTHING_FORGOTTEN,
+    connection: {},
+  } as PartitionState;
   const found = [];
   for (let after = '0-0'; after !== LAST;) {
     const { segment } = await copyFromRedis(context, state, { after, last: LAST }, { version: 0, ...options });
