@@ -1,6 +1,6 @@
 // Publishes the figures of this instance once a second, and combines those of all instances for viewers.
 import { PollLoop } from '../poll-loop.ts';
-import { latest, ratesBetween, secondsUntilFull, sumBySource, sumOfHistories } from './figures.ts';
+import { forecastOf, latest, ratesBetween, sumBySource, sumOfHistories } from './figures.ts';
 import { problemsIn, SILENT_AFTER_MS } from './problems.ts';
 import {
   type BackupReport,
@@ -245,7 +245,7 @@ export class StatusAggregator {
       ...problemsIn({ ...figures, findings, ofSources: this.#ofSources }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,
-      fullInSeconds: this.#storage && secondsUntilFull(this.#storage, savedPerSecond),
+      ...forecastOf(this.#storage, savedPerSecond),
     };
   }
 }

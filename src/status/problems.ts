@@ -40,7 +40,7 @@ const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKin
 /** Both lists of a snapshot. The service and sources come first, because they can lose events. */
 export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openProblems'> {
   const { findings, ofSources, subscriptions } = figures;
-  const found = [...new Map(findings.map((one) => [one.text, problemOfFinding(one)])).values()];
+  const found = [...new Map(findings.map((one) => [one.text, problemOfFinding(one, figures)])).values()];
   const others = [
     ...problemsOfService(figures).filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
     ...ofSources,
@@ -80,8 +80,16 @@ const released = (kind: ReleasedProblem['kind'], { name, summary }: Problem): Re
 });
 
 /** Their sentences include the cure. */
-const problemOfFinding = ({ kind, name, text }: Finding): Problem =>
-  problem(kind, name, kind.startsWith('source-') && name !== null ? sourcePath(name) : INSTANCES, text);
+function problemOfFinding({ kind, name, text }: Finding, { storage }: Figures): Problem {
+  const found = problem(kind, name, kind.startsWith('source-') && name !== null ? sourcePath(name) : INSTANCES, text);
+  return kind === 'memory' ? { ...found, text: `${text.replace(/\.$/, '')}. ${indexCure(storage)}` } : found;
+}
+
+/** Neither the archive nor CONTENT_RETENTION makes the index smaller. */
+const indexCure = (storage: Figures['storage']): string =>
+  storage?.forgetAfterMs === undefined
+    ? 'The index of all items grows forever, unless you set FORGET_AFTER.'
+    : 'A shorter FORGET_AFTER makes the index of all items smaller.';
 
 const RAISE_MEMORY = 'Raise maxmemory (REDIS_MAXMEMORY in the small deployment)';
 
@@ -126,7 +134,7 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
   if (share > HIGH_MEMORY_SHARE) {
     const summary = `Redis uses ${Math.floor(100 * share)} % of its memory, and saves nothing when it is full.`;
     const cure = storage?.hasArchive === true ? 'check the archiver' : 'set ARCHIVE_URL or CONTENT_RETENTION';
-    problems.push(problem('memory', null, REDIS, summary, `${RAISE_MEMORY}, or ${cure}.`));
+    problems.push(problem('memory', null, REDIS, summary, `${RAISE_MEMORY}, or ${cure}. ${indexCure(storage)}`));
   }
   for (const { name, silentMs } of instances) {
     if (silentMs > SILENT_AFTER_MS)

@@ -57,18 +57,19 @@ function InstanceDetails({ instances, at }: Snapshot) {
 }
 
 function RedisDetails(snapshot: Snapshot) {
-  const { storage, fullInSeconds } = snapshot;
+  const { storage } = snapshot;
   return (
     <>
-      {storage !== null && <MemoryCard storage={storage} fullInSeconds={fullInSeconds} />}
+      {storage !== null && <MemoryCard {...snapshot} storage={storage} />}
       <RedisCard {...snapshot} title="Nodes" />
     </>
   );
 }
 
-type MemoryProps = { readonly storage: StorageReport; readonly fullInSeconds: number | null };
+type MemoryProps = Pick<Snapshot, 'fullInSeconds' | 'steadyIndexBytes'> & { readonly storage: StorageReport };
 
-function MemoryCard({ storage, fullInSeconds }: MemoryProps) {
+function MemoryCard({ storage, fullInSeconds, steadyIndexBytes }: MemoryProps) {
+  const { forgotten = 0, forgetAfterMs } = storage;
   const { items, archived = 0, expired, usedBytes, dataBytes, limitBytes, retentionMs } = storage;
   return (
     <Card title="Memory">
@@ -78,10 +79,16 @@ function MemoryCard({ storage, fullInSeconds }: MemoryProps) {
           ['By data', bytes(dataBytes)],
           ['Limit', limitBytes === null ? 'none' : bytes(limitBytes)],
           ['Full in', fullInSeconds !== null && duration(fullInSeconds * 1_000)],
+          [
+            'At this rate',
+            steadyIndexBytes !== undefined && `never full: the index levels off at ${bytes(steadyIndexBytes)}`,
+          ],
           ['Events in Redis', number(items - archived)],
           ['In the archive only', number(archived)],
           ['Expired', number(expired)],
-          ['Contents are kept', retentionMs === null ? 'for ever' : `for ${duration(retentionMs)}`],
+          ['Of these, forgotten', forgotten > 0 && number(forgotten)],
+          ['Contents are kept', retentionMs === null ? 'forever' : `for ${duration(retentionMs)}`],
+          ['Duplicates are recognised', forgetAfterMs === undefined ? 'forever' : `for ${duration(forgetAfterMs)}`],
         ]}
       />
     </Card>

@@ -41,7 +41,7 @@ export function RatesCard({ past, at, failover }: Snapshot) {
   );
 }
 
-export function StorageFigures({ storage, fullInSeconds }: Snapshot) {
+export function StorageFigures({ storage, fullInSeconds, steadyIndexBytes }: Snapshot) {
   if (storage === null) return null;
   const { items, archived = 0, expired, usedBytes, limitBytes } = storage;
   const notes = [
@@ -49,7 +49,8 @@ export function StorageFigures({ storage, fullInSeconds }: Snapshot) {
     expired > 0 && `and ${number(expired)} expired`,
   ];
   const share = limitBytes === null ? null : usedBytes / limitBytes;
-  const lasts = fullInSeconds === null ? '' : `, full in ${duration(fullInSeconds * 1_000)}`;
+  const steady = steadyIndexBytes === undefined ? '' : ', never full at this rate';
+  const lasts = fullInSeconds === null ? steady : `, full in ${duration(fullInSeconds * 1_000)}`;
   return (
     <>
       <Figure

@@ -1,7 +1,7 @@
 // The forecast of full memory, compared with a simulated Redis.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { latest, secondsUntilFull, sumBySource, sumOfHistories } from '../../../src/status/figures.ts';
+import { forecastOf, latest, secondsUntilFull, sumBySource, sumOfHistories } from '../../../src/status/figures.ts';
 
 const EXPIRED_BYTES = 50;
 
@@ -96,4 +96,19 @@ test('with an archive, expired items stay in the index, and a full index leaves 
     hasArchive: true,
   };
   expect([999_000, 3_000_000].map((expired) => secondsUntilFull({ ...storage, expired }, 10))).toEqual([100_000, 0]);
+});
+
+test.each([
+  ['with an archive, the index of one period fits', { hasArchive: true }, 10, null],
+  ['with an archive, it does not', { hasArchive: true }, 2_001, 998],
+  ['without one, contents and index fit', {}, 10, null],
+  ['without one, the contents do not', {}, 1_100, 82],
+])('with FORGET_AFTER and %s', (_name, more, rate, seconds) => {
+  const items = { items: 1_000, expired: 501_000, forgotten: 500_000, retentionMs: 100_000, forgetAfterMs: 1_000_000 };
+  const storage = { ...items, usedBytes: 10e6, dataBytes: 1.05e6, limitBytes: 100e6, ...more };
+  const { fullInSeconds, steadyIndexBytes } = forecastOf(storage, rate);
+  expect([fullInSeconds && Math.floor(fullInSeconds), steadyIndexBytes]).toEqual([
+    seconds,
+    seconds === null ? 500_000 : undefined,
+  ]);
 });

@@ -69,6 +69,17 @@ test.each([
   expect(keysOf(listsOf(figures).openProblems)).toEqual(keys);
 });
 
+test.each([
+  [{}, 'unless you set FORGET_AFTER'],
+  [{ forgetAfterMs: 1 }, 'A shorter FORGET_AFTER'],
+])('with %j, each warning about memory says "%s"', (more, text) => {
+  const storage = { usedBytes: 95, limitBytes: 100, ...more };
+  for (const findings of [[], [{ kind: 'memory', name: null, text: 'Redis is nearly full' }]])
+    expect(listsOf({ storage, findings }).openProblems?.map((one) => one.text)).toEqual([
+      expect.stringContaining(text),
+    ]);
+});
+
 describe('a source', () => {
   const hoursAgo = (hours: number): number => NOW_MS - hours * HOUR_MS;
   const wrong = (hours: number) => ({ atMs: hoursAgo(hours), reason: 'signature-wrong', count: 1, isOfSender: true });
