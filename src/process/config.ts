@@ -101,6 +101,9 @@ function findContradiction(config: Config): string | null {
   if (config.HOLD_URL !== undefined && isDeepStrictEqual(config.HOLD_URL, config.ARCHIVE_URL)) {
     return 'HOLD_URL and ARCHIVE_URL are the same: choose another folder or prefix for HOLD_URL';
   }
+  if ((config.CONTENT_RETENTION ?? 0) > (config.FORGET_AFTER ?? Infinity)) {
+    return 'FORGET_AFTER is shorter than CONTENT_RETENTION, and a forgotten item has no content: raise FORGET_AFTER, or unset CONTENT_RETENTION';
+  }
   const attemptMs = config.ACK_TIMEOUT_MS + COMMIT_MARGIN_MS;
   if (config.SAVE_DEADLINE_MS <= config.LOCK_WAIT_MS + attemptMs) {
     return `SAVE_DEADLINE_MS (${config.SAVE_DEADLINE_MS}) must be longer than LOCK_WAIT_MS plus one attempt (${config.LOCK_WAIT_MS + attemptMs})`;

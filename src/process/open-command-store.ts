@@ -7,11 +7,12 @@ import { openStore, type RedisStore, type StoreSettings } from '../redis/store.t
 /** Longer than a failover. */
 const CONNECT_TIMEOUT_MS = 60_000;
 
-/** Returns at once. It lets no contents expire, and nobody reads its metrics. */
+/** Returns at once. It lets nothing expire or be forgotten, and nobody reads its metrics. */
 export function openCommandStore(settings: StoreSettings): RedisStore {
   const labels = { connections: [], unconfirmedReasons: [], lockOutcomes: [], pendingSaves: () => 0 };
   const metrics = createMetrics({ ...labels, buildInfo: { version: '', node: process.version } });
-  return openStore({ ...settings, contentRetentionMs: undefined }, observeStore(metrics, createLogger('silent')));
+  const keeping = { ...settings, contentRetentionMs: undefined, forgetAfterMs: undefined };
+  return openStore(keeping, observeStore(metrics, createLogger('silent')));
 }
 
 /** Resolves when the store can be used. */

@@ -10,12 +10,14 @@ import { waitAtMost } from '../timeout.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
+const HELD_TOO_LONG = 'webhooks were held for longer than FORGET_AFTER, so some of their events may now be saved twice';
 
 type Needs = Pick<AppDeps, 'readiness' | 'logger'> &
   LateSaveDeps & {
     /** The holding place. */
     readonly files: FileStore | undefined;
     readonly holdingStore: HoldingStore;
+    readonly forgetAfterMs?: number | undefined;
   };
 
 type HandedIn = (webhooks: number, sinceMs: number) => void;
@@ -51,6 +53,8 @@ export function openHolding(needs: Needs): OpenHolding | null {
     observer: {
       handedIn(webhooks, sinceMs) {
         logger.info({ webhooks }, 'held webhooks were saved');
+        if (Date.now() - sinceMs > (needs.forgetAfterMs ?? Infinity))
+          logger.warn({ since: new Date(sinceMs).toISOString() }, HELD_TOO_LONG);
         for (const listener of listeners) listener(webhooks, sinceMs);
       },
     },

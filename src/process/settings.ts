@@ -37,11 +37,12 @@ const metricsTarget = z
 const DAY_MS = 86_400_000;
 
 /** As `30d` or `36h`; the value is in milliseconds. */
-const retention = z
-  .string()
-  .regex(/^[1-9]\d{0,4}[dh]$/, 'must be a number of days or hours, such as 30d or 36h')
-  .transform((text) => parseInt(text, 10) * (text.endsWith('d') ? DAY_MS : DAY_MS / 24))
-  .refine((ms) => ms >= DAY_MS, 'must be at least 1d, because retries get their item for a day');
+const period = (examples: string, minDays: number, why: string) =>
+  z
+    .string()
+    .regex(/^[1-9]\d{0,4}[dh]$/, `must be a number of days or hours, such as ${examples}`)
+    .transform((text) => parseInt(text, 10) * (text.endsWith('d') ? DAY_MS : DAY_MS / 24))
+    .refine((ms) => ms >= minDays * DAY_MS, `must be at least ${minDays}d, because ${why}`);
 
 const list = <T extends z.ZodType<unknown, string>>(entry: T) =>
   z
@@ -164,10 +165,15 @@ export const settingsSchema = z.object({
   MAX_CONTENT_LEVELS: integerOr(96, 1, 1_000_000).describe(
     'Maximum nesting depth of JSON content that is posted to `/v1/items`. With deeper content, the JSON parsers of some consumers fail on a whole page of items.',
   ),
-  CONTENT_RETENTION: retention
+  CONTENT_RETENTION: period('30d or 36h', 1, 'retries get their item for a day')
     .optional()
     .describe(
-      'How long contents are kept, such as `30d` or `36h`, at least `1d`. Duplicates of expired items are still recognised. Unset: forever.',
+      'How long contents are kept, such as `30d` or `36h`, at least `1d`. Duplicates of expired items are still recognised. Unset: as long as `FORGET_AFTER`, or forever.',
+    ),
+  FORGET_AFTER: period('90d', 30, 'senders retry for days, and a later duplicate is saved as a new item')
+    .optional()
+    .describe(
+      'A duplicate that comes later than this is saved as a new item, such as `90d`, at least `30d`. Older items leave Redis and the archive completely, so both stop growing: see docs/scaling.md#forget-old-items. Unset: items are known forever.',
     ),
   ARCHIVE_URL: place
     .optional()

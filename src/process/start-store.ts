@@ -113,7 +113,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     metrics,
   };
   const holdingStore = site?.holdingIn(store.holding) ?? store.holding;
-  const holding = openHolding({ ...saving, files: holdingPlace, holdingStore, readiness, logger });
+  const forgetAfterMs = config.FORGET_AFTER;
+  const holding = openHolding({ ...saving, files: holdingPlace, holdingStore, readiness, logger, forgetAfterMs });
   undo.defer(() => holding?.close());
 
   const findings = new Findings(logger);

@@ -11,6 +11,7 @@ export function storeSettings(config: Config): StoreSettings {
     replicaGraceMs: config.REPLICA_GRACE_MS,
     isOnDisk: config.DURABILITY === 'disk',
     deadlineMs: config.SAVE_DEADLINE_MS,
-    contentRetentionMs: config.CONTENT_RETENTION,
+    contentRetentionMs: config.CONTENT_RETENTION ?? config.FORGET_AFTER,
+    forgetAfterMs: config.FORGET_AFTER,
   };
 }

@@ -51,5 +51,5 @@ export async function runRecover(
     undo.defer(() => queue.close());
     return { submit: (request, waiter) => queue.submit(request, waiter), erasure: store.erasure };
   };
-  return recover({ ...(await placesOf(opened, place)), ...deps, connect });
+  return recover({ ...(await placesOf(opened, place)), ...deps, connect, forgetAfterMs: config.FORGET_AFTER });
 }

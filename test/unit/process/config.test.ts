@@ -57,6 +57,7 @@ test.each<[string, string, unknown]>([
   ['LOG_LEVEL', 'silent', 'silent'],
   ['REDIS_KEY_PREFIX', 'acme:', 'acme:'],
   ['CONTENT_RETENTION', '36h', 129_600_000],
+  ['FORGET_AFTER', '30d', 2_592_000_000],
   ['REDIS_TLS_CA', `the old one\n${CA}\nthe new one\n${CA}`, `the old one\n${CA}\nthe new one\n${CA}`],
 ])('%s=%s is accepted', (name, value, parsed) => {
   expect(load({ ...SENTINELS, [name]: value })).toHaveProperty(name, parsed);
@@ -96,6 +97,8 @@ describe('an invalid value is rejected by name', () => {
     ['CONTENT_RETENTION', '1.5d'],
     // Shorter than the lifetime of an idempotency key.
     ['CONTENT_RETENTION', '23h'],
+    ['FORGET_AFTER', '29d'],
+    ['FORGET_AFTER', '90'],
     ...['-1', '65536', '1e3', '1.5', '0x10', ' 1', '+1', '1_000', 'NaN', '٣', '9'.repeat(400)].map(
       (number): [string, string] => ['PORT', number],
     ),

@@ -22,6 +22,7 @@ test('each setting of the store reaches it', () => {
     DURABILITY: 'disk',
     SAVE_DEADLINE_MS: '20000',
     CONTENT_RETENTION: '1d',
+    FORGET_AFTER: '30d',
   });
   expect(storeSettings(config)).toEqual({
     access: {
@@ -38,7 +39,16 @@ test('each setting of the store reaches it', () => {
     isOnDisk: true,
     deadlineMs: 20_000,
     contentRetentionMs: 86_400_000,
+    forgetAfterMs: 2_592_000_000,
   });
+});
+
+test('FORGET_AFTER also removes contents, and CONTENT_RETENTION cannot keep them longer', () => {
+  expect(storeSettings(load({ ...SENTINELS, FORGET_AFTER: '30d' })).contentRetentionMs).toBe(2_592_000_000);
+  expect(() => load({ ...SENTINELS, FORGET_AFTER: '30d', CONTENT_RETENTION: '720h' })).not.toThrow();
+  expect(() => load({ ...SENTINELS, FORGET_AFTER: '30d', CONTENT_RETENTION: '721h' })).toThrow(
+    'FORGET_AFTER is shorter',
+  );
 });
 
 test('with Sentinels and a cluster, the items move from the set to the cluster', () => {
