@@ -1,4 +1,4 @@
-# The image of one API instance: Node, the production dependencies, src/ and the console, run as an ordinary user.
+# The image of one API instance: Node, the production dependencies, src/, the console and the manual, run as an ordinary user.
 # Digests are not pinned, because registries delete old ones.
 
 FROM node:24.21.0-slim AS dependencies
@@ -15,6 +15,11 @@ COPY console/package.json ./console/
 RUN npm ci --workspace console --ignore-scripts --no-audit --no-fund
 COPY client ./client
 COPY console ./console
+COPY src/status/manual-links.ts ./src/status/
+# The manual.
+COPY README.md SECURITY.md CHANGELOG.md ./
+COPY examples ./examples
+COPY docs ./docs
 RUN node console/build.mjs
 
 # The commands that "./items" passes on, as one file.
@@ -51,7 +56,11 @@ COPY package.json ./
 COPY src ./src
 # The push workers use it.
 COPY client/*.ts ./client/
-COPY docs/openapi.json ./docs/
+# With the pages that messages name, which are also needed while the service is down.
+COPY docs ./docs
+COPY README.md SECURITY.md CHANGELOG.md ./
+COPY client/README.md ./client/
+COPY examples ./examples
 COPY --from=console /app/console/dist ./console/dist
 # A new volume gets the owner of this folder.
 RUN install -d -o node -g node /archive

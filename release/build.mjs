@@ -42,7 +42,8 @@ const isService = process.argv.includes('--service');
 const isCommandOnly = process.argv.includes('--command');
 
 function installTools() {
-  if (['preact', 'rolldown', 'typescript'].every((name) => existsSync(join(ROOT, 'node_modules', name)))) return;
+  if (['marked', 'preact', 'rolldown', 'typescript'].every((name) => existsSync(join(ROOT, 'node_modules', name))))
+    return;
   // npm hands its own options on to scripts, such as those of the project that installs this one.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name)));
   const options = ['--workspaces', '--ignore-scripts', '--no-audit', '--no-fund'];

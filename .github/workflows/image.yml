@@ -12,7 +12,7 @@ on:
         package-lock.json,
         'src/**',
         'console/**',
-        docs/openapi.json,
+        'docs/**',
         .github/workflows/image.yml,
       ]
   push:

@@ -96,6 +96,7 @@ export const serviceOperations: ZodOpenApiPathsObject = {
   '/item/{id}': {
     get: itemPage('getItemPage', 'How often an item was sent, and who got it', z.object({ id: itemId })),
   },
+  '/manual': { get: page('getManual', 'The manual of this version') },
   '/problems': { get: page('listProblems', 'List of all problems') },
   '/problems/{slug}': {
     get: page('getProblem', 'Explanation of a problem', z.object({ slug: z.enum(problemCodes) })),

@@ -4,6 +4,7 @@ import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
 import { eventRoutes } from './events/event-routes.ts';
 import { consoleRoutes, fontRoutes } from './pages/console-routes.ts';
 import { documentRoutes } from './pages/document-routes.ts';
+import { manualRoutes } from './pages/manual-routes.ts';
 import { problemPages } from './pages/problem-pages.ts';
 import { statusRoutes } from './pages/status-routes.ts';
 import { accessRoutes } from './evidence/access-routes.ts';
@@ -73,6 +74,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   await subscriptionRoutes(app, deps);
   setupRoutes(app, deps);
   documentRoutes(app);
+  manualRoutes(app);
   problemPages(app);
   consoleRoutes(app);
   fontRoutes(app);

@@ -134,6 +134,7 @@ test('pages and documents, also when the client has them in its cache', async ()
     '/v1/items?order=asc&limit=1',
     '/openapi.json',
     '/docs',
+    '/manual',
     '/problems',
     '/problems/duplicate-item',
   ]) {

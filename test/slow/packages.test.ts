@@ -129,6 +129,7 @@ function isRunning(group: number): boolean {
 
 test('the service starts everything, rebuilds Redis from its archive, and brings the client and the items command', async () => {
   const project = await projectWith();
+  expect(await project.run('tar', '-tzf', project.archive)).toContain('package/docs/runbook.md');
   const port = await (await opened(Ports.reserve())).get('nginx');
   const url = `http://127.0.0.1:${port}`;
   const isReady = async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok === true;
@@ -142,6 +143,7 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
     for (const output of [up.stdout, up.stderr]) output?.on('data', (piece) => (said += piece));
     await expect.poll(isReady).toBe(true);
     expect(await (await fetch(url)).text()).toContain('<div id="app"');
+    expect(await (await fetch(`${url}/manual/runbook`)).text()).toContain('id="datalost"');
     expect((await fetch(`${url}/assets/text.woff2`)).status).toBe(200);
     expect(await project.run('node', '--input-type=module', '--eval', program)).toBe(`${outcome}\n`);
     const exported = await project.run('npx', 'items', 'export', '--content-only', '--url', url);

@@ -1,17 +1,13 @@
 // The console at / and below /console, and the fonts of all pages.
-import { existsSync, readFileSync } from 'node:fs';
 import type { FastifyInstance } from 'fastify';
 import { type FixedResponse, fixedResponse } from '../response/responses.ts';
-import { bar, designAt, documentWith, fixedPage, hashSource, linkedAt, pageHeaders } from './page.ts';
+import { bar, builtFile, designAt, documentWith, fixedPage, linkedAt, scriptedHeaders } from './page.ts';
 
-const BUILT = new URL('../../../console/dist/', import.meta.url);
 const FONTS = ['text.woff2', 'code.woff2'];
-
-const built = (name: string): Buffer | null =>
-  existsSync(new URL(name, BUILT)) ? readFileSync(new URL(name, BUILT)) : null;
 
 const LINKS = `<ul>
 <li><a href="/item">Subscriptions and items</a>: what is delivered, and what became of an item
+<li><a href="/manual">Manual</a>: how to install, use and operate the service
 <li><a href="/docs">API</a>: every request, with examples to try
 <li><a href="/openapi.json">OpenAPI document</a>: the same for programs
 <li><a href="/problems">Errors</a>: what they mean and what to do
@@ -25,9 +21,8 @@ const notice = (root: string, text: string): string =>
 
 /** `status` is the overview alone, for the port of operators, which has no API. */
 export function consolePage(mode: 'console' | 'status'): FixedResponse {
-  const script = built('console.js')?.toString();
-  const scriptSource = script === undefined ? "'none'" : hashSource(script);
-  const css = built('console.css')?.toString() ?? '';
+  const script = builtFile('console.js')?.toString();
+  const css = builtFile('console.css')?.toString() ?? '';
   return fixedPage((root, depth) => {
     const style = designAt(root) + css;
     const body =
@@ -36,14 +31,7 @@ export function consolePage(mode: 'console' | 'status'): FixedResponse {
         : `<noscript>${notice(root, 'The console needs JavaScript. These pages do not:')}</noscript>
 <div id="app" data-mode="${mode}" data-depth="${depth}"></div>
 <script type="module">${script}</script>`;
-    const headers = pageHeaders({
-      'script-src': scriptSource,
-      'style-src': hashSource(style),
-      'connect-src': "'self'",
-      // The browser then refuses to take any text as HTML.
-      'require-trusted-types-for': "'script'",
-      'trusted-types': "'none'",
-    });
+    const headers = scriptedHeaders(script, style);
     return { html: documentWith(mode === 'status' ? 'Status' : 'Console', `<style>${style}</style>`, body), headers };
   });
 }
@@ -58,7 +46,7 @@ export function consoleRoutes(app: FastifyInstance): void {
 /** Without them, pages use the fonts of the system. */
 export function fontRoutes(app: FastifyInstance): void {
   for (const name of FONTS) {
-    const font = built(name);
+    const font = builtFile(name);
     if (font === null) continue;
     const response = fixedResponse('font/woff2', font, { 'cache-control': 'public, max-age=86400' });
     app.get(`/assets/${name}`, { config: { isProbe: true } }, response);

@@ -1,7 +1,7 @@
 // What all pages share: the design, the bar at the top, and the content security policy. Each page holds its own style and
 // script, so it never gets those of another version while instances are updated.
 import { hash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { type FixedResponse, fixedResponse, HTML, strongEtag } from '../response/responses.ts';
 
 const DESIGN = readFileSync(new URL('design.css', import.meta.url), 'utf8');
@@ -13,7 +13,14 @@ const SECTIONS = {
   Sources: '/console/sources',
   Overview: '/console/overview',
   API: '/docs',
+  Manual: '/manual',
 };
+
+const BUILT = new URL('../../../console/dist/', import.meta.url);
+
+/** A file that console/build.mjs has written, or null. */
+export const builtFile = (name: string): Buffer | null =>
+  existsSync(new URL(name, BUILT)) ? readFileSync(new URL(name, BUILT)) : null;
 
 /** `root` leads from a page to the root of the service, and ends with a slash. A proxy can put the service below a path. */
 export const designAt = (root: string): string => DESIGN.replaceAll("url('/", `url('${root}`);
@@ -58,6 +65,17 @@ export function pageHeaders(allowed: Readonly<Record<string, string>>): Record<s
   };
 }
 
+/** For a page that holds this script, if any, and this style. */
+export const scriptedHeaders = (script: string | undefined, style: string): Record<string, string> =>
+  pageHeaders({
+    'script-src': script === undefined ? "'none'" : hashSource(script),
+    'style-src': hashSource(style),
+    'connect-src': "'self'",
+    // The browser then refuses to take any text as HTML.
+    'require-trusted-types-for': "'script'",
+    'trusted-types': "'none'",
+  });
+
 /** A whole document. All arguments are HTML. */
 export function documentWith(title: string, head: string, body: string): string {
   return `<!doctype html>
@@ -73,12 +91,13 @@ ${body}
 `;
 }
 
-export function bar(current?: keyof typeof SECTIONS): string {
+/** `end` is HTML. */
+export function bar(current?: keyof typeof SECTIONS, end = ''): string {
   const links = Object.entries(SECTIONS).map(
     ([name, path]) => `<a href="${path}"${name === current ? ' aria-current="page"' : ''}>${name}</a>`,
   );
   return `<header class="bar"><div class="bar-inner"><a class="brand" href="/">Item integration</a>
-<nav class="sections" aria-label="Sections">${links.join('')}</nav></div></header>`;
+<nav class="sections" aria-label="Sections">${links.join('')}</nav>${end}</div></header>`;
 }
 
 /** A page without scripts. Title and content are HTML. */

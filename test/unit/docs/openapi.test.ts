@@ -12,7 +12,7 @@ const document = openApiDocument(version);
 const service = await sharedTestApp();
 
 /** Files of pages and views of the console, which are not part of the API. */
-const PARTS_OF_PAGES = /^GET \/(docs\/|assets\/|console)/;
+const PARTS_OF_PAGES = /^GET \/(docs\/|manual\/|assets\/|console)/;
 
 test('docs/openapi.json is up to date ("npm run docs" updates it)', async () => {
   await expect(`${JSON.stringify(document, null, 2)}\n`).toMatchFileSnapshot('../../../docs/openapi.json');
@@ -77,7 +77,8 @@ function addressesOf(drawing: string): string[] {
     const [, indent, part = ''] = /^([│ ├└─]*)(\S+) \(/.exec(line) ?? [];
     if (indent === undefined) return [];
     parts.splice(indent.length / 4 - 1, Infinity, part);
-    return [parts.join('')];
+    // The drawing leaves out the slash before a wildcard.
+    return [parts.join('').replace(/(?<!\/)\*$/, '/*')];
   });
 }
 

@@ -114,9 +114,12 @@ test('items and idempotency keys belong to the client of the key', async () => {
 });
 
 describe('no key is needed', () => {
-  test.each(['/livez', '/readyz', '/docs', '/openapi.json', '/problems', '/metrics'])('for %s', async (url) => {
-    expect((await service.get(url)).statusCode).not.toBe(401);
-  });
+  test.each(['/livez', '/readyz', '/docs', '/manual', '/openapi.json', '/problems', '/metrics'])(
+    'for %s',
+    async (url) => {
+      expect((await service.get(url)).statusCode).not.toBe(401);
+    },
+  );
 
   test('for preflights, wrong methods and unknown URLs', async () => {
     const headers = {
