@@ -27,7 +27,8 @@ import { SubscriptionView } from './subscriptions/subscription-view.tsx';
 import { SubscriptionsView } from './subscriptions/subscriptions-view.tsx';
 import { Messages } from './ui/actions.tsx';
 import { Loaded } from './ui/loaded.tsx';
-import { Empty, HasLinks, Heading, Notice } from './ui/parts.tsx';
+import { HasLinks } from './ui/help.tsx';
+import { Empty, Heading, Notice } from './ui/parts.tsx';
 import { useData } from './use-data.ts';
 import { useWindowEvent } from './use-window-event.ts';
 

@@ -28,6 +28,7 @@ export function Bar({ place, session, onSignOut }: Props) {
             </a>
           ))}
           <a href={rooted('/docs')}>API</a>
+          <a href={rooted('/manual')}>Manual</a>
         </nav>
         {access?.may.read && <SearchBox searched={place.searched} />}
         {access?.needsKey && (

@@ -1,11 +1,12 @@
 // Asks for an API key.
 import { useState } from 'preact/hooks';
 import { isUnauthorized, messageOf, openSession, type Session, storeKey } from './session.ts';
+import { OtherKeyCommands } from './setup/use-setup.tsx';
 import { Heading, Notice } from './ui/parts.tsx';
 
 type Props = { readonly wasRejected: boolean; readonly onSession: (session: Session) => void };
 
-const CREATE_KEY = 'npm run key -- create --client support \\\n  --scopes items:read,subscriptions:manage';
+const CREATE_KEY = './items key create support \\\n  --scopes items:read,subscriptions:manage';
 const WRONG = 'This key is not valid. It may be mistyped, expired or revoked.';
 
 export function SignIn({ wasRejected, onSession }: Props) {
@@ -32,7 +33,11 @@ export function SignIn({ wasRejected, onSession }: Props) {
         void signIn(new FormData(event.currentTarget));
       }}
     >
-      <Heading title="Sign in" about="Find an event, see what became of it, and send it again." />
+      <Heading
+        title="Sign in"
+        help="docs/console.md#sign-in"
+        about="Find an event, see what became of it, and send it again."
+      />
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
       <label class="labelled">
         API key
@@ -52,6 +57,7 @@ export function SignIn({ wasRejected, onSession }: Props) {
       <button class="button primary">Sign in</button>
       <p class="muted">No key yet? An operator creates one with:</p>
       <pre class="command">{CREATE_KEY}</pre>
+      <OtherKeyCommands />
     </form>
   );
 }

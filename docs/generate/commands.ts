@@ -15,6 +15,15 @@ const HOW_TO_RUN = `| Commands | Docker Compose | A checkout, without Docker | T
 | [\`archive\`](#archive) | \`./items archive verify\` | \`./items archive verify --data DIR\` | \`npx --no-install items archive verify\` | \`kubectl -n items exec deploy/items-archiver -- node src/archiver/command.ts verify\` |
 | [\`check-files\`](#check-files) | \`./items check-files\` | \`npm run check-files\` | \`npx --no-install item-integration check-files\` | in a checkout, before you apply the files |`;
 
+const CREATE_KEY = `| Deployment | Command |
+|---|---|
+| Docker Compose | \`./items key create NAME --scopes items:read\` |
+| \`npm run up\` | \`npm run key -- create --client NAME --scopes items:read\` |
+| The installed package | \`npx --no-install items key create NAME --scopes items:read\` |
+| Kubernetes | Add an entry to \`clients\` in [your values](../kubernetes.md#settings) |
+
+[\`./items key\`](#items-key) lists the scopes and the other options.`;
+
 const section = (title: string, help: string): string => `### ${code(title)}\n\n${block(help)}`;
 
 function operatorSections(): string[] {
@@ -31,6 +40,8 @@ export const commandsPage = (): string =>
     'This page has the text that each command prints with `--help`.',
     '## How to run a command',
     HOW_TO_RUN,
+    '### Create an API key',
+    CREATE_KEY,
     '## Operate the service',
     ...operatorSections(),
     '## Work with items',

@@ -34,7 +34,7 @@ if [ -n "${SHARDS_FILE:-}" ]; then
       echo 'check-settings: the small set-up becomes a Sentinel set, with all its data'
       stored=1 && echo 1 >"$SHARDS_FILE"
       ;;
-    small:*) refuse 'the items of this project are in the small set-up: set SMALL=1 in .env, or grow to the Sentinel set first (docs/small.md)' ;;
+    small:*) refuse 'the items of this project are in the small set-up: set SMALL=1 in .env, or grow to the Sentinel set first (docs/small.md#grow-to-a-sentinel-deployment)' ;;
     *:small)
       grep -qsx small "${SMALL_MARK:-}" ||
         refuse 'SMALL is set in .env, but the items of this project are not in the small set-up: remove it, or use another COMPOSE_PROJECT_NAME (docs/small.md)'

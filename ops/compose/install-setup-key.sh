@@ -20,15 +20,15 @@ put() {
 
 if [ -e "$own" ]; then
   if [ -z "$(keys_in "$own")" ] || keys_in "$own" | grep -qvE '^([0-9A-Fa-f]{64}|[A-Za-z0-9+/_-]{43}=?)$'; then
-    refuse 'setup.key in the folder of keys must contain keys of 32 random bytes in base64, one per line: restore it (docs/setup.md)'
+    refuse 'setup.key in the folder of keys must contain keys of 32 random bytes in base64, one per line: restore it (docs/backup.md#the-encryption-key)'
   fi
   if [ -s "$made" ] && keys_in "$own" | grep -qxF -f "$made"; then rm "$made"; fi
   { [ ! -s "$made" ] || cat "$made"; keys_in "$own"; } | put "$installed"
 elif [ ! -s "$installed" ]; then
-  [ -z "${STANDBY_OF:-}" ] || refuse 'a standby needs the setup.key of the other site in its folder of keys (docs/second-site.md)'
+  [ -z "${STANDBY_OF:-}" ] || refuse 'a standby needs the setup.key of the other site in its folder of keys (docs/second-site.md#with-compose)'
   if [ -n "${PASSWORD_SEED:-}" ]; then { printf 'setup '; cat "$PASSWORD_SEED"; }; else head -c 32 /dev/urandom; fi |
     sha256sum | cut -d ' ' -f 1 | put "$made"
   put "$installed" <"$made"
-  echo 'install-setup-key: made the set-up key. Back it up: without it, all stored secrets must be entered again (docs/setup.md)'
+  echo 'install-setup-key: made the set-up key. Back it up: without it, all stored secrets must be entered again (docs/backup.md#the-encryption-key)'
 fi
 put "$2/push/setup.key" <"$installed"

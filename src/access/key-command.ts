@@ -36,7 +36,7 @@ Clients with different --space know nothing of each other's items.
 With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.
 
 "setup" makes no API key, but the key that encrypts stored secrets: SETUP_KEY_FILE, or else ${SETUP_KEY_NAME} in that folder.
-If the file exists, it adds a key, see docs/setup.md.`;
+If the file exists, it adds a key, see docs/setup.md#rotate-the-encryption-key.`;
 
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;

@@ -1,6 +1,7 @@
 // What a notice is, and the item that carries it.
 import type { NewItem } from '../items/content.ts';
 import { inSpace, SERVICE_SPACE } from '../items/space.ts';
+import { manualPath, sectionFor } from '../status/manual-links.ts';
 import type { Problem, ProblemKind } from '../status/report.ts';
 
 export const NOTICES = inSpace(SERVICE_SPACE, 'notices');
@@ -22,12 +23,15 @@ export type Notice = {
   readonly text: string;
   /** Its page in the console. Only the path while the address of the console is unknown. */
   readonly url: string;
+  /** The same for its section of the manual, while the problem lasts. */
+  readonly manualUrl?: string;
 };
 
 export type Subject = Pick<Notice, 'kind' | 'name' | 'text'> & Pick<Problem, 'path'> & { readonly sinceMs: number };
 
 export function noticeOf(subject: Subject, state: Notice['state'], consoleOrigin: string | null): Notice {
   const { kind, name, sinceMs, text, path } = subject;
+  const needsAction = (state === 'open' || state === 'reminder') && kind !== 'test' && kind !== 'heartbeat';
   return {
     kind,
     name,
@@ -36,6 +40,7 @@ export function noticeOf(subject: Subject, state: Notice['state'], consoleOrigin
     problem: `${kind}:${name ?? ''}:${sinceMs}`,
     text: text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH - 1).toWellFormed()}…` : text,
     url: `${consoleOrigin ?? ''}${path}`,
+    ...(needsAction && { manualUrl: `${consoleOrigin ?? ''}${manualPath(sectionFor(subject))}` }),
   };
 }
 

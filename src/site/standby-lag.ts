@@ -4,7 +4,6 @@ import type { Role, Site } from './site-watch.ts';
 
 /** The threshold of the alert StandbyLags. A copy begins at least once a minute. */
 export const MAX_LAG_MS = 180_000;
-const MANUAL = 'docs/second-site.md';
 
 export type SiteView = {
   readonly site: Site;
@@ -65,21 +64,21 @@ export function siteProblemsIn(view: SiteView, nowMs: number): SiteProblem[] {
 const recoveryDue = ({ name }: Site): SiteProblem => ({
   kind: 'site',
   name: 'recovery',
-  text: `The site ${name} has taken over, and may lack the last items that the old site has acknowledged. Keep the data of the old site, start it, and run "archive recover" at ${name}. If that data is lost for good, add --accept-loss. See ${MANUAL}.`,
+  text: `The site ${name} has taken over, and may lack the last items that the old site has acknowledged. Keep the data of the old site, start it, and run "archive recover" at ${name}. If that data is lost for good, add --accept-loss. See docs/second-site.md#recover.`,
 });
 
 function problemOfRole({ site: { name }, role, newest, reports, failure, recovery }: SiteView): string | null {
   if (role === 'stepped-down' && recovery === 'done')
-    return `The site ${name} has stepped down, and only holds webhooks. It can be emptied, because ${newest?.site} has all its items. To make it the standby, see ${MANUAL}.`;
+    return `The site ${name} has stepped down, and only holds webhooks. It can be emptied, because ${newest?.site} has all its items. To make it the standby, see docs/second-site.md#switch-back.`;
   if (role === 'stepped-down')
-    return `The site ${name} has stepped down, because ${newest?.site} has taken over: it only holds webhooks. Run "archive recover" there, see ${MANUAL}.`;
+    return `The site ${name} has stepped down, because ${newest?.site} has taken over: it only holds webhooks. Run "archive recover" there, see docs/second-site.md#recover.`;
   if (role === 'taking-over')
     return `The site ${name} has claimed the service, but its Redis lacks the items: it only holds webhooks. Unless "archive take-over --yes" is running, run it again.`;
   if (failure !== null)
     return `The site ${name} would not notice a takeover: ${failure}. Let it reach the holding place again. If the other site takes over before that, turn this one off.`;
   const other = reports?.find(({ site, copy }) => site !== name && copy === null)?.site;
   if (role === 'active' && newest === null && other !== undefined)
-    return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see ${MANUAL}. If ${other} is only a former name, delete ${reportName(other)} in the holding place.`;
+    return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see docs/second-site.md#set-it-up. If ${other} is only a former name, delete ${reportName(other)} in the holding place.`;
   if (role === 'standby' && reports !== null && other === undefined)
     return `The standby ${name} finds no active site in the holding place, so nobody may save what it holds. Give both the same HOLD_URL, and each its own SITE.`;
   return null;

@@ -533,6 +533,10 @@ test('an invalid file is among the problems, until it is mended', async () => {
   const good = readFileSync(files.sources);
   writeFileSync(files.sources, '{"sources":');
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE is invalid, so its previous version stays in use');
+  const row = cardOf(page, 'Problems').getByRole('listitem').filter({ hasText: 'SOURCES_FILE is invalid' });
+  const [manual] = await Promise.all([page.waitForEvent('popup'), row.getByRole('link', { name: 'Help' }).click()]);
+  await expectText(manual.locator(':target'), 'Find a problem');
+  await manual.close();
   await page.getByRole('link', { name: 'SOURCES_FILE is invalid' }).click();
   await expectText(page.getByRole('alert'), /SOURCES_FILE is invalid[^]*Reported by/);
   await page.goto(url);

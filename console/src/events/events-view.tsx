@@ -40,7 +40,7 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
   return (
     <>
       {isSearch ? (
-        <Heading title={`Events with “${quoted}”`} parent={['All events', eventsPath()]} />
+        <Heading title={`Events with “${quoted}”`} help="docs/search.md" parent={['All events', eventsPath()]} />
       ) : (
         <Heading title="Events">
           {access.may.setup && knownSources?.some(isOwn) === false && (

@@ -10,9 +10,11 @@ import { useSession } from '../session.ts';
 import { NoticesInvitation } from '../setup/notices-view.tsx';
 import { SourceTable } from '../sources/source-table.tsx';
 import { type Backlog, backlogOf, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
+import { HasLinks, Help } from '../ui/help.tsx';
+import { sectionFor } from '../../../src/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Badge, Card, Figure, HasLinks, Heading, Loading, Notice } from '../ui/parts.tsx';
+import { Badge, Card, Figure, Heading, Loading, Notice } from '../ui/parts.tsx';
 import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { HeldNotice, NoHoldingNote } from './holding.tsx';
@@ -209,6 +211,7 @@ function Problems({ problems }: { readonly problems: readonly OpenProblem[] }) {
             ) : (
               <div>{row(problem)}</div>
             )}
+            <Help section={sectionFor(problem)} />
           </li>
         ))}
       </ul>

@@ -9,7 +9,7 @@ import { Notice } from '../ui/parts.tsx';
 import { Cancel, guideFor, SecretForm } from './secrets.tsx';
 import { guideOf, isLocalHost } from './sender-guides.ts';
 import { needsSecret, schemeOf } from './source-fields.tsx';
-import { CREATE_KEY } from './use-setup.tsx';
+import { CREATE_KEY, OtherKeyCommands } from './use-setup.tsx';
 
 export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
   !needsSecret(entry) || (problem === null && secrets?.count !== 0);
@@ -125,6 +125,6 @@ const TunnelWarning = () =>
   useSession().access.needsKey ? null : (
     <p>
       <strong>Create an API key before you start a tunnel,</strong> or everybody who finds its URL may be able to read
-      your events: <code>{CREATE_KEY.replace(' \\\n ', '')}</code>
+      your events: <code>{CREATE_KEY.replace(' \\\n ', '')}</code> <OtherKeyCommands />
     </p>
   );

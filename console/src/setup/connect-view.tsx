@@ -50,6 +50,7 @@ export function ConnectView({ name }: { readonly name: string | null }) {
     <div class="stack narrow centred">
       <Heading
         title="Connect a sender"
+        help="docs/console.md#connect-a-sender"
         about="Its webhooks are verified, saved once, and delivered to your handler until it has accepted them."
       />
       <WithSetup>

@@ -92,7 +92,11 @@ function SourceSecretDialog({ stored, onClose }: DialogProps) {
   const [keepsOld, setKeepsOld] = useState(hasSecret);
   const { secret: hint, isOwnSecret } = guideFor(stored);
   return (
-    <Dialog title={`${hasSecret ? 'Roll' : 'Enter'} the secret of ${stored.name}`} onClose={onClose}>
+    <Dialog
+      title={`${hasSecret ? 'Roll' : 'Enter'} the secret of ${stored.name}`}
+      help="docs/setup.md#secrets"
+      onClose={onClose}
+    >
       <SecretForm
         stored={stored}
         label="New secret"
@@ -119,7 +123,7 @@ function SourceSecretDialog({ stored, onClose }: DialogProps) {
 }
 
 const AuthorizationDialog = ({ stored, onClose }: DialogProps) => (
-  <Dialog title={`Authorization of ${stored.name}`} onClose={onClose}>
+  <Dialog title={`Authorization of ${stored.name}`} help="docs/push.md#authenticate-at-your-endpoint" onClose={onClose}>
     <SecretForm
       stored={stored}
       label="Text of the header"

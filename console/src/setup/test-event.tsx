@@ -37,7 +37,7 @@ function TestEventDialog({ source, onSent, onClose }: Required<Props> & { readon
     onSent(id);
   }
   return (
-    <Dialog title={`Send a test event to ${source}?`} onClose={onClose}>
+    <Dialog title={`Send a test event to ${source}?`} help="docs/setup.md#send-a-test-event" onClose={onClose}>
       <ChangeForm change={change} task={send} verb="Send it" others={<Cancel onClick={onClose} />}>
         <p>
           <b>It becomes a real event.</b> It is saved, and goes to every subscription that wants it. Your handler can

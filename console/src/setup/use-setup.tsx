@@ -4,11 +4,18 @@ import type { SetupEntry, SetupKind, SetupList } from '../../../client/index.ts'
 import { sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
+import { Help } from '../ui/help.tsx';
+import { sectionIn } from '../../../src/status/manual-links.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Notice } from '../ui/parts.tsx';
 import { type Data, SLOW_MS, useData } from '../use-data.ts';
 
-export const CREATE_KEY = 'npm run key -- create --client admin \\\n  --scopes setup,items:read,subscriptions:manage';
+export const CREATE_KEY = './items key create admin \\\n  --scopes setup,items:read,subscriptions:manage';
+
+/** The console cannot know how the service was installed. */
+export const OtherKeyCommands = () => (
+  <Help section="docs/reference/commands.md#create-an-api-key">Without Docker Compose</Help>
+);
 
 export const connectPath = (source?: string): string => pathTo('connect', source);
 /** Without a name, the form makes a new entry. */
@@ -40,7 +47,7 @@ export function WithSetup({ children }: { readonly children: (list: SetupList) =
           <>
             {list.problems.map((problem) => (
               <Notice key={problem} tone="bad">
-                {sentence(problem)}
+                {sentence(problem)} <Help section={sectionIn(problem) ?? 'docs/setup.md'} />
               </Notice>
             ))}
             {children(list)}
@@ -60,6 +67,7 @@ function Unavailable({ list }: { readonly list: SetupList | null }) {
     return (
       <Empty icon="alert" title="The set-up cannot be changed from here">
         <p>{sentence(list.unavailable?.detail ?? '')}</p>
+        <Help section="docs/setup.md#permissions" />
       </Empty>
     );
   }
@@ -70,6 +78,7 @@ function Unavailable({ list }: { readonly list: SetupList | null }) {
         command below. Then sign out, and sign in with it.
       </p>
       <pre class="command">{CREATE_KEY}</pre>
+      <OtherKeyCommands />
     </Empty>
   );
 }

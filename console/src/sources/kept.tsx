@@ -138,6 +138,7 @@ function DiscardDialog({ name, kept: { count, valid }, onClose }: Props & { read
   }
   return (
     <Dialog
+      help="docs/webhooks.md#recover-rejected-webhooks"
       title={count === 0 ? 'Dismiss these counts?' : `Discard ${counted(count, 'rejected webhook')}?`}
       onClose={onClose}
     >

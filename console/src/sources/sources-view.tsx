@@ -41,6 +41,7 @@ export function SourcesView() {
     <>
       <Heading
         title="Sources"
+        help="docs/webhooks.md"
         about="Each one is an address for the webhooks of a sender. The counts are of the last hour."
       >
         {access.space === null && (

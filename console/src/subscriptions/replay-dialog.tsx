@@ -29,7 +29,7 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
     return good(`Replaying ${counted(count ?? 0, 'event')} to ${state.name}.`);
   }
   return (
-    <Dialog title={`Replay to ${state.name}`} onClose={onClose}>
+    <Dialog title={`Replay to ${state.name}`} help="docs/subscriptions.md#replay" onClose={onClose}>
       <p class="muted">
         All its events from this time on are delivered again, also those that were delivered before. They keep their
         ids.

@@ -22,6 +22,7 @@ export function SubscriptionsView() {
     <>
       <Heading
         title="Subscriptions"
+        help="docs/subscriptions.md"
         about="Each one delivers events to one of your systems, and remembers which are done."
       >
         {access.space === null && (

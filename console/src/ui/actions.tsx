@@ -4,6 +4,7 @@ import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../session.ts';
 import { refreshAll } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
+import { Help } from './help.tsx';
 import { Icon, type IconName } from './icon.tsx';
 
 export type Message = { readonly text: string; readonly isGood: boolean };
@@ -97,10 +98,15 @@ export const Copyable = ({ text, what }: { readonly text: string; readonly what:
   </span>
 );
 
-type DialogProps = { readonly title: string; readonly onClose: () => void; readonly children: ComponentChildren };
+type DialogProps = {
+  readonly title: string;
+  readonly help?: string;
+  readonly onClose: () => void;
+  readonly children: ComponentChildren;
+};
 
 /** Open for as long as it is rendered. */
-export function Dialog({ title, onClose, children }: DialogProps) {
+export function Dialog({ title, help, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useEffect(() => {
@@ -113,6 +119,8 @@ export function Dialog({ title, onClose, children }: DialogProps) {
       <div class="padded">
         <h2 id={id}>{title}</h2>
         {children}
+        {/* Last, or it would get the focus. */}
+        <Help section={help} />
       </div>
     </dialog>
   );

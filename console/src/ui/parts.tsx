@@ -1,7 +1,8 @@
 // Small parts that all views use.
-import { type ComponentChildren, createContext } from 'preact';
+import type { ComponentChildren } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
 import { visible } from '../visible-text.ts';
+import { HasLinks, Help } from './help.tsx';
 import { Icon, type IconName } from './icon.tsx';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
@@ -21,10 +22,12 @@ type HeadingProps = Children & {
   readonly badge?: ComponentChildren;
   readonly about?: ComponentChildren;
   readonly parent?: readonly [title: string, path: string];
+  /** Its section of the manual. */
+  readonly help?: string;
 };
 
 /** The title of a view and of the browser's tab. Children are its buttons. */
-export function Heading({ title, badge, about, parent, children }: HeadingProps) {
+export function Heading({ title, badge, about, parent, help, children }: HeadingProps) {
   useEffect(() => {
     document.title = `${visible(title)} · Item integration`;
   }, [title]);
@@ -40,6 +43,7 @@ export function Heading({ title, badge, about, parent, children }: HeadingProps)
         <div class="row">
           <h1>{title}</h1>
           {badge}
+          <Help section={help} />
         </div>
         {about && <p class="muted">{about}</p>}
       </div>
@@ -180,9 +184,6 @@ export function Table({ titles, rows, isRoomy = false }: TableProps) {
     </table>
   );
 }
-
-/** False on the port of operators, where there is nothing to link to. */
-export const HasLinks = createContext(true);
 
 type LinkProps = Children & { readonly href: string | undefined; readonly class?: string };
 

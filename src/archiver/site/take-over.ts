@@ -41,7 +41,6 @@ const COPY_RETRY_MS = 30_000;
 /** Instances notice the end of the rebuild within two seconds. */
 const INSTANCES_MS = 15_000;
 const POLL_MS = 250;
-const MANUAL = 'docs/second-site.md';
 
 export type TakeOverDeps = SitePlaces & {
   /** What each partition in Redis has. It changes nothing. */
@@ -129,7 +128,9 @@ async function finish(deps: TakeOverDeps, claim: Claim, isWhole = false): Promis
   if (newest !== null && newest.archive !== claim.archive) throw overtakenBy(newest);
   if (!(await untilInstancesWork(deps, claim))) deps.say('No instance uses Redis yet. Start them, or read their log.');
   const isDone = recoveryOf(claim.from, listing) === 'done' && dueRecoveries(listing).length === 0;
-  const next = isDone ? '. There is nothing to recover.' : `, then run "archive recover": see ${MANUAL}.`;
+  const next = isDone
+    ? '. There is nothing to recover.'
+    : `, then run "archive recover": see docs/second-site.md#recover.`;
   deps.say(`5. The site ${claim.site} is active. Send all traffic here${next}`);
   return 0;
 }
@@ -183,7 +184,7 @@ async function checkCopy(deps: TakeOverDeps, { newest, listing }: Takeovers, fai
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
     throw refusal(
       newest !== null && newest.site !== site.name
-        ? `The site ${newest.site} has taken over. To go back, ${first}see "Switch back" in ${MANUAL}.`
+        ? `The site ${newest.site} has taken over. To go back, ${first}see "Switch back" in docs/second-site.md.`
         : `The site ${site.name} is no standby, because its Redis has data. Run "archive take-over" at the standby.`,
     );
   if (!acceptsLoss && !(await hasNoGaps(own)))
@@ -206,7 +207,7 @@ async function checkIsCurrent(deps: TakeOverDeps, takeovers: Takeovers, copied: 
     );
   const why = await whyReplaced(deps, takeovers);
   if (why === null) return null;
-  if (atOther === newest?.archive) throw refusal(`${why}. See "Switch back" in ${MANUAL}.`);
+  if (atOther === newest?.archive) throw refusal(`${why}. See "Switch back" in docs/second-site.md.`);
   if (!acceptsLoss) throw refusal(`${why}. If that archive is lost for good, add --accept-loss.`);
   return newest;
 }

@@ -1,10 +1,44 @@
 // A page for each problem at the URL in its `type`, and their index.
 import type { FastifyInstance } from 'fastify';
+import { manualPath } from '../../status/manual-links.ts';
 import { PROBLEMS, type ProblemCode, ProblemError } from '../response/problems.ts';
 import type { FixedResponse } from '../response/responses.ts';
 import { escaped, fixedPage, plainPage, tableWith } from './page.ts';
 
 const STATUS_CODES = [200, 304];
+
+const RETRY = 'docs/api.md#retry-safely';
+const ERROR = 'docs/runbook.md#something-is-wrong';
+
+/** Where the manual says more. For the other problems, that is the page about the API. */
+const SECTIONS: Readonly<Partial<Record<ProblemCode, string>>> = {
+  unauthorized: 'docs/api.md#api-keys',
+  forbidden: 'docs/api.md#api-keys',
+  'item-not-found': 'docs/api.md#read-items',
+  'request-timeout': RETRY,
+  'duplicate-item': 'docs/guarantees.md#what-makes-two-items-the-same',
+  'save-in-progress': RETRY,
+  'subscription-in-use': 'docs/subscriptions.md#create-a-subscription',
+  'read-only-entry': 'docs/setup.md#move-between-files-and-redis',
+  'setup-key-missing': 'docs/setup.md#the-encryption-key',
+  'cannot-sign': 'docs/setup.md#send-a-test-event',
+  'content-expired': 'docs/reference/settings.md#saving-items',
+  'cursor-expired': 'docs/api.md#the-feed',
+  'precondition-failed': 'docs/setup.md#use-the-api',
+  'payload-too-large': 'docs/api.md#save-many-items',
+  'idempotency-key-reused': RETRY,
+  'rate-limited': 'docs/reference/settings.md#rate-limits-metrics-and-audit-log',
+  'internal-error': ERROR,
+  'bad-gateway': 'docs/runbook.md#noinstance',
+  'store-unavailable': RETRY,
+  'not-replicated': RETRY,
+  overloaded: 'docs/scaling.md#add-instances',
+  draining: RETRY,
+  'secrets-locked': 'docs/setup.md#the-encryption-key',
+  'not-ready': ERROR,
+  'gateway-timeout': RETRY,
+  'storage-full': 'docs/runbook.md#redis-is-full',
+};
 
 const cachedPage = (title: string, content: string): FixedResponse =>
   fixedPage((root) => {
@@ -33,7 +67,7 @@ function pageOf(code: ProblemCode): FixedResponse {
     title,
     `<p class="muted"><code>${code}</code>, status ${status}</p>
 <div class="card padded"><p>${escaped(advice).replaceAll(/`([^`]+)`/g, '<code>$1</code>')}</p></div>
-<p><a href="/problems">All problems</a></p>`,
+<p><a href="${manualPath(SECTIONS[code] ?? 'docs/api.md')}">More in the manual</a> · <a href="/problems">All problems</a></p>`,
   );
 }
 
