@@ -41,6 +41,10 @@ export function isCredentialParameter(name: string, value: string, query = ''): 
   return value.length > MAX_PLAIN_CODE_LENGTH && !isSignature;
 }
 
+/** Proxies repeat the URL in these headers, with the tokens of its query. */
+export const repeatsUrl = (header: string): boolean =>
+  /^referer$|(?:original|forwarded|rewrite|waws-unencoded)-(?:uri|url|path)$/.test(header);
+
 function hasCredentialWord(name: string): boolean {
   const words = name
     .replaceAll(/([a-z])([A-Z])/g, '$1-$2')

@@ -20,6 +20,8 @@ export type SelectorOptions = {
   readonly maxPointerLength?: number;
 };
 
+/** Such as `{body:/id}` or `{url}` in a template. */
+export const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
 export const HEADER_NAME = /^[\w.-]{1,100}$/;
 const PARAMETER_NAME = /^[\w.[\]-]{1,100}$/;
 const ANY_PARAMETER_NAME = /^\S{1,100}$/;

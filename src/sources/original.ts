@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { unescape } from 'node:querystring';
 import { charsetOf } from '../items/body/media-type.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
-import { isCredentialName, isCredentialParameter } from '../items/credentials.ts';
+import { isCredentialName, isCredentialParameter, repeatsUrl } from '../items/credentials.ts';
 import { spellingOf } from '../items/header-case.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
@@ -26,8 +26,6 @@ const NOT_OF_SENDER = new Set([
   'x-forwarded-proto',
   'x-last-attempt',
 ]);
-/** Proxies repeat the address in these, with the tokens of its query. */
-const HAS_ADDRESS = /^referer$|(?:original|forwarded|rewrite|waws-unencoded)-(?:uri|url|path)$/;
 /** A shorter secret could be a part of any value. */
 const MIN_SEARCHED_LENGTH = 8;
 
@@ -42,7 +40,7 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
   const isEventInQuery = webhook.unpacked.length === 0 && webhook.body.utf8.length > 0;
   const looksSecret = (place: 'header' | 'query', name: string, value: string): boolean =>
     place === 'header'
-      ? isCredentialName(name) || HAS_ADDRESS.test(name)
+      ? isCredentialName(name) || repeatsUrl(name)
       : isCredentialParameter(name, value, webhook.query) && !isEventInQuery;
   const isKept = (place: 'header' | 'query', name: string, value: string): boolean => {
     const at = `${place}:${name}`;

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { readBy, writtenAs } from '../access/json-file.ts';
 import { messageOf } from '../access/schema-messages.ts';
-import { type FieldSelector, HEADER_NAME, parseSelector } from '../items/field-selector.ts';
+import { type FieldSelector, HEADER_NAME, parseSelector, PLACEHOLDER } from '../items/field-selector.ts';
 import type { AddressCheck } from './address-check.ts';
 import {
   isField,
@@ -11,7 +11,6 @@ import {
   type ResponseTemplate,
   type TextTemplate,
 } from './response-template.ts';
-import { PLACEHOLDER } from './signing/template.ts';
 
 const MAX_TEXT_LENGTH = 4_000;
 const MAX_HEADERS = 16;

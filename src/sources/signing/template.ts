@@ -1,5 +1,5 @@
 // Parses the places and templates of the sources file, such as `header:x-token` and `{t}.{body}`.
-import { type FieldSelector, parseSelector } from '../../items/field-selector.ts';
+import { type FieldSelector, parseSelector, PLACEHOLDER } from '../../items/field-selector.ts';
 
 /** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
 export type Slot = (
@@ -14,7 +14,6 @@ export type Template = readonly Slot[];
 export const WHOLE_BODY: Template = [{ place: 'whole' }];
 
 const WORDS = { body: 'whole', url: 'url', method: 'method', crc32: 'crc32', form: 'form', secret: 'secret' } as const;
-export const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?)\}/i;
 /** Placeholders with such names must be recent times. */
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
 
