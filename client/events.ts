@@ -129,10 +129,14 @@ export type SearchPage = Page & {
 
 /** These members are as in a subscription. */
 export type FilterCall = {
+  /** Tries it on notices. */
+  readonly space?: '_service' | undefined;
   readonly sources?: readonly string[] | undefined;
   readonly where?: Readonly<Record<string, unknown>> | undefined;
   /** Only for `warnings`. */
   readonly orderKey?: string | undefined;
+  /** `body`, and if needed `as`, `url`, `type` and `defaults`. The result then has `bodies`. */
+  readonly push?: Readonly<Record<string, unknown>> | undefined;
   /** Events in each list, 1 to 200 (10). */
   readonly limit?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -149,6 +153,19 @@ export type FilterMatches = {
   readonly reachedAt: string | null;
   /** Places, values and sources that seem never to match. */
   readonly warnings: readonly string[];
+  /** With `push`: what it would send for the first ten events of `taken`. */
+  readonly bodies?: readonly BodyPreview[];
+};
+
+export type BodyPreview = {
+  readonly id: string;
+  /** The Content-Type. */
+  readonly type: string;
+  /** Null if the event would be parked. `error` then says why. */
+  readonly body: string | null;
+  /** Only the beginning is shown. A push sends all. */
+  readonly isCut: boolean;
+  readonly error: string | null;
 };
 
 export async function tryFilter(connection: Connection, { signal, ...call }: FilterCall): Promise<FilterMatches> {

@@ -3,6 +3,7 @@ export type * from './contract.ts';
 export type { Delivery } from './delivery.ts';
 export { ProblemError, UnreachableError } from './errors.ts';
 export type {
+  BodyPreview,
   EventDelivery,
   EventFilter,
   EventPage,

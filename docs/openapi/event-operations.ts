@@ -1,6 +1,7 @@
 // The list of events and the search.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
+import { MAX_PREVIEW_LENGTH, MAX_PREVIEWS } from '../../src/http/events/body-preview.ts';
 import { eventSearchBody, eventsQuery, matchesBody } from '../../src/http/events/event-requests.ts';
 import { CURSOR, ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
@@ -95,7 +96,21 @@ const matches = z.strictObject({
     time.nullable(),
     'All events after this time have been looked at. Null if there are no older ones.',
   ),
-  warnings: described(z.array(z.string()), 'Probable mistakes in `sources`, `where` and `orderKey`.'),
+  warnings: described(z.array(z.string()), 'Probable mistakes in `sources`, `where`, `orderKey` and `push`.'),
+  bodies: described(
+    z
+      .array(
+        z.strictObject({
+          id: z.string(),
+          type: described(z.string(), 'The Content-Type.'),
+          body: described(z.string().nullable(), 'Null if the event would be parked.'),
+          isCut: described(z.boolean(), `Only the first ${MAX_PREVIEW_LENGTH} characters are shown. A push sends all.`),
+          error: described(z.string().nullable(), 'Why the event would be parked.'),
+        }),
+      )
+      .optional(),
+    `With \`push\`: what it would send for the first ${MAX_PREVIEWS} events of \`taken\`.`,
+  ),
 });
 
 const EVENT = {
@@ -153,7 +168,7 @@ export const eventOperations: ZodOpenApiPathsObject = {
       tags: ['events'],
       summary: 'Try a filter on recent events',
       description:
-        'Shows which recent events a subscription with this filter would take. It looks at the newest 1,000 events, or as many as it can read in two seconds, and changes nothing.',
+        'Shows which recent events a subscription with this filter would take, and what a push with a body of its own would send for them. It looks at the newest 1,000 events, or as many as it can read in two seconds, and changes nothing.',
       requestParams: { header },
       requestBody: {
         required: true,

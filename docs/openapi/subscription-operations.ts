@@ -12,6 +12,7 @@ import {
   seekBody,
   settleBody,
 } from '../../src/http/subscriptions/subscription-bodies.ts';
+import { CHAT_FORMATS } from '../../src/subscriptions/push-target.ts';
 import { FRESHNESS, OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../src/subscriptions/deliveries.ts';
 import { LIMITS } from '../../src/subscriptions/subscription-status.ts';
 import { ITEM, jsonOf } from './examples.ts';
@@ -95,7 +96,11 @@ const setup = z
           description:
             'For people: `…` replaces the query, and the path from where it could be a secret. Null with `urlFile`.',
         }),
-        as: z.enum(['item', 'original', 'slack', 'discord', 'teams', 'text']),
+        as: z.enum(['item', 'original', ...CHAT_FORMATS]),
+        hasBody: z
+          .literal(true)
+          .optional()
+          .meta({ description: 'Only if it sends a body of its own, which is not shown.' }),
         timeoutSeconds: z.int(),
         concurrency: z.int(),
         perSecond: z.number().nullable().meta({ description: 'Also if the entry has `perMinute`.' }),

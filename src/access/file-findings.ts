@@ -106,8 +106,9 @@ function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string)
   const words = value.type === 'string' ? [name, String(value.value)] : [name];
   if (words.some((word) => word.includes('\uFFFD'))) return 'has a letter that is not UTF-8; save the file as UTF-8';
   const [, given = ''] = words;
+  const isInBody = at.some((step, i) => step === 'push' && ['body', 'defaults'].includes(at[i + 1] ?? ''));
   if (name === 'url' && at.at(-2) === 'push') return doubtAboutUrl(given) ?? null;
-  if (at.includes('response')) return null;
+  if (at.includes('response') || isInBody) return null;
   const mayHaveSpaces = at.some((step) => MAY_HAVE_SPACES.has(step));
   if (words.some((word) => INVISIBLE.test(word) || (!mayHaveSpaces && (word !== word.trim() || BLANK.test(word)))))
     return 'has a space at one end or an invisible character, which counts; remove it';

@@ -1,5 +1,6 @@
 // Writes a notice as the message of a chat. Its text can have the names of files, so no chat may read it as markup or a mention.
 import type { Notice } from '../notices/notice.ts';
+import { escapeAfter, escapeForSlack, syntaxOf } from '../subscriptions/chat-text.ts';
 import type { ChatFormat } from '../subscriptions/push-target.ts';
 import { type Destination, type Prepared, requestFor } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
@@ -21,7 +22,6 @@ const TITLES: Readonly<Record<Notice['state'], string>> = {
 type Message = { readonly title: string; readonly text: string; readonly link: string | null };
 type Written = { readonly body: string; readonly headers?: Readonly<Record<string, string>> };
 
-const SLACK_ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 const linesOf = (...lines: readonly (string | null)[]): string => lines.filter((line) => line !== null).join('\n');
 
 /** Mattermost takes the format of Slack, but ignores `mrkdwn`: it always reads Markdown and mentions. */
@@ -29,10 +29,15 @@ const MATTERMOST_PATH = /\/hooks\/[a-z\d]{26}$/;
 const withoutMarkdown = (text: string): string =>
   text.replaceAll(/[\\*_~`[\]$]/g, String.raw`\$&`).replaceAll('@', '@\u200b');
 
+const textFor = (chat: ChatFormat, { title, text, link }: Message, url: URL): string => {
+  const escape = escapeAfter('', 'text', syntaxOf(chat, 'text', {}, url));
+  return linesOf(escape(`${title}: ${text}`), link && escape(link));
+};
+
 const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Written>> = {
   slack({ title, text, link }, url) {
     const plain = MATTERMOST_PATH.test(url.pathname) ? withoutMarkdown(text) : text;
-    const escaped = linesOf(`${title}: ${plain}`, link).replaceAll(/[&<>]/g, (sign) => SLACK_ESCAPES[sign] ?? sign);
+    const escaped = escapeForSlack(linesOf(`${title}: ${plain}`, link));
     return { body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
   },
   discord({ title, text, link }) {
@@ -54,6 +59,15 @@ const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Writt
     };
     const attachments = [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }];
     return { body: JSON.stringify({ type: 'message', attachments }) };
+  },
+  // The URL names the chat: Telegram joins its parameters with the fields of the body.
+  telegram: (message, url) => ({
+    body: JSON.stringify({ text: textFor('telegram', message, url), link_preview_options: { is_disabled: true } }),
+  }),
+  'google-chat': (message, url) => ({ body: JSON.stringify({ text: textFor('google-chat', message, url) }) }),
+  gotify({ title, text, link }) {
+    const extras = link === null ? {} : { extras: { 'client::notification': { click: { url: link } } } };
+    return { body: JSON.stringify({ title, message: linesOf(text, link), ...extras }) };
   },
   text: ({ title, text, link }) => ({
     body: linesOf(`${title}: ${text}`, link),
@@ -78,16 +92,20 @@ export function withDiscordVersion(url: URL, as: string): URL {
   return versioned;
 }
 
+/** Otherwise Discord also answers with a success if it has not kept the message. */
+export function confirmingUrl(url: URL, as: string): URL {
+  const confirming = new URL(url);
+  if (as === 'discord') confirming.searchParams.set('wait', 'true');
+  return confirming;
+}
+
 /** `item` is one of the service's own. `nowMs` is the time of day. */
 export function chatRequestFor(format: ChatFormat, item: PulledItem, to: Destination, nowMs: number): Prepared {
   const { content } = JSON.parse(item.json.toString()) as { readonly content: Notice };
   const { body, headers } = WRITERS[format](messageOf(content), to.url);
-  const url = new URL(to.url);
-  // Otherwise Discord also answers with a success if it has not kept the message.
-  if (format === 'discord') url.searchParams.set('wait', 'true');
   return requestFor(
     { ...item, json: Buffer.from(body) },
-    { ...to, url, headers: { ...headers, ...to.headers } },
+    { ...to, url: confirmingUrl(to.url, format), headers: { ...headers, ...to.headers } },
     nowMs,
   );
 }

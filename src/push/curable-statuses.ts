@@ -6,8 +6,10 @@ const WRONG_ENTRY = [301, 302, 303, 307, 308, 401, 403, 404, 405, 407, 410, 421]
 /** Handlers also answer so if they cannot verify or read a request. Otherwise these are about the item. */
 const WRONG_REQUEST = [400, 415, 500];
 
-const requestOf = ({ as, secrets, signers, sources, headers }: Receiver): string =>
-  JSON.stringify([as, secrets, signers.filter(([source]) => sources?.includes(source) !== false), headers]);
+const requestOf = ({ as, secrets, signers, sources, headers, body, type, defaults }: Receiver): string => {
+  const used = signers.filter(([source]) => sources?.includes(source) !== false);
+  return JSON.stringify([as, secrets, used, headers, body, type, defaults]);
+};
 
 /** Whether items are now signed or sent in another way. The secrets of other sources do not matter. */
 export const isRequestNew = (receiver: Receiver, before: Receiver | undefined): boolean =>

@@ -22,6 +22,7 @@ import {
   type Prepared,
   requestFor,
 } from './outgoing-request.ts';
+import { OwnBody } from './own-body.ts';
 import type { PulledItem } from './pulled-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
 import type { Receiver } from './read-receivers.ts';
@@ -68,6 +69,7 @@ export class PushWorker {
   readonly #deps: Deps;
   readonly #destination: Destination;
   readonly #connection: Connection;
+  readonly #ownBody: OwnBody | null;
   #signers: ReadonlyMap<string, Signer> = new Map();
   #credentials: readonly string[] = [];
   readonly #health: ReceiverHealth;
@@ -100,13 +102,15 @@ export class PushWorker {
       headers: { ...headers, ...mark },
       signerOf,
     };
+    const outage = () => deps.channels.outage();
+    this.#ownBody = receiver.body === undefined ? null : new OwnBody(receiver, this.#destination, outage);
     this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds);
     this.useSigners(receiver.signers);
     this.#health = new ReceiverHealth(concurrency, () => performance.now(), isDown);
     this.#missed = new MissedItems(receiver.retryAfterMs);
     const { noticeFilter: where } = receiver;
     const post = (item: PulledItem): Promise<boolean> => this.#postDirectly(item);
-    this.#direct = where && new DirectNotices({ outage: () => deps.channels.outage(), where, post });
+    this.#direct = where && new DirectNotices({ outage, where, post });
     deps.reports.set(name, '', false);
     this.#running = Promise.race([ready, once(this.#stop.signal, 'abort')]).then(() => this.#run());
   }
@@ -140,7 +144,9 @@ export class PushWorker {
     const { channels, logger } = this.#deps;
     const { concurrency, timeoutSeconds } = this.#receiver;
     const { signal } = this.#stop;
-    const channel = channels.of(this.#name, this.#receiver.as === 'original' ? { original: true } : {});
+    // The values for a body are also in headers, and a form can be read only with its Content-Type.
+    const needsRequest = this.#receiver.as === 'original' || this.#ownBody !== null;
+    const channel = channels.of(this.#name, needsRequest ? { original: true } : {});
     const pace = (load: Load) => this.#health.pace(load);
     const options = {
       concurrency,
@@ -160,7 +166,8 @@ export class PushWorker {
     }
   }
 
-  #requestFor(item: PulledItem, freshness?: Pushed['freshness']): Prepared {
+  #requestFor(item: PulledItem, freshness?: Pushed['freshness']): Prepared | { readonly error: string } {
+    if (this.#ownBody !== null) return this.#ownBody.requestFor(item, Date.now(), freshness);
     const { as } = this.#receiver;
     return isChatFormat(as)
       ? chatRequestFor(as, item, this.#destination, Date.now())
@@ -169,7 +176,12 @@ export class PushWorker {
 
   async #postDirectly(item: PulledItem): Promise<boolean> {
     if (this.#health.pauseMs > 0 || this.#problem === GONE || this.#stop.signal.aborted) return false;
-    const result = resultOf(await this.#connection.send(this.#requestFor(item)), this.#receiver.accept);
+    const request = this.#requestFor(item);
+    if ('error' in request) {
+      this.#deps.logger.warn({ subscription: this.#name, reason: request.error }, 'a direct notice was not sent');
+      return false;
+    }
+    const result = resultOf(await this.#connection.send(request), this.#receiver.accept);
     if (result.kind === 'delivered') return true;
     if (result.kind === 'limited') this.#health.record(result, false);
     this.#deps.logger.warn({ subscription: this.#name, reason: result.reason }, 'a direct notice was not taken');
@@ -179,7 +191,9 @@ export class PushWorker {
   async #push(delivery: Pushed): Promise<void> {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
+    if (this.#ownBody !== null && !(await this.#ownBody.isReady())) return delivery.release({ afterSeconds: 1 });
     const request = this.#requestFor(delivery.item, delivery.freshness);
+    if ('error' in request) return delivery.park(request.error);
     const ofReceiver = this.#credentials;
     const startedMs = performance.now();
     const answer = await this.#connection.send(request);
@@ -202,7 +216,7 @@ export class PushWorker {
     const { counts, afterMs: ownMs } = this.#retryOf(result, delivery, next);
     const afterMs = result.retryAfterMs ?? ownMs;
     const after = afterMs === null ? {} : { afterSeconds: afterMs / 1_000 };
-    const error = result.reason + remarksOn(request, delivery.item, answer.status);
+    const error = result.reason + (this.#ownBody ? '' : remarksOn(request, delivery.item, answer.status));
     if (counts) return delivery.retry({ error, ...after });
     delivery.release(after);
     delivery.report = { ...delivery.report, postponedBy: error };

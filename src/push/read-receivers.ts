@@ -28,6 +28,8 @@ export type Receiver = PushTarget &
     readonly sources?: readonly string[] | undefined;
     /** Of its subscription. */
     readonly retryAfterMs: readonly number[];
+    /** That of its subscription, if it has a body of its own. */
+    readonly space?: string | undefined;
     /** The filter of its subscription, if that gets notices. */
     readonly noticeFilter?: readonly Condition[] | undefined;
   };
@@ -76,7 +78,13 @@ export function receiverOf(
 ): Receiver {
   const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
   const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
-  return { ...receiverFrom(push, files, readFile), signers, sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
+  const ofSubscription = { sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
+  return {
+    ...receiverFrom(push, files, readFile),
+    signers,
+    ...ofSubscription,
+    ...(push.body !== undefined && { space }),
+  };
 }
 
 function receiverFrom(

@@ -116,7 +116,7 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
       'Workers that still pull this subscription take events away from the push. Stop them first.',
     before.push !== undefined &&
       next.push !== undefined &&
-      before.push.as !== next.push.as &&
+      (before.push.as !== next.push.as || (before.push.body === undefined) !== (next.push.body === undefined)) &&
       'The receiver gets requests of another form, also for the events that wait.',
   ]);
 }

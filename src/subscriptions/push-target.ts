@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { readBy } from '../access/json-file.ts';
+import { bodyFields, checkBody } from './body-template.ts';
 
 const SECRET_PARAMETER = /(token|key|secret|pass(word|wd|phrase)?|auth(orization)?|sig(nature)?)$/i;
 /** The push workers set these. */
@@ -10,8 +11,8 @@ const OWN_HEADER =
 const HEADER_NAME = /^[\w.-]{1,100}$/;
 const MAX_HEADERS = 16;
 
-/** The forms in which a push writes notices for people. */
-export const CHAT_FORMATS = ['slack', 'discord', 'teams', 'text'] as const;
+/** The chats that a push can write notices for, and escape the values of a body for. */
+export const CHAT_FORMATS = ['slack', 'discord', 'teams', 'telegram', 'google-chat', 'gotify', 'text'] as const;
 export type ChatFormat = (typeof CHAT_FORMATS)[number];
 export const isChatFormat = (as: string | undefined): as is ChatFormat => CHAT_FORMATS.some((one) => one === as);
 
@@ -61,8 +62,9 @@ export const pushTarget = z
       .enum(['item', 'original', ...CHAT_FORMATS])
       .default('item')
       .describe(
-        'What is sent: the item as JSON, or the original request of the sender, re-signed. The other values are chat formats, which only notices can use.',
+        'What is sent: `item` is the item as JSON, and `original` the request of the sender, re-signed. The chat formats `slack`, `discord`, `teams`, `telegram`, `google-chat`, `gotify` and `text` escape the values in `body`, and write notices without one.',
       ),
+    ...bodyFields,
     appendPath: z
       .boolean()
       .optional()
@@ -72,7 +74,7 @@ export const pushTarget = z
     secretFile: file
       .optional()
       .describe(
-        'A file with the secret that signs the requests (Standard Webhooks): at least 24 random bytes in base64. No source or other subscription may have the same secret. Only `"as": "item"` requires it.',
+        'A file with the secret that signs the requests (Standard Webhooks): at least 24 random bytes in base64. No source or other subscription may have the same secret. Only `"as": "item"` without `body` requires it.',
       ),
     authorizationFile: file
       .optional()
@@ -134,9 +136,9 @@ export const pushTarget = z
         'Private networks that the endpoint may be in, such as `10.2.0.0/16`. Only in files: for the console and the API, use the setting `PUSH_TARGETS`.',
       ),
   })
-  .refine(({ as, secretFile }) => as !== 'item' || secretFile !== undefined, {
+  .refine(({ as, body, secretFile }) => as !== 'item' || body !== undefined || secretFile !== undefined, {
     path: ['secretFile'],
-    message: 'is missing; only "as": "original" and the formats of notices need none',
+    message: 'is missing; only "as": "original", the formats of chats and a push with body need none',
   })
   .refine(({ as, appendPath }) => as === 'original' || appendPath !== true, {
     path: ['appendPath'],
@@ -154,6 +156,7 @@ export const pushTarget = z
   .refine(({ authorizationFile, headerFiles }) => {
     const names = [...Object.keys(headerFiles), ...(authorizationFile === undefined ? [] : ['authorization'])];
     return new Set(names.map((name) => name.toLowerCase())).size === names.length;
-  }, 'names a header twice, in headerFiles or authorizationFile');
+  }, 'names a header twice, in headerFiles or authorizationFile')
+  .superRefine(checkBody);
 
 export type PushTarget = z.output<typeof pushTarget>;

@@ -51,6 +51,8 @@ export function shownSetup(consumer: Consumer) {
         : {
             address: push.url === undefined ? null : shownAddress(push.url),
             as: push.as,
+            // A body can have an account number or a token.
+            ...(push.body !== undefined && { hasBody: true }),
             timeoutSeconds: push.timeoutSeconds,
             concurrency: push.concurrency,
             perSecond: push.perSecond ?? null,

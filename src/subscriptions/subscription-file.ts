@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { parseFile, readBy } from '../access/json-file.ts';
 import { clientName } from '../access/key-file.ts';
 import { inSpace, SERVICE_SOURCES, SERVICE_SPACE } from '../items/space.ts';
+import { lackingInNotices } from './body-template.ts';
 import type { Subscription } from './deliveries.ts';
 import { type Condition, orderKey, where } from './item-filter.ts';
 import { outdatedRule } from './outdated-rule.ts';
@@ -136,9 +137,13 @@ const subscription = z
     path: ['outdated'],
     message: 'needs orderKey, which names the object that an item is a version of',
   })
-  .refine(({ space, push }) => space === SERVICE_SPACE || !isChatFormat(push?.as), {
+  .refine(({ space, push }) => space === SERVICE_SPACE || push?.body !== undefined || !isChatFormat(push?.as), {
     path: ['push', 'as'],
-    message: 'this format is only for notices: add "space": "_service"',
+    message: 'this format needs "body" for events; without one it is only for notices, with "space": "_service"',
+  })
+  .superRefine(({ space, push }, context) => {
+    const lacking = space === SERVICE_SPACE && push !== undefined ? lackingInNotices(push) : null;
+    if (lacking !== null) context.addIssue({ code: 'custom', path: ['push', 'body'], message: lacking });
   })
   .refine(
     ({ space, sources = [] }) =>
@@ -147,7 +152,7 @@ const subscription = z
   )
   .refine(({ space, push }) => space !== SERVICE_SPACE || push?.as !== 'original', {
     path: ['push', 'as'],
-    message: 'notices have no original request: use slack, discord, teams, text or item',
+    message: 'notices have no original request: use item, or the format of a chat such as slack',
   });
 
 export const subscriptionFile = z.strictObject({

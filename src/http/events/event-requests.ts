@@ -1,8 +1,12 @@
 // The parameters of lists and searches.
 import { z } from 'zod';
+import { readBy } from '../../access/json-file.ts';
 import { clientName } from '../../access/key-file.ts';
 import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
+import { SERVICE_SPACE } from '../../items/space.ts';
 import { EVENT_STATES } from '../../search/event-states.ts';
+import { bodyFields, checkBody } from '../../subscriptions/body-template.ts';
+import { addressIn, CHAT_FORMATS } from '../../subscriptions/push-target.ts';
 import { NO_CURSOR } from '../request/cursors.ts';
 
 export const DEFAULT_EVENTS = 50;
@@ -71,8 +75,25 @@ export const eventSearchBody = z.strictObject(
   'must be an object',
 );
 
+export const triedPush = z
+  .strictObject({
+    as: z
+      .enum(['item', ...CHAT_FORMATS])
+      .default('item')
+      .meta({ description: 'The chat that reads the body, or `item` for none.' }),
+    url: readBy(addressIn, 'an http:// or https:// URL').optional().meta({
+      description: 'Only to recognise a chat. It is never called, and its origin is enough.',
+    }),
+    ...bodyFields,
+    body: bodyFields.body.unwrap().meta({ description: 'As in a push.' }),
+  })
+  .superRefine(checkBody);
+
 export const matchesBody = z.strictObject(
   {
+    space: z.literal(SERVICE_SPACE, 'can only be _service; other spaces come with the API key').optional().meta({
+      description: 'Tries the filter on notices. Only for API keys that manage all subscriptions.',
+    }),
     sources: z
       .array(clientName)
       .min(1)
@@ -81,6 +102,9 @@ export const matchesBody = z.strictObject(
       .meta({ description: 'As in a subscription. By default all.' }),
     where: z.record(z.string(), z.unknown()).default({}).meta({ description: 'As in a subscription.' }),
     orderKey: z.string().optional().meta({ description: 'As in a subscription. Only for `warnings`.' }),
+    push: triedPush
+      .optional()
+      .meta({ description: 'The fields of a push that make its body. The response then has `bodies`.' }),
     limit: limit.default(10).meta({ description: 'The maximum number of events in each list.' }),
   },
   'must be an object',

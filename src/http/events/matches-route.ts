@@ -1,4 +1,4 @@
-// POST /v1/events/matches: which recent events a filter would take, before it is saved.
+// POST /v1/events/matches: which recent events a filter would take, and what a push would send, before it is saved.
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { FileError, jsonIn } from '../../access/json-file.ts';
@@ -7,12 +7,13 @@ import type { ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import { warningsOf } from '../../subscriptions/filter-warnings.ts';
 import { meets, orderKey, where } from '../../subscriptions/item-filter.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { isOperator, spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { parseBody } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 import { readBody } from '../subscriptions/subscription-bodies.ts';
-import { matchesBody } from './event-requests.ts';
+import { bodyWarningsOf, previewsOf } from './body-preview.ts';
+import { matchesBody, triedPush } from './event-requests.ts';
 import { NO_STORE, subscriptionsFor, timeFor } from './event-view.ts';
 
 const MAX_READ_ITEMS = 1_000;
@@ -23,7 +24,11 @@ const MAX_CONDITIONS = 100;
 
 const config = { scope: 'items:read' as const, statusCodes: [200, 400, 401, 403, 413, 415, 422, 429, 500, 503] };
 const conditions = where.refine(({ length }) => length <= MAX_CONDITIONS, `must have at most ${MAX_CONDITIONS} places`);
-const filterMembers = z.object({ where: conditions.default([]), orderKey: orderKey.optional() });
+const filterMembers = z.object({
+  where: conditions.default([]),
+  orderKey: orderKey.optional(),
+  push: triedPush.optional(),
+});
 
 /** Read like the subscriptions file, in which a long number keeps its digits. */
 function filterIn(body: unknown): z.output<typeof filterMembers> {
@@ -36,9 +41,14 @@ function filterIn(body: unknown): z.output<typeof filterMembers> {
 
 export function matchesRoute(app: FastifyInstance, deps: AppDeps): void {
   app.post('/v1/events/matches', { config }, async (request, reply) => {
-    const { limit, sources: names } = readBody(matchesBody, request.body);
-    const space = spaceIn(request);
-    const filter = { ...filterIn(request.body), space, sources: names?.map((name) => inSpace(space, name)) };
+    const { limit, space: asked, sources: names = asked && ['notices'] } = readBody(matchesBody, request.body);
+    if (asked !== undefined && !isOperator(request))
+      throw new ProblemError('forbidden', 'only an API key that manages all subscriptions can read notices', {
+        headers: { 'www-authenticate': 'Bearer realm="items"' },
+      });
+    const space = asked ?? spaceIn(request);
+    const { push, ...rules } = filterIn(request.body);
+    const filter = { ...rules, space, sources: names?.map((name) => inSpace(space, name)) };
     app.responseShare.rejectWhenFull();
 
     const isWanted = (): boolean => !reply.raw.destroyed;
@@ -69,7 +79,8 @@ export function matchesRoute(app: FastifyInstance, deps: AppDeps): void {
       taken: await deps.events.summariesOf(taken, visible),
       leftOut: await deps.events.summariesOf(leftOut, visible),
       reachedAt: from === null ? null : timeFor(space, reachedMs),
-      warnings: warningsOf(filter, senders, [...taken, ...leftOut]),
+      warnings: [...warningsOf(filter, senders, [...taken, ...leftOut]), ...(push ? bodyWarningsOf(push, deps) : [])],
+      ...(push && { bodies: previewsOf(push, taken, deps) }),
     });
   });
 }

@@ -52,6 +52,21 @@ test('Teams gets an Adaptive Card with the text in a run, which has no Markdown'
   expect(requestIn('teams', MARKUP).json()).toMatchObject({ type: 'message', attachments });
 });
 
+test('Telegram gets plain text without a mention, and keeps the chat of its URL', () => {
+  const { json, url } = requestIn('telegram', '@admin <b>', ORIGIN, '/bot1/sendMessage?chat_id=7');
+  expect(json()).toEqual({ text: `Problem: @\u200badmin <b>\n${LINK}`, link_preview_options: { is_disabled: true } });
+  expect(url.search).toBe('?chat_id=7');
+});
+
+test('Google Chat gets only a text, without mentions and markup', () => {
+  expect(requestIn('google-chat', '<users/all> *a*').json()).toEqual({ text: `Problem: ‹users/all› ∗a∗\n${LINK}` });
+});
+
+test('Gotify gets a plain message, which opens the console', () => {
+  const extras = { 'client::notification': { click: { url: LINK } } };
+  expect(requestIn('gotify', '*a*').json()).toEqual({ title: 'Problem', message: `*a*\n${LINK}`, extras });
+});
+
 test('text is sent as it is, with the headers of ntfy, and names the path if the console has no known address', () => {
   expect(requestIn('text', 'a < ü')).toMatchObject({
     body: `Problem: a < ü\n${LINK}`,

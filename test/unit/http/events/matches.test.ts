@@ -1,7 +1,7 @@
 // Trying a filter on recent events.
 import { expect, test } from 'vitest';
 import type { FilterMatches } from '../../../../client/index.ts';
-import { sharedTestApp } from '../../../support/test-app.ts';
+import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
 const service = await sharedTestApp();
 const ask = (body: object | string) =>
@@ -35,6 +35,40 @@ test('leaves out the events of other sources, and warns of what cannot match', a
 test('compares all digits of a long number, as a subscription does', async () => {
   for (const id of ['820982911946154501', '820982911946154502']) await service.post(`{"content":{"id":${id}}}`);
   expect(await matchesOf('{"where":{"/id":820982911946154502}}')).toMatchObject({ examined: 2, matching: 1 });
+});
+
+test('shows what a push would send for each event, or why it would park it', async () => {
+  for (const content of [{ order: '<!here>' }, { other: 1 }]) await service.save(content);
+  const push = { url: 'https://hooks.slack.com', body: { text: 'Order {body:/order}' } };
+  const { taken, bodies } = await matchesOf({ push });
+  const common = { type: 'application/json', isCut: false };
+  expect(bodies).toEqual([
+    { id: taken[0]?.id, ...common, body: null, error: expect.stringContaining('no value for {body:/order}') },
+    { id: taken[1]?.id, ...common, body: '{"text":"Order &lt;!here&gt;"}', error: null },
+  ]);
+  expect(await matchesOf({})).not.toHaveProperty('bodies');
+});
+
+test('shows the beginning of a long body, warns of a link without PUBLIC_URL, and names a wrong placeholder', async () => {
+  await service.save('a'.repeat(30_000));
+  expect(await matchesOf({ push: { body: '{body} {link}' } })).toMatchObject({
+    bodies: [{ body: 'a'.repeat(20_000), isCut: true }],
+    warnings: [expect.stringContaining('PUBLIC_URL')],
+  });
+  expect((await ask({ push: { body: { a: '{header:cookie}' } } })).json()).toMatchObject({
+    status: 422,
+    errors: [{ pointer: '/push/body/a', detail: expect.stringContaining('credential') }],
+  });
+});
+
+test('only an operator can try a body on notices', async () => {
+  const scopes = { reader: ['items:read'], operator: ['items:read', 'items:write', 'subscriptions:manage'] } as const;
+  await using own = await createTestApp({ keys: keysFor(scopes) });
+  await own.post('{"content":{"text":"no notice"}}', { authorization: 'operator' });
+  const body = JSON.stringify({ space: '_service', push: { body: '{body:/text}' } });
+  const askAs = (authorization: string) => own.post(body, { authorization }, '/v1/events/matches');
+  expect((await askAs('reader')).statusCode).toBe(403);
+  expect((await askAs('operator')).json()).toMatchObject({ bodies: [], warnings: [] });
 });
 
 test('stops after 1,000 events, and says how far it got', async () => {

@@ -1,0 +1,122 @@
+// A push with a body of its own, from the webhook through a worker to the endpoint.
+import { Webhook } from 'standardwebhooks';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { urlOf } from '../../../src/http/app.ts';
+import { itemJson } from '../../../src/items/item.ts';
+import { itemOf, NOTICES, noticeOf, type Outage } from '../../../src/notices/notice.ts';
+import { curableStatuses } from '../../../src/push/curable-statuses.ts';
+import { OwnBody } from '../../../src/push/own-body.ts';
+import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
+import { itemWith } from '../../support/own-body.ts';
+import { type Received, receiverOf, SECRET, startReceiver, startWorker } from '../../support/push.ts';
+import { sourcesIn } from '../../support/sources.ts';
+import { sharedTestApp } from '../../support/test-app.ts';
+
+const TOKEN = 'the-token-of-the-sender';
+const PLACES = ['header:x-shop', 'query:t'];
+const entries = PLACES.map((place, n) => [
+  `shop-${n}`,
+  { verify: { scheme: 'token', in: place, secretFile: 'token' } },
+]);
+const sources = sourcesIn(JSON.stringify({ sources: { ...Object.fromEntries(entries), open: { verify: 'none' } } }), {
+  '/etc/token': TOKEN,
+});
+// One for each test: an ended pull of the last one could still take items.
+const names = Array.from({ length: 10 }, (_, n) => `chat-${n}`);
+const file = { subscriptions: Object.fromEntries(names.map((one) => [one, { from: 'beginning' }])) };
+const consumers = readSubscriptions(JSON.stringify(file));
+const deliveries = new MemoryDeliveries();
+const service = await sharedTestApp({
+  sources,
+  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+});
+await service.app.listen({ host: '127.0.0.1', port: 0 });
+let name = '';
+beforeEach(() => {
+  deliveries.reset();
+  name = names.pop() ?? '';
+});
+const state = () => deliveries.state(name);
+const done = async () => (await state())?.done;
+const start = (push: object) => startWorker(urlOf(service.app), name, receiverOf({ timeoutSeconds: 300, ...push }));
+
+async function receive(path: string, payload: string, headers: Record<string, string> = {}): Promise<void> {
+  const { statusCode } = await service.app.inject({ method: 'POST', url: `/v1/sources/${path}`, payload, headers });
+  expect(statusCode).toBeLessThan(300);
+  deliveries.add(...(await service.items.store.list('desc', 1)).items);
+}
+
+test('the endpoint gets the values of a form and of its request, with the type and a signature', async () => {
+  const payload = '--b\r\nContent-Disposition: form-data; name="order"\r\n\r\n47 11\r\n--b--\r\n';
+  await receive('open?shop=de', payload, { 'content-type': 'multipart/form-data; boundary=b', 'x-topic': 'paid' });
+  using to = await startReceiver();
+  const body = { order: '{body:/order}', of: '{source} {query:shop} {header:x-topic}', at: '{createdAt}' };
+  await using _ = start({ url: to.url, type: 'application/vnd.crm+json', body });
+  await expect.poll(done).toBe(1);
+  const { headers, body: sent } = to.received[0] as Received;
+  expect([headers['content-type'], headers['x-topic']]).toEqual(['application/vnd.crm+json', undefined]);
+  expect(new Webhook(SECRET).verify(sent, headers as Record<string, string>)).toEqual({
+    order: '47 11',
+    of: 'open de paid',
+    at: deliveries.items[0]?.createdAt,
+  });
+});
+
+test('an item without a value is parked with the reason, and the others are sent', async () => {
+  deliveries.save('{"private":"text"}');
+  deliveries.save('{"order":820982911946154501}');
+  using to = await startReceiver();
+  await using _ = start({ url: to.url, body: { order: '{body:/order}' } });
+  await expect.poll(state).toMatchObject({ done: 1, parked: 1 });
+  expect((await state())?.lastFailure?.reason).toMatch(/^Not sent: the item has no value for \{body:\/order\}\./);
+  expect(to.received.map(({ body }) => String(body))).toEqual(['{"order":820982911946154501}']);
+});
+
+test.each(PLACES)('no placeholder has the token that a sender sends in %s', async (place) => {
+  const query = place === 'query:t' ? `?t=${TOKEN}` : '';
+  const payload = '{"order":1}';
+  const headers = { 'x-copy': `is ${TOKEN}`, ...(place === 'header:x-shop' && { 'x-shop': TOKEN }) };
+  await receive(`shop-${PLACES.indexOf(place)}${query}`, payload, headers);
+  using to = await startReceiver();
+  const defaults = { [place]: '', 'header:x-copy': '' };
+  await using _ = start({ url: to.url, body: `{${place}} {header:x-copy} {body}`, defaults });
+  await expect.poll(done).toBe(1);
+  expect(String(to.received[0]?.body)).toContain('"order":1');
+  expect(String(to.received[0]?.body)).not.toContain(TOKEN);
+});
+
+const to = { url: new URL('https://a.example'), keys: [], headers: {}, signerOf: () => null };
+function sentBy(own: OwnBody, item = itemWith({})): string {
+  const request = own.requestFor({ id: item.id, source: 'notices', json: Buffer.from(itemJson(item)) }, 0);
+  return 'error' in request ? request.error : String(request.body);
+}
+
+test('a link waits for the URL of the console, which is asked for once a minute and outlasts an outage', async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const outage = vi.fn<() => Promise<Outage | null>>().mockResolvedValue(null);
+  outage.mockResolvedValueOnce(null).mockResolvedValueOnce({ problems: [], consoleOrigin: 'https://items.example/a' });
+  const own = new OwnBody(receiverOf({ url: to.url, body: '{link}' }), to, outage);
+  expect([await own.isReady(), await own.isReady(), await own.isReady()]).toEqual([false, true, true]);
+  expect(outage).toHaveBeenCalledTimes(2);
+  clock.mockReturnValue(61_000);
+  expect([await own.isReady(), outage.mock.calls.length]).toEqual([true, 3]);
+  expect(sentBy(own)).toBe('https://items.example/a/console/events/5-0-0');
+});
+
+test('a notice needs no instance for its link', async () => {
+  const receiver = { ...receiverOf({ url: to.url, body: '{body:/text} {link}' }), space: '_service' };
+  const own = new OwnBody(receiver, to, async () => null);
+  const subject = { kind: 'test', name: null, sinceMs: 0, text: 'Down.', path: '/console/overview' } as const;
+  const item = { ...itemWith({}), ...itemOf(noticeOf(subject, 'open', 'https://ops.example'), 'a'), source: NOTICES };
+  expect([await own.isReady(), sentBy(own, item)]).toEqual([true, 'Down. https://ops.example/console/overview']);
+});
+
+test('after a change of the body, the items that got 400 are sent at once', () => {
+  const [before, after] = ['a', 'b'].map((body) => receiverOf({ url: to.url, body }));
+  expect([curableStatuses(after!, before).includes(400), curableStatuses(after!, after).includes(400)]).toEqual([
+    true,
+    false,
+  ]);
+});
