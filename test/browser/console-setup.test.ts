@@ -367,3 +367,28 @@ test('through a tunnel, the console says why it cannot set up, and the cure', as
   await expectText(page.locator('.empty'), /cannot[^]*--scopes setup/);
   await expectNoFlaws(page);
 });
+
+test('a form writes a chat message, shows it for recent events, and the chat gets it', async () => {
+  await client.save({ order: '<!channel>', coupon: 'none' });
+  await client.save({ order: 4711 });
+  const { page, seen } = await openPage(`${url}/console/subscriptions`);
+  await page.getByRole('link', { name: /(?:Add|New).* subscription/ }).click();
+  await fieldOf(page, 'Name').fill('sales');
+  await page.getByLabel('Pushed with my own body').check();
+  await page.getByLabel(/^(?:Address|URL) of your/).fill(`${receiverUrl}/hooks/chat`);
+  await fieldOf(page, 'The endpoint is').selectOption('slack');
+  await expectText(cardOf(page, 'Recent events'), '{"text":"New event from ');
+  await fieldOf(page, 'Body').fill('{"text": "Order {body:/order}, {body:/coupon}"}');
+  await expectText(
+    cardOf(page, 'Recent events'),
+    /Parked[^]*no value for \{body:\/coupon\}[^]*Order &lt;!channel&gt;, none/,
+  );
+  await fieldOf(page, 'Default for {body:/coupon}').fill('full price');
+  await expectText(cardOf(page, 'Recent events'), 'Order 4711, full price');
+  await expectNoFlaws(page);
+  await buttonOf(page, 'Create the subscription').click();
+  await expectText(page.locator('main'), 'It gets a body of its own');
+  await client.save({ order: 4712 });
+  await expect.poll(() => receivedAt('/hooks/chat')).toMatchObject([{ body: '{"text":"Order 4712, full price"}' }]);
+  expect(seen.errors).toEqual([]);
+});

@@ -64,7 +64,7 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
   const [entry, setEntry] = useState(stored?.entry ?? fresh);
   const [view, setView] = useState<'form' | 'json'>('form');
   const [isSecretAddress, setSecretAddress] = useState(Boolean(stored?.secrets?.urlOrigin));
-  const trial = useTrial(entry, kind === 'subscriptions');
+  const trial = useTrial(entry, kind === 'subscriptions', stored?.secrets?.urlOrigin ?? null);
   if (given !== null && stored?.origin !== 'stored') return <NotStored isOfFile={stored !== null} />;
 
   const address = textOf(valueAt(entry, 'push.url'));

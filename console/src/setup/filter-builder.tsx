@@ -1,6 +1,6 @@
-// Builds a filter, and shows which recent events it would take.
+// Builds a filter, and shows which recent events it would take, and what a push would send for them.
 import { useEffect, useId, useState } from 'preact/hooks';
-import type { EntryDefinition, EventSummary, FilterCall, FilterMatches } from '../../../client/index.ts';
+import type { BodyPreview, EntryDefinition, EventSummary, FilterCall, FilterMatches } from '../../../client/index.ts';
 import { titleOf } from '../events/event-table.tsx';
 import { counted, number } from '../format.ts';
 import { messageOf, useSession } from '../session.ts';
@@ -11,17 +11,19 @@ import { Clock } from '../ui/time.tsx';
 import { useData } from '../use-data.ts';
 import { inWordsOfForm, needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
 import type { DraftProps } from './draft-fields.tsx';
-import { withValue } from './draft.ts';
+import { isObject, textOf, withValue } from './draft.ts';
 
 /** Each try reads recent events, so it waits for a pause in the typing. */
 const TYPING_MS = 300;
 const SHOWN_EVENTS = 5;
+const SHOWN_BODY_LENGTH = 5_000;
 
 /** The places of the newest event of these sources, as suggestions. */
-export function usePlaces(sources: unknown): readonly string[] {
+export function usePlaces({ sources, space }: EntryDefinition): readonly string[] {
   const { client } = useSession();
   async function load(signal: AbortSignal): Promise<string[]> {
-    const [newest] = (await client.tryFilter({ sources: sources as string[], limit: 1, signal })).taken;
+    const call = { sources, ...(space === '_service' && { space }) } as FilterCall;
+    const [newest] = (await client.tryFilter({ ...call, limit: 1, signal })).taken;
     const item = newest && (await client.get(newest.id, { signal }));
     return item ? placesIn(item.content, item.headers) : [];
   }
@@ -112,12 +114,18 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
 export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown };
 
 /** Null for a subscription in a space, whose events this key cannot read. */
-export function useTrial({ sources, where, orderKey, space }: EntryDefinition, isWanted: boolean): Trial | null {
+export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin: string | null): Trial | null {
   const { client } = useSession();
-  const typed = JSON.stringify({ sources, where, orderKey });
+  const { sources, where, orderKey, space } = entry;
+  const isReadable = space === undefined || space === '_service';
+  const { as, url, body, type, defaults } = isObject(entry['push']) ? entry['push'] : ({} as EntryDefinition);
+  // The host tells which chat it is, and the rest of the URL can be a secret.
+  const origin = /^https?:/.test(textOf(url)) ? URL.parse(textOf(url))?.origin : (secretOrigin ?? undefined);
+  const push = body === undefined ? undefined : { as, url: origin, body, type, defaults };
+  const typed = JSON.stringify({ space, sources, where, orderKey, push });
   const [result, setResult] = useState<Trial>({});
   useEffect(() => {
-    if (space !== undefined || !isWanted) return;
+    if (!isReadable || !isWanted) return;
     const stop = new AbortController();
     const timer = setTimeout(() => {
       client.tryFilter({ ...(JSON.parse(typed) as FilterCall), limit: SHOWN_EVENTS, signal: stop.signal }).then(
@@ -129,8 +137,8 @@ export function useTrial({ sources, where, orderKey, space }: EntryDefinition, i
       clearTimeout(timer);
       stop.abort();
     };
-  }, [typed, space]);
-  return space === undefined ? result : null;
+  }, [typed]);
+  return isReadable ? result : null;
 }
 
 export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
@@ -149,7 +157,13 @@ export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
       ))}
       {matches && matches.examined > 0 && (
         <ul class="tried">
-          {matches.taken.map((event) => rowOf(event, true))}
+          {matches.taken.map((event) =>
+            rowOf(
+              event,
+              true,
+              matches.bodies?.find(({ id }) => id === event.id),
+            ),
+          )}
           {matches.leftOut.map((event) => rowOf(event, false))}
         </ul>
       )}
@@ -163,11 +177,17 @@ const verdictOf = ({ examined, matching }: FilterMatches): string =>
     : `It would take ${number(matching)} of ${counted(examined, 'recent event')}.`;
 
 /** No link, because leaving the page would lose the draft. */
-const rowOf = (event: EventSummary, isTaken: boolean) => (
+const rowOf = (event: EventSummary, isTaken: boolean, sent?: BodyPreview) => (
   <li key={event.id}>
-    <Badge tone={isTaken ? 'good' : 'plain'} icon={isTaken ? 'check' : 'minus'}>
-      {isTaken ? 'Taken' : 'Left out'}
-    </Badge>
+    {sent?.error ? (
+      <Badge tone="bad" icon="cross">
+        Parked
+      </Badge>
+    ) : (
+      <Badge tone={isTaken ? 'good' : 'plain'} icon={isTaken ? 'check' : 'minus'}>
+        {isTaken ? 'Taken' : 'Left out'}
+      </Badge>
+    )}
     <div>
       <p>
         <b>{titleOf(event)}</b>{' '}
@@ -176,6 +196,10 @@ const rowOf = (event: EventSummary, isTaken: boolean) => (
         </span>
       </p>
       <p class="muted small">{event.preview}</p>
+      {sent && <pre class="sent">{sent.body === null ? sent.error : shownBody(sent.body)}</pre>}
     </div>
   </li>
 );
+
+const shownBody = (body: string): string =>
+  body.length > SHOWN_BODY_LENGTH ? `${body.slice(0, SHOWN_BODY_LENGTH)}…` : body;

@@ -168,7 +168,7 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
         hint={
           hasAddress
             ? 'Leave it empty to keep the present one. Notices that wait go to a new one.'
-            : 'That of an incoming webhook in Slack, a channel’s webhook in Discord, a workflow in Teams, or a topic in ntfy. It is stored encrypted, and never shown again.'
+            : 'That of an incoming webhook in Slack, a webhook in Discord or Google Chat, a workflow in Teams, a topic in ntfy, or …/message?token=… of Gotify. It is stored encrypted, and never shown again.'
         }
       >
         {(ids) => (
@@ -183,7 +183,13 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
           />
         )}
       </Field>
-      <SelectField label="Format" options={CHAT_FORMATS} value={format} onChange={setFormat} />
+      <SelectField
+        label="Format"
+        hint={format === 'telegram' && 'Its URL is https://api.telegram.org/botTOKEN/sendMessage?chat_id=ID.'}
+        options={CHAT_FORMATS}
+        value={format}
+        onChange={setFormat}
+      />
     </ChangeForm>
   );
 }

@@ -3,6 +3,9 @@ import { useId } from 'preact/hooks';
 import type { EntryDefinition, SetupEntry } from '../../../client/index.ts';
 import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
+import { starterFor, withBody } from './body-draft.ts';
+import { BodyFields } from './body-fields.tsx';
+import { knownChatAt } from './chat-address.ts';
 import { placeOf } from './conditions.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
@@ -20,8 +23,24 @@ export const waysFor = (sender: string, original = RESIGNED): Options => [
   [PULL, 'Pulled by my workers', 'Your program asks for events, and needs no address.'],
 ];
 
-const wayOf = (entry: EntryDefinition): string =>
-  entry['push'] === undefined ? PULL : textOf(valueAt(entry, 'push.as')) || 'item';
+const OWN_BODY = ['body', 'Pushed with my own body', 'A chat message, or what another API expects.'] as const;
+
+function wayOf(entry: EntryDefinition): string {
+  if (entry['push'] === undefined) return PULL;
+  return valueAt(entry, 'push.body') === undefined ? textOf(valueAt(entry, 'push.as')) || 'item' : OWN_BODY[0];
+}
+
+function withWay(entry: EntryDefinition, way: string): EntryDefinition {
+  if (way === PULL) return withValue(entry, 'push', undefined);
+  if (way !== OWN_BODY[0]) return withValue(withBody(entry, undefined), 'push.as', way);
+  const present = textOf(valueAt(entry, 'push.as'));
+  const chat = knownChatAt(textOf(valueAt(entry, 'push.url'))) ?? 'item';
+  const as = ['', 'item', 'original'].includes(present) ? chat : present;
+  return withBody(
+    withValue(withValue(entry, 'push.appendPath', undefined), 'push.as', as),
+    starterFor(as, entry['space'] === '_service'),
+  );
+}
 
 type Props = DraftProps & {
   /** Null for a new one. */
@@ -35,9 +54,11 @@ type Props = DraftProps & {
 export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress, onSecretAddress, ...draft }: Props) {
   const { entry, onChange } = draft;
   const places = useId();
-  const suggested = usePlaces(entry['sources']);
+  const suggested = usePlaces(entry);
   const way = wayOf(entry);
-  const ways = waysFor('the sender');
+  const ways = waysFor('the sender').toSpliced(-1, 0, OWN_BODY);
+  // Notices can return from a body to the format of their chat.
+  const format = (entry['space'] === '_service' && textOf(valueAt(entry, 'push.as'))) || way;
   const secretOrigin = stored?.secrets?.urlOrigin ?? null;
   return (
     <>
@@ -50,9 +71,9 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       </datalist>
       <Tiles
         label="Events are"
-        options={ways.some(([one]) => one === way) ? ways : [...ways, [way, `Pushed as ${way}`]]}
+        options={ways.some(([one]) => one === format) ? ways : [...ways, [format, `Pushed as ${format}`]]}
         value={way}
-        onChange={(to) => onChange(to === PULL ? withValue(entry, 'push', undefined) : withValue(entry, 'push.as', to))}
+        onChange={(to) => onChange(withWay(entry, to))}
       />
       {way !== PULL && (
         <div class="stack tight">
@@ -76,6 +97,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
           />
         </div>
       )}
+      {way === OWN_BODY[0] && <BodyFields {...draft} places={suggested} />}
       {stored === null && <Start {...draft} />}
       <Order {...draft} places={places} />
       <details>

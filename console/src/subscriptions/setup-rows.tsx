@@ -40,11 +40,11 @@ const FORMS: Readonly<Record<string, string>> = {
   item: 'the event as JSON',
 };
 
-const Address = ({ address, as }: Push) => (
+const Address = ({ address, as, hasBody }: Push) => (
   <>
     {address === null ? 'It is a secret, and not shown.' : <code>{address}</code>}
     <p class="muted">
-      It gets {FORMS[as] ?? 'each notice as a message'}.
+      It gets {hasBody ? 'a body of its own, with values of the event' : (FORMS[as] ?? 'each notice as a message')}.
       {address?.includes('…') && ' The rest of the address could be a secret, and is not shown.'}
     </p>
   </>

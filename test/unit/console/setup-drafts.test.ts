@@ -1,10 +1,12 @@
 // What the forms of the set-up make of the texts that people type.
 import { expect, test } from 'vitest';
-import { chatFormatOf } from '../../../console/src/setup/chat-address.ts';
+import { bodyIn, starterFor, withBody } from '../../../console/src/setup/body-draft.ts';
+import { CHAT_FORMATS, chatFormatOf } from '../../../console/src/setup/chat-address.ts';
 import { differences, parsed, withValue } from '../../../console/src/setup/draft.ts';
 import { withProtocol } from '../../../console/src/setup/push-address.ts';
 import { guideOf, isLocalHost, signsWithPrivateKey } from '../../../console/src/setup/sender-guides.ts';
 import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
+import { bodyOf } from '../../support/own-body.ts';
 import { senderSources } from '../../support/senders.ts';
 
 test('a field changes only its member, and an empty one removes it', () => {
@@ -15,6 +17,24 @@ test('a field changes only its member, and an empty one removes it', () => {
 
 test('a long number in typed JSON keeps its digits', () => {
   expect(parsed('[820982911946154502, 17, 2.5]')).toEqual(['820982911946154502', 17, 2.5]);
+});
+
+test('a typed body is JSON or a text, and broken JSON is not taken for a text', () => {
+  expect(['{"a":"{id}"}', '[{source}] {id}', '7'].map(bodyIn)).toEqual([{ a: '{id}' }, '[{source}] {id}', '7']);
+  expect(() => bodyIn('{"a": {id}}')).toThrow(SyntaxError);
+});
+
+test('defaults go with their placeholders, and the type with the body', () => {
+  const entry = {
+    push: { as: 'item', type: 'text/xml', body: '', defaults: { 'body:/a': '', 'body:/b': 1, link: 'x' } },
+  };
+  expect(withBody(entry, ['{body:/a}'])).toMatchObject({ push: { body: ['{body:/a}'], type: 'text/xml' } });
+  expect(withBody(entry, ['{body:/a}'])).toHaveProperty('push.defaults', { 'body:/a': '' });
+  expect(withBody(entry, undefined)).toEqual({ push: { as: 'item' } });
+});
+
+test.each(['item', ...CHAT_FORMATS.map(([as]) => as)])('the first body for %s works for any event', (as) => {
+  expect(bodyOf({ as, body: starterFor(as, false) }, {})).toContain('5-0-0');
 });
 
 test('the history shows each member that differs', () => {
@@ -31,6 +51,9 @@ test.each([
   ['https://discord.com/api/webhooks/1/x/slack', 'slack'],
   ['https://prod-1.westeurope.logic.azure.com:443/workflows/x?sig=y', 'teams'],
   ['https://default1.2.environment.api.powerplatform.com/powerautomate/x', 'teams'],
+  ['https://api.telegram.org/bot1:a/sendMessage?chat_id=7', 'telegram'],
+  ['https://chat.googleapis.com/v1/spaces/a/messages?key=b&token=c', 'google-chat'],
+  ['https://push.example/message?token=a', 'gotify'],
   ['https://ntfy.sh/hooks', 'text'],
   ['https://chat.example/hooks/x', 'slack'],
   ['no address', 'text'],

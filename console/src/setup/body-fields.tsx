@@ -1,0 +1,92 @@
+// The fields for a push with a body of its own.
+import { useRef, useState } from 'preact/hooks';
+import { Field, type Options, SelectField, TextField, VERBATIM } from '../ui/fields.tsx';
+import { bodyIn, bodyText, defaultsOf, fieldsIn, starterFor, withBody } from './body-draft.ts';
+import { CHAT_FORMATS } from './chat-address.ts';
+import { type DraftProps, Member } from './draft-fields.tsx';
+import { textOf, valueAt, withValue } from './draft.ts';
+
+const READERS: Options = [['item', 'An API that is no chat'], ...CHAT_FORMATS];
+const OWN_VALUES = ['id', 'source', 'createdAt', 'link', 'body'];
+
+/** `places` are the fields of the newest event. */
+export function BodyFields({ places, ...draft }: DraftProps & { readonly places: readonly string[] }) {
+  const { entry, onChange } = draft;
+  const as = textOf(valueAt(entry, 'push.as')) || 'item';
+  const body = valueAt(entry, 'push.body');
+  const defaults = defaultsOf(entry);
+  const area = useRef<HTMLTextAreaElement>(null);
+  const [text, setText] = useState(() => bodyText(body));
+  function type(typed: string, base = entry): void {
+    setText(typed);
+    try {
+      onChange(typed === '' ? base : withBody(base, bodyIn(typed)));
+      area.current?.setCustomValidity('');
+    } catch (error) {
+      onChange(base);
+      area.current?.setCustomValidity((error as SyntaxError).message);
+    }
+  }
+  function chooseReader(to: string): void {
+    const starter = (one: string): string => bodyText(starterFor(one, entry['space'] === '_service'));
+    type(text === starter(as) ? starter(to) : text, withValue(withValue(entry, 'push.as', to), 'push.type', undefined));
+  }
+  function insert(name: string): void {
+    const field = area.current!;
+    field.setRangeText(`{${name}}`, field.selectionStart, field.selectionEnd, 'end');
+    type(field.value);
+    field.focus();
+  }
+  const names = [...places.map((place) => place.replace(/^\//, 'body:/')), ...OWN_VALUES];
+  return (
+    <div class="stack tight">
+      <SelectField
+        label="The endpoint is"
+        hint="In a chat, the values of an event cannot mention anybody or add markup."
+        options={READERS}
+        value={as}
+        onChange={chooseReader}
+      />
+      <Field
+        label="Body"
+        hint="JSON or a text. A placeholder such as {body:/order/id} is replaced by that value of the event."
+      >
+        {(ids) => (
+          <textarea
+            {...VERBATIM}
+            {...ids}
+            ref={area}
+            rows={7}
+            required
+            value={text}
+            onInput={(event) => type(event.currentTarget.value)}
+          />
+        )}
+      </Field>
+      <details>
+        <summary>Insert a placeholder</summary>
+        <div class="row placeholders">
+          {names.map((name) => (
+            <button key={name} type="button" class="button" onClick={() => insert(name)}>
+              <code>{`{${name}}`}</code>
+            </button>
+          ))}
+        </div>
+      </details>
+      <div class="halves">
+        {as === 'item' && (
+          <Member {...draft} path="push.type" label="Content-Type" placeholder="As the body suggests" />
+        )}
+        {fieldsIn(body).map((name) => (
+          <TextField
+            key={name}
+            label={`Default for {${name}}`}
+            placeholder={defaults[name] === '' ? 'An empty text' : 'None: the event is parked'}
+            value={textOf(defaults[name])}
+            onChange={(value) => onChange(withBody(entry, body, { ...defaults, [name]: value || undefined }))}
+          />
+        ))}
+      </div>
+    </div>
+  );
+}
