@@ -1,6 +1,6 @@
 // What an earlier release would expose or misread in the stored data.
 import { spaceOf } from '../../items/space.ts';
-import { storedEntryIn } from '../../setup/stored-entry.ts';
+import { type Definition, type StoredEntry, storedEntryIn } from '../../setup/stored-entry.ts';
 import { describe, FORGETTING_VERSION, SHARED_VERSION, versionIn } from './data-version.ts';
 import { itemsKey, type Layout, metaKey, setupKeys } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
@@ -20,6 +20,13 @@ type Obstacle = {
 const PAGE = 50;
 const RESTORE = 'Stay with this version, or restore a backup from before';
 
+/** The fields of a subscription that 0.5.0 rejects, each with the test whether an entry uses it. */
+const AFTER_0_5: Readonly<Record<string, (entry: Definition, push: Definition) => boolean>> = {
+  delay: (entry) => 'delay' in entry,
+  'push.perMinute': (_entry, push) => 'perMinute' in push,
+  'a fraction in push.perSecond': (_entry, push) => !Number.isInteger(push['perSecond'] ?? 1),
+};
+
 /** Add one for everything new in the data that an earlier release would get wrong. */
 const OBSTACLES: readonly Obstacle[] = [
   {
@@ -32,9 +39,22 @@ const OBSTACLES: readonly Obstacle[] = [
     },
   },
   {
+    since: '0.5.1',
+    async find(shards) {
+      const uses = [...(await storedEntries(shards))].flatMap(([field, record]) => {
+        const entry = record?.kind === 'subscriptions' ? record.entry : {};
+        const used = Object.entries(AFTER_0_5).filter(([, isIn]) => isIn(entry, (entry['push'] ?? {}) as Definition));
+        return used.length === 0 ? [] : [`${field} (${used.map(([name]) => name).join(', ')})`];
+      });
+      return uses.length === 0
+        ? null
+        : `It cannot read these subscriptions, and would deliver none of their items: ${uses.join(', ')}. Remove these fields in the console or API.`;
+    },
+  },
+  {
     since: '0.4.1',
     async find(shards) {
-      const fields = await storedEntries(shards);
+      const fields = [...(await storedEntries(shards)).keys()];
       return fields.length === 0
         ? null
         : `It knows no stored sources and subscriptions, and would reject their webhooks and deliver nothing: ${fields.join(', ')}. Write them into the files, and delete the stored ones.`;
@@ -96,7 +116,8 @@ export async function findObstacles(shards: Shards, release: EarlierRelease): Pr
   return reasons;
 }
 
-async function storedEntries(shards: Shards): Promise<string[]> {
+/** Those that are not deleted, by their sorted fields. A damaged one is null. */
+async function storedEntries(shards: Shards): Promise<ReadonlyMap<string, StoredEntry | null>> {
   const { pages } = shards.shardOf(0);
   const { entries } = setupKeys(shards.keyspace);
   const fields = await pages.hkeys(entries).catch((error: Error) => {
@@ -105,7 +126,8 @@ async function storedEntries(shards: Shards): Promise<string[]> {
     throw error;
   });
   const records = fields.length === 0 ? [] : await pages.hmget(entries, ...fields);
-  return fields.filter((_, i) => storedEntryIn(records[i] ?? '')?.action !== 'deleted').toSorted();
+  const all = fields.map((field, i) => [field, storedEntryIn(records[i] ?? '')] as const);
+  return new Map(all.filter(([, record]) => record?.action !== 'deleted').toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 async function highestFormat(shards: Shards): Promise<number> {

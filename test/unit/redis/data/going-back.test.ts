@@ -13,6 +13,7 @@ function dataWith({
   isCluster = false,
   sources = [] as string[],
   stored = {} as Record<string, string>,
+  record = {},
 }): Shards {
   const entries = sources.map((source, n) => [
     Buffer.from(`${n + 1}-0`),
@@ -21,7 +22,7 @@ function dataWith({
   const redis = {
     hgetall: async () => ({ version: format }),
     hkeys: async () => Object.keys(stored),
-    hmget: async () => Object.values(stored).map((action) => JSON.stringify({ ...RECORD, action })),
+    hmget: async () => Object.values(stored).map((action) => JSON.stringify({ ...RECORD, ...record, action })),
     async xrangeBuffer(log: string, first: string, _last: string, _word: string, count: number) {
       const skipped = first === '-' ? 0 : Number.parseInt(first.slice(1), 10);
       return log === 'items:{1}' ? entries.slice(skipped, skipped + count) : [];
@@ -45,6 +46,19 @@ test('stored entries keep 0.4.0 away, but deleted ones do not', async () => {
   const stored = { 'sources/old': 'deleted', 'sources/stripe': 'created' };
   expect(await obstaclesFor('0.4.0', dataWith({ stored }))).toEqual([expect.stringContaining(': sources/stripe. ')]);
   expect(await obstaclesFor('0.5.0', dataWith({ stored }))).toEqual([]);
+});
+
+test.each([
+  [
+    { delay: '30s', push: { perMinute: 12 } },
+    [expect.stringContaining('subscriptions/shop (delay, push.perMinute). ')],
+  ],
+  [{ push: { perSecond: 0.2 } }, [expect.stringContaining('push.perSecond')]],
+  [{ push: { perSecond: 2 } }, []],
+])('a stored subscription with %j keeps 0.5.0 away if that cannot read it', async (entry, reasons) => {
+  const data = dataWith({ stored: { 'subscriptions/shop': 'created' }, record: { kind: 'subscriptions', entry } });
+  expect(await obstaclesFor('0.5.0', data)).toEqual(reasons);
+  expect(await obstaclesFor('0.6.0', data)).toEqual([]);
 });
 
 test.each([49, 50, 100, 170])('an item in a space is found after %i others', async (count) => {
