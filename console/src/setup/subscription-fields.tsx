@@ -100,6 +100,17 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       {way === OWN_BODY[0] && <BodyFields {...draft} places={suggested} />}
       {stored === null && <Start {...draft} />}
       <Order {...draft} places={places} />
+      <Member
+        {...draft}
+        path="delay"
+        label="Delay"
+        placeholder="none"
+        hint={
+          valueAt(entry, 'outdated.then') === 'skip'
+            ? 'A time such as 30s or 5m. Of the versions of an object that arrive within it, only the newest is delivered.'
+            : 'A time such as 30s or 5m. No event is delivered sooner after it was saved.'
+        }
+      />
       <details>
         <summary>Retries and limits</summary>
         <div class="halves">
@@ -128,6 +139,20 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
                 read={numberIn}
                 label="Seconds to answer"
                 placeholder="15"
+              />
+              <Member
+                {...draft}
+                path="push.perSecond"
+                read={numberIn}
+                label="Requests per second"
+                placeholder="no limit"
+              />
+              <Member
+                {...draft}
+                path="push.perMinute"
+                read={numberIn}
+                label="Or requests per minute"
+                placeholder="no limit"
               />
             </>
           )}
