@@ -39,6 +39,8 @@ async function bundle(name, entry) {
       modulePreload: false,
       rolldownOptions: {
         input: here(entry),
+        // It would warn on every busy machine.
+        checks: { bundlerTimings: false },
         output: { entryFileNames: `${name}.js`, assetFileNames: `${name}[extname]`, codeSplitting: false },
       },
     },

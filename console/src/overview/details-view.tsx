@@ -2,6 +2,8 @@
 import type { Snapshot, StorageReport } from '../../../src/status/report.ts';
 import { bytes, duration, number } from '../format.ts';
 import { pathTo, type Route } from '../router.ts';
+import { Help } from '../ui/help.tsx';
+import { sectionIn } from '../../../src/status/manual-links.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Card, Facts, Heading, Notice, Table } from '../ui/parts.tsx';
 import { MeaningsCard, type Topic } from './meanings.tsx';
@@ -45,7 +47,7 @@ function InstanceDetails({ instances, at }: Snapshot) {
     <>
       {problems.map((text) => (
         <Notice key={text} tone="bad">
-          {text}
+          {text} <Help section={sectionIn(text)} />
           <p class="small">Reported by {reportersOf(text).join(', ')}</p>
         </Notice>
       ))}

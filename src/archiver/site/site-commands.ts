@@ -18,14 +18,14 @@ type Opened = { readonly config: Config; readonly own: FileStore; readonly undo:
 
 async function placesOf({ config, own, undo }: Opened, other?: FileLocation): Promise<SitePlaces> {
   const places = await openSitePlaces(config, own, undo, other);
-  if (places === null) throw new ConfigError('SITE is unset: see docs/second-site.md');
+  if (places === null) throw new ConfigError('SITE is unset: see docs/second-site.md#set-it-up');
   return places;
 }
 
 export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof SitePlaces>): Promise<number> {
   if (opened.config.REDIS_USERNAME === 'service')
     throw new ConfigError(
-      'take-over rebuilds Redis, so run it with the settings of the archiver: see docs/second-site.md',
+      'take-over rebuilds Redis, so run it with the settings of the archiver: see docs/second-site.md#take-over',
     );
   return takeOver({ ...(await placesOf(opened)), ...deps });
 }
@@ -37,7 +37,7 @@ export async function runRecover(
 ): Promise<number> {
   const { config, own, undo } = opened;
   if (config.REDIS_USERNAME === 'archiver')
-    throw new ConfigError('recover saves items, so run it with the settings of an instance: see docs/second-site.md');
+    throw new ConfigError('recover saves items, so run it with the settings of an instance: see docs/second-site.md#recover');
   const connect: RecoverDeps['connect'] = async () => {
     const store = undo.adopt(openCommandStore({ ...storeSettings(config), archive: own }), (open) => open.close(250));
     await readLayout(store).catch((error: Error) => {
