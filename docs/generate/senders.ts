@@ -79,7 +79,7 @@ function rowOf(name: string): string[] {
 
 export const sendersPage = (): string =>
   page(
-    'Senders with a preset',
+    'Sender presets',
     INTRODUCTION,
     table(['`scheme`', 'Secret', 'Verified by', 'Duplicates by', 'Headers in the item'], SENDER_NAMES.map(rowOf)),
   );

@@ -35,6 +35,7 @@ export function EntryFormView({ kind, query }: { readonly kind: SetupKind; reado
     <>
       <Heading
         title={name === null ? `New ${NOUNS[kind]}` : `Change ${name}`}
+        help={kind === 'sources' ? 'docs/reference/fields.md#source' : 'docs/reference/fields.md#subscription'}
         parent={[name ?? (kind === 'sources' ? 'Sources' : 'Subscriptions'), pathTo(kind, name)]}
       />
       <WithSetup>

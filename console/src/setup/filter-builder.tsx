@@ -5,6 +5,7 @@ import { titleOf } from '../events/event-table.tsx';
 import { counted, number } from '../format.ts';
 import { messageOf, useSession } from '../session.ts';
 import { VERBATIM } from '../ui/fields.tsx';
+import { Help } from '../ui/help.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
@@ -47,7 +48,8 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
       <p class="hint">
         {rows.length === 0
           ? 'Without a condition, it takes every event of its sources.'
-          : 'An event must meet all conditions. Of several values with commas between them, one is enough.'}
+          : 'An event must meet all conditions. Of several values with commas between them, one is enough.'}{' '}
+        <Help section="docs/filters.md">About filters</Help>
       </p>
       {rows.map((row, index) => {
         const set = (part: Partial<Row>): void => replace(rows.with(index, { ...row, ...part }));

@@ -43,6 +43,7 @@ export const NoticesView = () => (
   <div class="stack narrow centred">
     <Heading
       title="Notices"
+      help="docs/monitoring.md#turn-on-notices"
       parent={['Overview', pathTo('overview')]}
       about="Your chat gets a message when a problem begins, a reminder each day, and one when it is over."
     />
