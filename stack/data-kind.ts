@@ -24,7 +24,7 @@ export function checkDataKind(dir: string, { isSmall, grows }: Pick<UpFlags, 'is
   }
   if (kind === 'small' && !isSmall && !grows) {
     throw new Error(
-      `${dir} has the data of the small set-up: add --small, or --grow to make it a Sentinel set for good. Nothing was started.`,
+      `${dir} has the data of the small deployment: add --small, or --grow to make it a Sentinel deployment for good. Nothing was started.`,
     );
   }
   if (kind === null && grows) throw new Error(`${dir} has no data that could grow: name its directory with --keep.`);

@@ -82,7 +82,7 @@ function responds(url: string): Promise<boolean> {
 async function startStack(url: string): Promise<ChildProcess> {
   const { origin, port } = new URL(url);
   if (origin !== `http://127.0.0.1:${port}` && origin !== `http://localhost:${port}`)
-    throw new Error(`Nothing responds at ${url}. Start the service, or name its address with --url.`);
+    throw new Error(`Nothing responds at ${url}. Start the service, or name its URL with --url.`);
   console.log(`Nothing responds at ${url}, so the stack is started.\n`);
   const up = spawn(process.execPath, ['stack/up.mjs', '--port', port], {
     cwd: ROOT,
@@ -116,8 +116,8 @@ function whatToLookAt(url: string): string {
   return `Open the console: ${url}
 
   A customer says that order 4711 was never booked. Search for it, read why, and send it again.
-  32 more failed for the same reason, which is mended by now. Under Subscriptions, retry them all.
-  The warehouse cancelled the shipment of order 4712, and that was taken for a repeat. Its timeline shows what differed.
+  32 more failed for the same reason, which is fixed by now. Under Subscriptions, retry them all.
+  The warehouse cancelled the shipment of order 4712, and that was taken for a duplicate. Its timeline shows what differed.
   The payment of order 4599 is missing. Under Sources, stripe says why it was rejected.
 
 New orders keep coming for about an hour, and the plots gain a bar each minute.`;

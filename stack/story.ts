@@ -85,7 +85,7 @@ function ownEntries({ sources, subscriptions, notWritten, hasKeys }: UpFiles, ur
   const webhooks = sources.map(({ name }) => [name, `${url}/v1/sources/${name}`] as const);
   const pulls = subscriptions.map(
     ({ name, push }) =>
-      [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its receiver'] as const,
+      [name, push === undefined ? `${url}/v1/subscriptions/${name}/pull` : 'is pushed to its endpoint'] as const,
   );
   const inFiles = hasKeys ? 'With API keys, there is no example "demo". To use files' : 'To replace "demo"';
   const more =

@@ -45,7 +45,7 @@ export function parseUpFlags(args: readonly string[]): UpFlags {
   const shards = wholeNumber('--shards', values.shards, 1, 8);
   if (values.small && (values.grow || instances > 1 || shards > 1))
     throw new Error('--small is one instance and one Redis: leave out --grow, --instances and --shards.');
-  if (values.grow && shards > 1) throw new Error('--grow makes a Sentinel set: leave out --shards.');
+  if (values.grow && shards > 1) throw new Error('--grow makes a Sentinel deployment: leave out --shards.');
   return {
     isSmall: values.small,
     grows: values.grow,

@@ -62,7 +62,7 @@ async function run(flags: UpFlags): Promise<void> {
   };
   try {
     const grows = checkDataKind(dir, flags);
-    if (grows) say('The small set-up becomes a Sentinel set. Its Redis is the first master.');
+    if (grows) say('The small deployment becomes a Sentinel deployment. Its Redis is the first master.');
     const logDir = join(dir, 'logs');
     const launcher = new LocalLauncher(logDir);
     rotateLogs(launcher.logPaths);

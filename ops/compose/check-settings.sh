@@ -4,7 +4,7 @@
 #   sh check-settings.sh DIR      the directory of docker-compose.yml
 #
 # SHARDS is the number of masters in the compose files, or "managed" or "small". SMALL and PROFILES are from .env.
-# SMALL_MARK is the file that marks the data of the small set-up, see ops/redis/start-small.sh.
+# SMALL_MARK is the file that marks the data of the small deployment, see ops/redis/start-small.sh.
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
 # From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL,
@@ -23,21 +23,21 @@ esac
 if [ -n "${SHARDS_FILE:-}" ]; then
   [ -s "$SHARDS_FILE" ] || printf '%s\n' "$SHARDS" >"$SHARDS_FILE"
   stored=$(cat "$SHARDS_FILE")
-  # The small set-up can become a Sentinel set, and return until its Redis has started as a node of that set.
+  # The small deployment can become a Sentinel deployment, and return until its Redis has started as a node of that set.
   case $stored:$SHARDS in
     small:small) ;;
     small:1)
       case ",${PROFILES:-}," in
         *,push,*) ;;
-        *) refuse 'SMALL=1 is missing in .env. To grow to the Sentinel set, set COMPOSE_PROFILES=push, or nothing would be pushed (docs/small.md)' ;;
+        *) refuse 'SMALL=1 is missing in .env. To grow to the Sentinel deployment, set COMPOSE_PROFILES=push, or nothing would be pushed (docs/small.md)' ;;
       esac
-      echo 'check-settings: the small set-up becomes a Sentinel set, with all its data'
+      echo 'check-settings: the small deployment becomes a Sentinel deployment, with all its data'
       stored=1 && echo 1 >"$SHARDS_FILE"
       ;;
-    small:*) refuse 'the items of this project are in the small set-up: set SMALL=1 in .env, or grow to the Sentinel set first (docs/small.md#grow-to-a-sentinel-deployment)' ;;
+    small:*) refuse 'the items of this project are in the small deployment: set SMALL=1 in .env, or grow to the Sentinel deployment first (docs/small.md#grow-to-a-sentinel-deployment)' ;;
     *:small)
       grep -qsx small "${SMALL_MARK:-}" ||
-        refuse 'SMALL is set in .env, but the items of this project are not in the small set-up: remove it, or use another COMPOSE_PROJECT_NAME (docs/small.md)'
+        refuse 'SMALL is set in .env, but the items of this project are not in the small deployment: remove it, or use another COMPOSE_PROJECT_NAME (docs/small.md)'
       stored=small && echo small >"$SHARDS_FILE"
       ;;
   esac

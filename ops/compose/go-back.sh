@@ -112,7 +112,7 @@ go_back() {
     managed:0.[123].0) fail "the compose files of $release cannot use REDIS_URL; nothing was changed" ;;
   esac
   [ -z "$is_small" ] || git cat-file -e "$commit:ops/redis/start-small.sh" 2>/dev/null ||
-    fail "$1 has no small set-up; nothing was changed"
+    fail "$1 has no small deployment; nothing was changed"
   check_running_version
 
   copy=$(mktemp -d)

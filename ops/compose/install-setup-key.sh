@@ -29,6 +29,6 @@ elif [ ! -s "$installed" ]; then
   if [ -n "${PASSWORD_SEED:-}" ]; then { printf 'setup '; cat "$PASSWORD_SEED"; }; else head -c 32 /dev/urandom; fi |
     sha256sum | cut -d ' ' -f 1 | put "$made"
   put "$installed" <"$made"
-  echo 'install-setup-key: made the set-up key. Back it up: without it, all stored secrets must be entered again (docs/backup.md#the-encryption-key)'
+  echo 'install-setup-key: made the encryption key (setup.key). Back it up: without it, all stored secrets must be entered again (docs/backup.md#the-encryption-key)'
 fi
 put "$2/push/setup.key" <"$installed"

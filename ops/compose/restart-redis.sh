@@ -24,7 +24,7 @@ operator() { docker compose run --rm -T --no-deps operator sh "$@" </dev/null 2>
 # ask HOST:PORT COMMAND…: the lines of the reply.
 ask() { docker compose run --rm -T --no-deps operator sh /ops/redis/cli.sh "$@" </dev/null 2>/dev/null | tr -d '\r'; }
 settle() {
-  [ -n "$is_small" ] || operator /ops/redis/settled.sh || fail 'the set is not whole: nothing else is restarted; mend that and run this again'
+  [ -n "$is_small" ] || operator /ops/redis/settled.sh || fail 'not all Redis nodes and Sentinels are ready: nothing else is restarted; fix that and run this again'
 }
 port_of() { case $1 in sentinel-*) echo 26379 ;; *) echo 6379 ;; esac; }
 # is_current SERVICE: whether a restart would change nothing. The server itself says which files it has read, see version.sh.
@@ -40,7 +40,7 @@ renew() {
   say "restarting $1, then waiting until all are in sync"
   output=$(docker compose up --detach --wait --no-deps --force-recreate "$1" 2>&1) || {
     printf '%s\n' "$output" | tail -n 3 >&2
-    fail "$1 did not become healthy, see \"docker compose logs $1\"; mend that and run this again"
+    fail "$1 did not become healthy, see \"docker compose logs $1\"; fix that and run this again"
   }
   settle
 }

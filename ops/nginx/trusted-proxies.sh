@@ -22,7 +22,7 @@ for entry in $(printf %s "${TRUST_PROXY:-}" | tr , ' '); do
     loopback) ranges="$ranges 127.0.0.0/8 ::1/128 $(gateway)" ;;
     private) ranges="$ranges 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 fc00::/7" ;;
     *[!0-9A-Fa-f.:/]*)
-      printf 'TRUST_PROXY: %s is not an address, a CIDR range, loopback or private\n' "$entry" >&2
+      printf 'TRUST_PROXY: %s is not an IP address, a CIDR range, loopback or private\n' "$entry" >&2
       exit 1
       ;;
     *) ranges="$ranges $entry" ;;

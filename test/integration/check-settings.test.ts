@@ -71,10 +71,11 @@ test('the small set-up grows only into a Sentinel set that pushes, and no set st
   expect(check('SMALL=1\nREDIS_MAXMEMORY=256mb', small)).toBe('');
   expect(check('', { ...small, SMALL: '0' })).toContain('set it to 1, or remove the line');
   expect(check('', { ...grown, SMALL: '1' })).toContain('has no effect');
-  for (const SHARDS of ['3', 'managed']) expect(check('', { ...grown, SHARDS })).toContain('are in the small set-up');
+  for (const SHARDS of ['3', 'managed'])
+    expect(check('', { ...grown, SHARDS })).toContain('are in the small deployment');
   expect(check('', { ...grown, PROFILES: '' })).toContain('or nothing would be pushed');
   expect(check('', grown)).toBe('');
-  expect(check('', small)).toContain('are not in the small set-up');
+  expect(check('', small)).toContain('are not in the small deployment');
   // Its Redis has not started as a node of the set yet.
   writeFileSync(files.SMALL_MARK, 'small\n');
   expect(check('', small)).toBe('');

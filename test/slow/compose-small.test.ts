@@ -64,6 +64,6 @@ test(
     const heldAgain = async () => (await postJson(`${url}/v1/sources/payments`, '{"id":"held"}')).body;
     await expect.poll(heldAgain).toMatchObject({ isDuplicate: true });
     await grown('docker compose run --rm --no-deps -T archiver node src/archiver/command.ts verify');
-    await expect(small('docker compose run --rm --no-deps -T secrets')).rejects.toThrow('not in the small set-up');
+    await expect(small('docker compose run --rm --no-deps -T secrets')).rejects.toThrow('not in the small deployment');
   },
 );

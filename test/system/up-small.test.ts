@@ -64,7 +64,7 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   expect(backUp()).toMatchObject({ status: 1 });
   expect(readFileSync(join(cwd, 'items.tar')).equals(backup)).toBe(true);
 
-  await expectRefusal(cwd, KEEP, 'has the data of the small set-up');
+  await expectRefusal(cwd, KEEP, 'has the data of the small deployment');
   const grown = await startUp(cwd, [...KEEP, '--grow']);
   const parts = await grown.said('Ctrl-C');
   await expect.poll(backUp).toMatchObject({ status: 0 });

@@ -14,7 +14,7 @@ http.conf: |
   {{- end }}
   {{- range uniq $ranges }}
   {{- if not (regexMatch "^[0-9A-Fa-f.:/]+$" .) }}
-  {{- fail (printf "settings.TRUST_PROXY and nginx.trustedProxies: %s is not an address, a CIDR range, loopback or private" .) }}
+  {{- fail (printf "settings.TRUST_PROXY and nginx.trustedProxies: %s is not an IP address, a CIDR range, loopback or private" .) }}
   {{- end }}
   set_real_ip_from {{ . }};
   {{- end }}
