@@ -57,7 +57,7 @@ function linesOf(
     [saved, 'saved'],
     [duplicate, 'saved before'],
     [erased, 'not saved, because the item was erased meanwhile'],
-    [checks, 'only checked the address'],
+    [checks, 'only verified the URL'],
     [invalid, 'still with a wrong signature, and kept'],
     [tooLarge, 'with a right signature, but too large for an item, and kept'],
   ] as const;

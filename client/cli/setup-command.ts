@@ -29,13 +29,13 @@ export const setup: Command = {
   usage: 'apply FOLDER | export [FOLDER] | secret ENTRY | test ENTRY | history [ENTRY] | rekey [options]',
   help: `  apply FOLDER        stores sources.json and subscriptions.json, with the secret files that they name
   export [FOLDER]     writes the configuration in Redis into these two files, and names the secret files to fill
-  secret ENTRY        sets the secret of an entry such as sources/stripe, from standard input
+  secret ENTRY        sets the secret of a source or subscription, such as sources/stripe, from standard input
   test sources/NAME   saves a signed test event; it is a real item, which subscriptions deliver
   history [ENTRY]     who changed what, newest first
   rekey               encrypts all secrets with the newest encryption key
 
   --dry-run           only show the differences
-  --prune             for apply and export: also delete the entries that the other side does not have
+  --prune             for apply and export: also delete the sources and subscriptions that the other side does not have
   --keep              for secret: the newest present secret stays valid, too. With empty input, only that one
 
 apply and export show the differences first. With API keys, it needs the scope setup.
@@ -55,7 +55,7 @@ apply and export show the differences first. With API keys, it needs the scope s
 
 function entryIn(argument: string): { readonly kind: SetupKind; readonly name: string } {
   const [, kind, name] = /^(sources|subscriptions)\/(.+)$/.exec(argument) ?? [];
-  if (name === undefined) throw new UsageError('Name the entry as sources/NAME or subscriptions/NAME.');
+  if (name === undefined) throw new UsageError('Name it as sources/NAME or subscriptions/NAME.');
   return { kind: kind as SetupKind, name };
 }
 
@@ -113,10 +113,12 @@ async function history({ client, output, signal }: Context, argument: string): P
 
 async function rekey({ client, output, signal }: Context): Promise<number> {
   const result = await client.setup.rekey({ signal });
-  await (output.isJson ? output.json(result) : output.line(`Entries that got the newest key: ${result.rekeyed}`));
+  await (output.isJson
+    ? output.json(result)
+    : output.line(`Sources and subscriptions that got the newest encryption key: ${result.rekeyed}`));
   if (result.locked.length === 0) return EXIT.ok;
   output.say(
-    `No key decrypts ${result.locked.join(', ')}. Restore the key in SETUP_KEY_FILE, or all their secrets must be entered again.`,
+    `No encryption key decrypts ${result.locked.join(', ')}. Restore the key in SETUP_KEY_FILE, or all their secrets must be entered again.`,
   );
   return EXIT.failed;
 }

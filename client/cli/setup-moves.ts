@@ -84,13 +84,13 @@ export async function apply(context: Context, folder: string): Promise<number> {
   const withoutFalseAlarms = withoutWarningsOfNewSources(steps);
   await show(context, withoutFalseAlarms);
   if (steps.some(({ outcome }) => outcome === 'invalid'))
-    return refuse(context, 'Correct the mistakes. Nothing was changed.');
+    return refuse(context, 'Correct the errors. Nothing was changed.');
   const isDryRun = values['dry-run'] === true;
   for (const step of isDryRun ? [] : steps.filter(isChange)) {
     const { kind, name } = step;
     const result = await step.run?.().catch((error: unknown) => {
       output.say(
-        `${kind}/${name} is not complete, and the entries after it are unchanged. Correct this, and apply again:`,
+        `${kind}/${name} is not complete, and the sources and subscriptions after it are unchanged. Correct this, and apply again:`,
       );
       throw error;
     });

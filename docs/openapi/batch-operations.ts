@@ -17,7 +17,7 @@ const DUPLICATE = { status: 409, code: 'duplicate-item', item: OTHER_ITEM };
 const FAILED = {
   status: 422,
   code: 'validation-failed',
-  detail: 'the item has invalid members',
+  detail: 'the item has invalid fields',
   errors: [{ pointer: '/content', detail: 'must not be empty' }],
 };
 const lines = (...values: readonly object[]) => values.map((value) => `${JSON.stringify(value)}\n`).join('');
@@ -33,7 +33,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
         'Each item has its own result. The results are in the order of the request.',
         'As `application/json`: up to 1,000 items.',
         'As `application/x-ndjson`: any number of items, one `NewItem` per line. The response has one `BatchResult` per line. ' +
-          'An invalid line fails alone. If the connection breaks, repeat the request with the same `Idempotency-Key`, or send only the rest.',
+          'An invalid line fails alone. If the connection breaks, retry the request with the same `Idempotency-Key`, or send only the rest.',
         `Without a \`Content-Length\`, results arrive while you send. Read them at the same time: after ${STREAM_UNREAD_MS / 1_000} seconds unread, the response ends with a \`request-timeout\`, and further lines are not saved. ` +
           `With a \`Content-Length\`, results arrive at the end. After ${MAX_HELD_RESULTS_BYTES / 2 ** 20} MiB of results, the response lists only failures, with their \`number\`, and the totals (\`BatchTotals\`). With \`Prefer: return=minimal\`, it lists only these from the start.`,
       ].join('\n\n'),

@@ -19,7 +19,10 @@ export const batchResult = z
   .union([
     ...naming({
       status: z.literal(201),
-      replayed: z.literal(true).meta({ description: 'An earlier request with this key saved the item.' }).optional(),
+      replayed: z
+        .literal(true)
+        .meta({ description: 'An earlier request with this idempotency key saved the item.' })
+        .optional(),
     }),
     ...naming({ status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers }, original),
     ...naming(

@@ -15,9 +15,9 @@ import { subscriptionOperations } from './subscription-operations.ts';
 const DESCRIPTION = `\
 Saves each item exactly once and keeps every acknowledged item.
 
-- After a 201, a 200 or a 409 \`duplicate-item\`, the item stays saved.
+- After a 201, a 200 or a 409 \`duplicate-item\`, the item stays saved. A webhook that is held (buffered on disk) gets its 200 before it is saved, and is saved when Redis is back.
 - Every error is an RFC 9457 problem with a stable \`code\`. Its \`type\` links to a page that says what to do.
-- After a timeout or a response with \`Retry-After\`, repeat the request. This never saves an item twice.
+- After a timeout or a response with \`Retry-After\`, retry the request. This never saves an item twice.
 - HEAD works wherever GET does. OPTIONS gets 204 and \`Allow\`; an unsupported method gets 405 and \`Allow\`.
 - Every response has an \`X-Request-Id\`.
 - If the operators require API keys, send yours to all paths below /v1: \`Authorization: Bearer <key>\`.`;

@@ -21,7 +21,7 @@ const AT = '2025-11-21T08:00:10.000Z';
 const FAILURE = { error: 'status 500', status: 500, answer: '{"error":"unknown currency"}' };
 
 const failure = {
-  status: z.int().nullable().meta({ description: 'The HTTP status of the receiver.' }),
+  status: z.int().nullable().meta({ description: 'The HTTP status of the endpoint.' }),
   answer: text('The beginning of its body. A cut one ends with `…`. Null if none was reported or kept.').nullable(),
 };
 
@@ -56,7 +56,7 @@ const entry = z.discriminatedUnion('kind', [
     subscription: name,
     attempt: z.int(),
     result: z.enum(ATTEMPT_RESULTS).meta({
-      description: '`postponed`: it failed and does not count, because the receiver was down or asked for a pause.',
+      description: '`postponed`: it failed and does not count, because the endpoint was down or asked for a pause.',
     }),
     error: z.string().nullable(),
     durationMs: z.number().nullable(),
@@ -67,7 +67,7 @@ const entry = z.discriminatedUnion('kind', [
     at: time,
     subscription: name,
     action: z.enum(ACTIONS),
-    by: text('The client of the API key. Null without keys.').nullable(),
+    by: text('The client of the API key. Null without API keys.').nullable(),
   }),
 ]);
 
@@ -160,7 +160,7 @@ const rejection = z
     detail: z.string(),
     status: z.int().meta({ description: 'Of the response. From 500, the webhook may have been saved all the same.' }),
     count: count(
-      'Requests with this reason within about a second, or a minute while Redis is away. The other members are those of the first one.',
+      'Requests with this reason within about a second, or a minute while Redis is down. The other fields are those of the first one.',
     ),
     requestId: z.string(),
     method: z.string(),
@@ -222,7 +222,7 @@ const acceptance = z
     saved: count('Valid ones with a new item. This and the following ones are 0 in a dry run.'),
     duplicate: count('Valid ones with only existing items.'),
     erased: count('Valid ones whose items were erased after their arrival. They are not saved again.'),
-    checks: count("Valid ones that were the sender's check of the address, and no event."),
+    checks: count('Valid ones that were a verification handshake, and no event.'),
     next: text('Send it as `after` to go on. Null at the end.').nullable(),
   })
   .meta({ id: 'Acceptance' });
@@ -231,8 +231,8 @@ const ACCEPTANCE = { valid: 212, invalid: 2, tooLarge: 0, saved: 209, duplicate:
 const source = z
   .strictObject({
     name: z.string(),
-    path: text('Its address after the base URL.'),
-    sender: text('The `scheme` of a well-known sender.').nullable(),
+    path: text('Its path after the base URL.'),
+    sender: text('The `scheme` of a sender with a preset.').nullable(),
     asksFor: z.enum(['signature', 'api-key', 'nothing']),
     checks: z.array(text('`hmac`, `public-key`, `basic`, `token` or `client-state`.')),
     lastEventAt: time.nullable().meta({ description: 'The last accepted webhook, to within a few seconds.' }),
@@ -242,7 +242,7 @@ const source = z
       'Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate.',
     ),
     differingLastDay: count(
-      "Repeats with another content, which was not saved. Null if the source compares the sender's id of the event.",
+      "Duplicates with other content, which was not saved. Null if the source compares the sender's id of the event.",
     ).nullable(),
     savedPerMinute: z.strictObject({
       now: count('In about the last 60 seconds.'),
@@ -323,7 +323,7 @@ const status = z
       })
       .nullable()
       .optional()
-      .meta({ description: 'The webhooks that wait on disk for Redis. Null without a holding place.' }),
+      .meta({ description: 'The webhooks that wait on disk for Redis. Null without `HOLD_URL`.' }),
     backup: z
       .object({
         at: z.iso
@@ -432,7 +432,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['sources'],
       summary: 'Save the rejected webhooks that are valid now',
       description:
-        'Verifies each kept webhook with the present secrets as of its arrival, and saves the valid ones, oldest first. A request works for about two seconds; repeat it with `after` until `next` is null. Sending it again saves nothing twice. The API key must not be limited to some subscriptions.',
+        'Verifies each rejected webhook that can be recovered with the present secrets as of its arrival, and saves the valid ones, oldest first. A request works for about two seconds; repeat it with `after` until `next` is null. Sending it again saves nothing twice. The API key must not be limited to some subscriptions.',
       requestParams: inSource,
       requestBody: { required: true, content: jsonOf(acceptBody, { accept: {}, count: { dryRun: true } }) },
       responses: {
@@ -481,7 +481,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'Save a test notice',
       description:
-        'It needs the same key as the status, and no body. The timeline of the item shows whether it has arrived. 404 if no subscription would get it.',
+        'It needs the same API key as the status, and no body. The timeline of the item shows whether it has arrived. 404 if no subscription would get it.',
       requestParams: { header },
       responses: {
         201: ok(
@@ -509,7 +509,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'Problems that cannot be saved as notices now',
       description:
-        'The push workers ask for them, and post them without Redis. Others need the same key as for the status.',
+        'The push workers ask for them, and post them without Redis. Others need the same API key as for the status.',
       requestParams: { header },
       responses: {
         200: ok(
@@ -531,7 +531,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Members other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Fields other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {

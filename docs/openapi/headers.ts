@@ -28,7 +28,7 @@ export const HEADERS = {
   'Content-Disposition': header('Browsers save the response instead of showing it.', /^attachment$/),
   Link: header('The next page, as rel="next" (RFC 8288).'),
   Allow: header('The supported methods.', /^[A-Z-]+(, [A-Z-]+)*$/),
-  'Retry-After': header('Wait this many seconds, then repeat the request.', /^[1-9]\d*$/),
+  'Retry-After': header('Wait this many seconds, then retry the request.', /^[1-9]\d*$/),
   'Accept-Encoding': header('The supported content encodings, if the body had another one.'),
   'WWW-Authenticate': header(
     'The required authentication (RFC 9110, section 11.6.1).',

@@ -9,7 +9,7 @@ const openProblem = z
     kind: text(`Later versions can add kinds. Today: ${PROBLEM_KINDS.map((kind) => `\`${kind}\``).join(', ')}.`),
     name: text('Of the source, subscription, node, instance or setting.').nullable(),
     summary: text('What is wrong, for people.'),
-    text: text('The same with the cure.'),
+    text: text('The same, followed by what to do.'),
     path: text('Its page in the console.'),
   })
   .meta({ id: 'OpenProblem' });

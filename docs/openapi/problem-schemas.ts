@@ -8,10 +8,10 @@ export const problemCodes = Object.keys(PROBLEMS) as ProblemCode[];
 export const problemDetail = z
   .strictObject({
     detail: z.string().min(1),
-    pointer: z.string().meta({ description: 'The place in the body, as a JSON pointer (RFC 6901).' }).optional(),
+    pointer: z.string().meta({ description: 'The field in the body, as a JSON pointer (RFC 6901).' }).optional(),
     parameter: z.string().meta({ description: 'The name of the query parameter or header.' }).optional(),
   })
-  .meta({ id: 'ProblemDetail', description: 'One mistake in a request.' });
+  .meta({ id: 'ProblemDetail', description: 'One error in a request.' });
 
 const MEMBERS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
   'duplicate-item': { contentDiffers, item: original },

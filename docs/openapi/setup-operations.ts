@@ -28,7 +28,7 @@ const CHANGE_CODES = [
 
 const definition = z.record(z.string(), z.unknown()).meta({
   description:
-    'The entry as sources.json or subscriptions.json has it, without `allow` and the members that name files. At most 64 KiB.',
+    'The entry as sources.json or subscriptions.json has it, without `allow` and the fields that name files. At most 64 KiB.',
 });
 
 const members = {
@@ -38,11 +38,11 @@ const members = {
   entry: definition,
   etag: text('For If-Match; also in the header ETag. This and the next three are null for a file.').nullable(),
   changedAt: time.nullable(),
-  changedBy: text('The client of the API key; `anonymous` without keys.').nullable(),
+  changedBy: text('The client of the API key; `anonymous` without API keys.').nullable(),
   secrets: z
     .strictObject({
       count: count('The secrets that verify a source, or sign a push.'),
-      urlOrigin: text('The protocol and host of a secret address.').nullable(),
+      urlOrigin: text('The protocol and host of a secret URL.').nullable(),
       hasAuthorization: z.boolean(),
       headerNames: z.array(z.string()),
     })
@@ -119,7 +119,7 @@ function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPat
   return {
     [`/v1/setup/${kind}/{name}`]: {
       get: {
-        ...operation(`get${noun}Setup`, `Read the entry of a ${one}`, 'Never with its secrets.'),
+        ...operation(`get${noun}Setup`, `Read the configuration of a ${one}`, 'Never with its secrets.'),
         requestParams: { path, header },
         responses: { 200: okWithEtag('The entry.', entry, exampleOf(kind)), ...problemResponses(...READ_CODES) },
       },
@@ -176,7 +176,7 @@ const list = z.strictObject({
   problems: z.array(z.string()),
   sources: z.array(entry),
   subscriptions: z.array(entry),
-  senders: z.array(z.string()).meta({ description: 'The well-known senders that `verify.scheme` can name.' }),
+  senders: z.array(z.string()).meta({ description: 'The senders with a preset, which `verify.scheme` can name.' }),
 });
 
 const change = z.strictObject({
@@ -249,15 +249,17 @@ export const setupOperations: ZodOpenApiPathsObject = {
     post: {
       operationId: 'rekeySetup',
       tags,
-      summary: 'Encrypt all secrets with the newest key',
+      summary: 'Encrypt all secrets with the newest encryption key',
       description: `That is the last line of SETUP_KEY_FILE. ${WHO}`,
       requestParams: { header },
       responses: {
         200: ok(
-          'No secret needs an earlier key, except those of `locked`.',
+          'No secret needs an earlier encryption key, except those of `locked`.',
           z.strictObject({
-            rekeyed: count('The entries that had an earlier key.'),
-            locked: z.array(z.string()).meta({ description: 'Those that no key decrypts, like `sources/shop`.' }),
+            rekeyed: count('The entries that had an earlier encryption key.'),
+            locked: z
+              .array(z.string())
+              .meta({ description: 'Those that no encryption key decrypts, like `sources/shop`.' }),
           }),
           { rekeyed: 2, locked: [] },
         ),
@@ -269,7 +271,7 @@ export const setupOperations: ZodOpenApiPathsObject = {
     get: {
       operationId: 'getSealedSetup',
       tags,
-      summary: 'Follow the stored entries',
+      summary: 'Follow the configuration in Redis',
       description: 'Only for the push workers of the service. The secrets are encrypted.',
       requestParams: { query: sealedQuery, header },
       responses: {

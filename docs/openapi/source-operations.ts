@@ -29,10 +29,10 @@ const held = z
 
 const forZoom = z
   .strictObject({ plainToken: z.string(), encryptedToken: z.string() })
-  .meta({ description: 'What Zoom expects when it checks the address.' });
+  .meta({ description: 'What Zoom expects in its verification handshake.' });
 const forEventGrid = z
   .strictObject({ validationResponse: z.string() })
-  .meta({ description: 'What Azure Event Grid expects when it checks the address.' });
+  .meta({ description: 'What Azure Event Grid expects in its verification handshake.' });
 
 const forOthers = z.record(z.string(), z.unknown()).meta({
   description:
@@ -97,7 +97,7 @@ const request = z
     path: z
       .string()
       .optional()
-      .meta({ description: 'What followed the name of the source in the address, like `/orders/paid`.' }),
+      .meta({ description: 'What followed the name of the source in the URL, like `/orders/paid`.' }),
     query: z.string().meta({ description: 'As it was written, without the question mark and without credentials.' }),
     headers: z
       .record(z.string(), z.string())
@@ -150,7 +150,7 @@ export const sourceOperations: ZodOpenApiPathsObject = {
       tags: ['sources'],
       summary: 'Deliver an event in the query, or verify the URL',
       description:
-        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the signature of the sender does not cover the URL. Such a request is listed among the checks of the source. With a signature or a body, it gets 400.',
+        'For senders that can only use GET. The query is saved like a form, without the token. Nothing is saved if there are no further parameters, because some senders verify a URL first, or if the signature of the sender does not cover the URL. Such a request is listed among the verification handshakes (`checks`) of the source. With a signature or a body, it gets 400.',
       requestParams,
       responses,
     },

@@ -191,7 +191,7 @@ function textFor(path: string, file: KeyFile): string {
   if (!/\/[/*]|"\$schema"/.test(before)) return `${JSON.stringify(file, null, 2)}\n`;
   const text = withElements(before, 'keys', file.keys);
   if (isDeepStrictEqual(parseKeyFile(text, Date.now()), file)) return text;
-  throw new FileError('it has the member "keys" twice; remove one');
+  throw new FileError('it has the field "keys" twice; remove one');
 }
 
 /** Readable by all, because instances often run as a different user. The hashes are useless to a thief. */

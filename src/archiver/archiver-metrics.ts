@@ -61,6 +61,6 @@ export function createArchiverMetrics(
       'archive_restored_items_total',
       'Items that an empty or older Redis got from the archive.',
     ),
-    failures: set.counter('archive_job_failures_total', 'Runs of a job that failed. It is repeated.', { task: JOBS }),
+    failures: set.counter('archive_job_failures_total', 'Runs of a job that failed. It is retried.', { task: JOBS }),
   };
 }

@@ -15,7 +15,7 @@ export async function restoreSetup(
   if (entries === 0) return;
   const restored = `Redis has its stored sources and subscriptions again: ${entries}`;
   const aboutKey =
-    'Their secrets need the set-up key of before in SETUP_KEY_FILE; without it, all secrets must be entered again';
+    'Their secrets need the previous encryption key in SETUP_KEY_FILE; without it, all secrets must be entered again';
   // A takeover has checked the key.
   observer.noticed('info', isOfSite === true ? restored : `${restored}. ${aboutKey}`);
 }

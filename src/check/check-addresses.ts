@@ -25,7 +25,7 @@ export function addressMistake(receiver: Receiver): string | null {
       : `nothing is pushed to this machine; with "npm run up", add "127.0.0.1" and "::1" to "allow"`;
   }
   return receiver.url.protocol === 'http:' && receiver.allow.length === 0
-    ? 'nothing is pushed to http:// outside the networks in "allow"; use https://, or list the private network of the receiver'
+    ? 'nothing is pushed to http:// outside the networks in "allow"; use https://, or list the private network of the endpoint'
     : null;
 }
 
@@ -34,7 +34,7 @@ export function addressWarnings(receiver: Receiver, addressesOf: AddressesOf): s
   const host = hostOf(receiver.url);
   return (isIP(host) === 0 ? addressesOf(host) : []).flatMap((address) => {
     const refusal = refusalOf(address, receiver);
-    return refusal === null ? [] : [`the name of the receiver resolves to ${address} here, and ${refusal}`];
+    return refusal === null ? [] : [`the host name of the endpoint resolves to ${address} here, and ${refusal}`];
   });
 }
 

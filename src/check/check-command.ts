@@ -110,5 +110,5 @@ function writeSchemas(folder: string): string {
     writeFileSync(join(folder, `${name}.schema.json`), `${JSON.stringify(schema, null, 2)}\n`);
     return `  ${`${name}.json`.padEnd(20)}"$schema": "./${name}.schema.json",`;
   });
-  return `The schemas are in ${folder}. For completion, make this the first member of each file:\n\n${lines.join('\n')}`;
+  return `The schemas are in ${folder}. For completion, make this the first field of each file:\n\n${lines.join('\n')}`;
 }

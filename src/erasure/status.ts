@@ -91,7 +91,7 @@ const OUT_OF_REACH = (
     ['former-nodes', 'The disks of Redis nodes that were removed, and of sites that have stepped down.'],
     ['logs', 'Logs have no contents, but digests and ids of events, and IP addresses of their senders.'],
     ['memory', 'Redis can keep erased bytes in its memory until it restarts. No request returns them.'],
-    ['consumers', 'Handlers and other consumers keep what they have received, and are not told of an erasure.'],
+    ['consumers', 'Handlers and other consumers keep what they have received, and are not notified of an erasure.'],
   ] as const
 ).map(([kind, detail]) => located(kind, 'out-of-reach', detail));
 

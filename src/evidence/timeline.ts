@@ -40,7 +40,7 @@ const GAPS = {
   unreadable: 'Answers, differences and actions cannot be read at the moment.',
   expired: 'Answers, differences and actions were removed when the content expired.',
   old: `Answers, differences and actions are kept for at most ${MAX_AGE_MS / 86_400_000} days. Older ones are no longer kept.`,
-  lost: 'Some attempts, answers, differences or actions may no longer be kept, because the room for them is limited.',
+  lost: 'Some attempts, answers, differences or actions may no longer be kept, because the delivery history has a quota.',
   noFailure: 'The attempts before it was parked are no longer kept, for example after a rebuild from the archive.',
   noSuccess: 'The time and answer of a successful attempt are no longer kept, or are not recorded yet.',
 } as const;

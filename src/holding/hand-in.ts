@@ -30,7 +30,7 @@ type Progress = { readonly saved: Set<number>; fault: { readonly text: string; r
 type Line = { readonly file: HeldFile; readonly index: number; readonly webhook: LateWebhook };
 
 const UNREADABLE = {
-  damaged: 'is damaged. Restore it, or delete it and let the sender repeat that time',
+  damaged: 'is damaged. Restore it, or delete it and have the sender resend the webhooks of that time',
   newer: 'was written by a later version. Update this one',
 };
 /** After these, every further save would fail, too. */

@@ -12,7 +12,7 @@ export const LIMITS: PlaceLimits = { maxBytes: 2 ** 30, maxFiles: 100_000, minFr
 /** A small disk of its own keeps only this share free. */
 const MIN_FREE_SHARE = 0.1;
 
-const NO_LABEL = `it has no ${LABEL}. Mount its volume. If the place is new or lost for good, create an empty file with this name there`;
+const NO_LABEL = `it has no ${LABEL}. Mount its volume. If the folder or bucket is new or lost for good, create an empty file with this name there`;
 /** An empty label in a folder of its own would hide the claims of the other site. */
 const NO_SHARED_LABEL = `it has no ${LABEL}, so it is not the location that both sites share. Mount its volume, or correct HOLD_URL. If it is lost for good, see "Limits" in docs/second-site.md`;
 

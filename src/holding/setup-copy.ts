@@ -26,7 +26,7 @@ export class SetupCopy {
   get problem(): string | null {
     return (
       this.#failure &&
-      `The set-up cannot be copied to ${this.#files.place}: ${this.#failure.reason}. An instance that starts while Redis is away would not know the latest changes.`
+      `The sources and subscriptions cannot be copied to ${this.#files.place}: ${this.#failure.reason}. An instance that starts while Redis is down would not know the latest changes.`
     );
   }
 

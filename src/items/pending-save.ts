@@ -170,7 +170,7 @@ export class PendingSave {
 
   /** After an unknown result, the item may exist, so the error must not say that nothing was saved. */
   get #fullFailure(): ServiceFailure {
-    return new ServiceFailure(this.#unknown === null ? 'storage-full' : 'not-replicated', 'the store is full');
+    return new ServiceFailure(this.#unknown === null ? 'storage-full' : 'not-replicated', 'Redis is full');
   }
 
   #respond({ request, waiter }: Waiting, result: SaveOutcome | Error): void {

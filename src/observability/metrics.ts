@@ -85,7 +85,7 @@ export function createMetrics(labels: MetricLabels) {
     ),
     subscriptionStopped: set.gauge(
       'subscription_stopped',
-      '1 while a subscription delivers nothing: no push workers run, its receiver is down, or too many items are unfinished.',
+      '1 while a subscription delivers nothing: no push workers run, its endpoint is down, or too many items are unfinished.',
       { subscription: [] },
     ),
     subscriptionBehind: set.gauge(

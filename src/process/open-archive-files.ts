@@ -5,7 +5,7 @@ import type { FileLocation } from '../files/place.ts';
 import { HAS_CHECKSUM } from '../zstd.ts';
 import { type Config, ConfigError } from './config.ts';
 
-const NOUNS = { ARCHIVE: THE_ARCHIVE, STANDBY: THE_ARCHIVE, HOLD: 'the holding place' } as const;
+const NOUNS = { ARCHIVE: THE_ARCHIVE, STANDBY: THE_ARCHIVE, HOLD: 'the storage for held webhooks' } as const;
 
 /** The prefix of a location's settings. */
 export type LocationKind = keyof typeof NOUNS;

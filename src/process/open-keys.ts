@@ -42,7 +42,7 @@ export function openKeys(
         ? ''
         : ` and ${reachedAt(config)} can be reached by other machines`;
       throw new FileError(
-        `${path} does not exist${danger}: restore it, create a key with "${commandName('key')} create", or set AUTH=off to let everybody read and save`,
+        `${path} does not exist${danger}: restore it, create an API key with "${commandName('key')} create", or set AUTH=off to let everybody read and save`,
       );
     }
   };

@@ -4,7 +4,7 @@ import { FileError, type ReadFile } from '../access/json-file.ts';
 import { type SetupKeys, setupKeysIn } from '../access/setup-key.ts';
 import { type FileReporting, openFile } from './open-file.ts';
 
-const CURE = `Restore the key if there was one; otherwise create it with "${commandName('key')} setup", and give its path to the instances and the push workers as SETUP_KEY_FILE.`;
+const CURE = `Restore the encryption key if there was one; otherwise create it with "${commandName('key')} setup", and give its path to the instances and the push workers as SETUP_KEY_FILE.`;
 
 /**
  * Calls `use` with each version of the file until `stop`. The service starts without it, because entries of files need no key.
@@ -12,7 +12,8 @@ const CURE = `Restore the key if there was one; otherwise create it with "${comm
  */
 export function openSetupKeys(path: string | undefined, use: (keys: SetupKeys) => void, reporting: FileReporting) {
   let mistake: string | null = 'SETUP_KEY_FILE is not set';
-  const whyNoKey = (): string => `Nothing can be stored without a key for its secrets (${mistake}). ${CURE}`;
+  const whyNoKey = (): string =>
+    `Nothing can be stored without an encryption key for its secrets (${mistake}). ${CURE}`;
   if (path === undefined) return { whyNoKey, stop: (): void => {} };
   const load = (readFile: ReadFile): SetupKeys => {
     try {

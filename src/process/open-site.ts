@@ -25,7 +25,7 @@ const WHY_PASSIVE: Readonly<Record<Role, string | null>> = {
   undecided: null,
   standby: 'this site is a standby, and takes only webhooks; send the request to the active site',
   'stepped-down': 'another site has taken over, and this one takes only webhooks; send the request to the active site',
-  'taking-over': 'this site is taking over, and takes only webhooks until then; repeat the request',
+  'taking-over': 'this site is taking over, and takes only webhooks until then; retry the request',
 };
 
 export type OpenSite = {

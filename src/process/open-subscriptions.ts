@@ -17,7 +17,7 @@ const RETRY_MS = 1_000;
 const STALE_MS = 1.5 * INTERVAL_MS;
 
 const OTHER_SPACE =
-  'this subscription is not used, because its waiting and parked items belong to another space; choose another name, or delete it with a key of that space';
+  'this subscription is not used, because its waiting and parked items belong to another space; choose another name, or delete it with an API key of that space';
 
 /**
  * Watches the subscriptions file, see `openBothOrigins`. Skips subscriptions whose name belongs to another space. Queries the store

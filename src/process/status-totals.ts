@@ -49,6 +49,6 @@ export async function fileProblems({ fileInvalid }: Metrics): Promise<Finding[]>
   return invalid.map(({ labels }) => ({
     kind: 'setup',
     name: String(labels.file),
-    text: `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the mistake.`,
+    text: `The changed ${labels.file} is invalid, so its previous version stays in use. The log names the error.`,
   }));
 }

@@ -5,7 +5,7 @@ import type { AddressRules } from '../subscriptions/receiver-address.ts';
 import { NotConnected } from './failure-reasons.ts';
 
 export function refusal(address: string, target: AddressRules & { readonly url: URL }): NotConnected {
-  const refused = `the address of the receiver is not allowed: ${address}.`;
+  const refused = `the IP address of the endpoint is not allowed: ${address}.`;
   const entry = targetFor(target.url, address, target.allowsLoopback);
   if (entry === null) return new NotConnected(`${refused} The reason: ${NO_TARGET}`);
   return new NotConnected(

@@ -23,7 +23,7 @@ const NO_INSTANCE = problem(
   'redis-away',
   null,
   '/console/overview',
-  'No instance answers: Redis or all instances are away, so nothing is saved or delivered.',
+  'No instance answers: Redis or all instances are down, so nothing is saved or delivered.',
   'Start them, or read their logs.',
 );
 

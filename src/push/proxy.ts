@@ -85,4 +85,4 @@ function loginOf({ username, password }: URL): Record<string, string> {
 const refusalOf = (status: number): string =>
   status === 407
     ? 'the proxy wants another user or password in HTTPS_PROXY (status 407)'
-    : `the proxy does not connect to the receiver (status ${status})`;
+    : `the proxy does not connect to the endpoint (status ${status})`;

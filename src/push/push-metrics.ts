@@ -13,7 +13,7 @@ export function createPushMetrics(labels: CommonLabels) {
       '1 while a changed file is invalid and its previous version stays in use.',
       { file: ['SUBSCRIPTIONS_FILE'] },
     ),
-    attempts: set.counter('push_attempts_total', 'Items posted to receivers, by subscription and outcome.', {
+    attempts: set.counter('push_attempts_total', 'Items posted to endpoints, by subscription and outcome.', {
       subscription: [],
       outcome: [],
     }),

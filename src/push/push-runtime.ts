@@ -28,7 +28,7 @@ export async function startPush(config: PushConfig, version: string, logger: Log
   const { PUSH_KEY: key, ITEMS_URL: baseUrl } = config;
   const channels = new ServiceChannels(baseUrl, key);
   const { proxy } = config;
-  if (proxy !== null) logger.info({ host: proxy.url?.host }, 'receivers with https:// are reached through HTTPS_PROXY');
+  if (proxy !== null) logger.info({ host: proxy.url?.host }, 'endpoints with https:// are reached through HTTPS_PROXY');
   const reports = new ReceiverReports(baseUrl, key);
   const deps = { channels, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
   const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();

@@ -25,7 +25,8 @@ export async function followStored(
     const answer = await channels.sealed(known, signal).catch((error: Error) => error);
     if (signal.aborted) return;
     if (answer instanceof Error) {
-      if (answer.message !== lastReason) logger.warn({ reason: answer.message }, 'stored entries cannot be read');
+      if (answer.message !== lastReason)
+        logger.warn({ reason: answer.message }, 'the configuration in Redis cannot be read');
       lastReason = answer.message;
       await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
       continue;
@@ -58,10 +59,10 @@ export function storedReceivers(entries: readonly OpenEntry[], rules: Rules): Ma
 
 function storedReceiver({ record, consumer, secrets, problem }: OpenEntry, rules: Rules): Receiver | Mistake {
   const address = secrets && addressOf(record.entry, secrets);
-  if (!consumer?.push || !address) return { mistake: problem?.detail ?? 'It has no receiver.' };
+  if (!consumer?.push || !address) return { mistake: problem?.detail ?? 'It has no endpoint.' };
   const { signers, targets, allowsLoopback } = rules;
   const refusal = whyNotAllowed(address, targets, addTarget);
-  if (refusal !== null) return { mistake: `Its address ${refusal}.` };
+  if (refusal !== null) return { mistake: `Its URL ${refusal}.` };
   try {
     const files = { subscriptions: '', sources: undefined, signers, allowsLoopback };
     const receiver = receiverOf(consumer, consumer.push, files, filesOf(secrets));

@@ -83,7 +83,7 @@ async function checkInstances(set: WatchedShard, { watch, access, keyspace }: Re
     return String(clients).split(` name=${name} `).length - 1;
   };
   const what =
-    'not all instances are connected to the set and the cluster: set REDIS_CLUSTER and REDIS_SENTINELS for each';
+    'not all instances are connected to the Sentinel deployment and the cluster: set REDIS_CLUSTER and REDIS_SENTINELS for each';
   await until(what, async () => {
     const master = set.master as string;
     const inSet = await countAt(master, 'items-migrating-commit');

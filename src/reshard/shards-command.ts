@@ -73,7 +73,7 @@ export async function runShardsCommand(
   let set: WatchedShard | null = null;
   if (command === 'import') {
     if (config.REDIS_SENTINELS === undefined)
-      throw new Error('REDIS_SENTINELS is unset: set it to the Sentinels of the set to import');
+      throw new Error('REDIS_SENTINELS is unset: set it to the Sentinels of the deployment to import');
     const ofSet = accessOf({ ...config, REDIS_CLUSTER: undefined });
     set = (await watchAll(ofSet, 1, 'the Sentinels in REDIS_SENTINELS report no master')).shardOf(0);
   }

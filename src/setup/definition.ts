@@ -32,7 +32,7 @@ export function forbiddenMembers(kind: Kind, name: string, entry: Definition): s
       if (place === 'push' && member === 'allow')
         return `${at}: is only for files; the operator lists private networks in PUSH_TARGETS`;
       if (!/^[a-zA-Z]+Files?$/.test(member)) return [];
-      return `${at}: a stored entry can name no file; leave it out, and set secrets with PUT /v1/setup/${kind}/${name}/secrets`;
+      return `${at}: a configuration from the console or API can name no file; leave it out, and set secrets with PUT /v1/setup/${kind}/${name}/secrets`;
     }),
   );
 }

@@ -19,7 +19,7 @@ type KnownDeps = {
 
 const MAX_NAMED = 5;
 const FORGOTTEN =
-  'Redis has lost the stored sources and subscriptions, and the service goes on with those that it knew. Restore or rebuild Redis, or save any entry again, which writes all of them back.';
+  'Redis has lost the stored sources and subscriptions, and the service goes on with those that it knew. Restore or rebuild Redis, or save any one of them again, which writes all of them back.';
 
 export class KnownSetup {
   readonly #deps: KnownDeps;
@@ -84,9 +84,8 @@ export class KnownSetup {
     const unread = [...withProblem('invalid'), ...this.#damaged];
     return [
       locked.length > 0 &&
-        `The set-up key is missing or wrong, so the secrets of ${listOf(locked)} cannot be decrypted. ${LOST_KEY} Until then, these sources answer 503 and these pushes wait.`,
-      unread.length > 0 &&
-        `This instance cannot read the stored ${listOf(unread)}. Update it, or save these entries again.`,
+        `The encryption key is missing or wrong, so the secrets of ${listOf(locked)} cannot be decrypted. ${LOST_KEY} Until then, these sources answer 503 and these pushes wait.`,
+      unread.length > 0 && `This instance cannot read the stored ${listOf(unread)}. Update it, or save them again.`,
       this.isForgotten && this.#entries.size > 0 && FORGOTTEN,
     ].filter((text) => text !== false);
   }

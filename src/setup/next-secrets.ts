@@ -28,7 +28,7 @@ export const newSecrets = z.strictObject({
     description: 'Keeps so many of the newest present ones: 1 with a new secret begins a rotation, 1 alone ends it.',
   }),
   generate: z.boolean().optional().meta({ description: 'Makes a signing secret for a push.' }),
-  url: text.nullable().optional().meta({ description: 'The address of a push that has no `url` in its entry.' }),
+  url: text.nullable().optional().meta({ description: 'The URL of a push that has no `url` in its configuration.' }),
   authorization: text.nullable().optional().meta({ description: 'The header Authorization of a push.' }),
   headers: z.record(z.string().max(100), text).nullable().optional().meta({ description: 'Its further headers.' }),
 });
@@ -41,7 +41,7 @@ type Subject = Pick<StoredEntry, 'kind' | 'name' | 'entry'>;
 const generated = (): string => `whsec_${randomBytes(32).toString('base64')}`;
 
 const OTHER_HOST =
-  'The host changes, so the stored authorization and headers are discarded. Enter them again if the new receiver needs them.';
+  'The host changes, so the stored authorization and headers are discarded. Enter them again if the new endpoint needs them.';
 
 /** For a new definition. `before` is undefined for a new entry. */
 export function secretsForEntry(next: Subject, before: Definition | undefined, present: Secrets): NextSecrets {
@@ -59,7 +59,7 @@ export function secretsForEntry(next: Subject, before: Definition | undefined, p
   const isSameHost = addressOf(before ?? {}, present)?.origin === addressOf(next.entry, secrets)?.origin;
   return withSigningSecret(next, isSameHost ? secrets : withoutCredentials(secrets), [
     ...(!isSameHost && hasCredentials(present) ? [OTHER_HOST] : []),
-    ...(present.url !== secrets.url ? ['The secret address is discarded, because the entry now has a url.'] : []),
+    ...(present.url !== secrets.url ? ['The secret URL is discarded, because the subscription now has push.url.'] : []),
   ]);
 }
 
@@ -102,13 +102,13 @@ const STRIPE_API_KEY = /^[srp]k_(?:live|test)_/;
 const SOURCE_DROPS =
   'A present secret is removed. Webhooks that the sender still signs with it are rejected; keep both until the sender has changed. A handler that gets the original requests needs the new secret, too.';
 const PUSH_DROPS =
-  'A present signing secret is removed. A receiver that still checks with it rejects every push; keep both until it has the new one.';
+  'A present signing secret is removed. A handler that still checks with it rejects every push; keep both until it has the new one.';
 
 function pushSecretsWith(given: NewSecrets, entry: Definition, present: Secrets) {
   const push = objectIn(entry['push']);
   if (push === null) throw invalid('', 'only a subscription with push has secrets');
   const { url = present.url } = given;
-  if (url !== null && push['url'] !== undefined) throw invalid('/url', 'needs an entry without push.url');
+  if (url !== null && push['url'] !== undefined) throw invalid('/url', 'needs a subscription without push.url');
   if (url !== null) check('/url', () => addressWithLoginIn(url));
   const address = addressOf(entry, { url });
   const base = address?.origin === addressOf(entry, present)?.origin ? present : withoutCredentials(present);
@@ -116,7 +116,7 @@ function pushSecretsWith(given: NewSecrets, entry: Definition, present: Secrets)
   const headers = given.headers === undefined ? base.headers : (given.headers ?? {});
   const next = { ...base, url, authorization, headers };
   // They belong to one host, so they cannot wait for whichever comes first.
-  if (address === null && hasCredentials(next)) throw invalid('/url', 'is missing; credentials need an address');
+  if (address === null && hasCredentials(next)) throw invalid('/url', 'is missing; credentials need a URL');
   if (authorization !== null) check('/authorization', () => headerIn(authorization));
   for (const value of Object.values(headers)) check('/headers', () => headerIn(value));
   const isDiscarded =

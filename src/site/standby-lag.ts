@@ -52,7 +52,7 @@ export function siteProblemsIn(view: SiteView, nowMs: number): SiteProblem[] {
     ...lagging.map(({ site, atMs, failure }): SiteProblem => {
       const since = new Date(atMs).toISOString().replace(/\.\d+/, '');
       const why = failure ?? 'its archiver is stopped or slow';
-      const cure = `If the standby is gone for good, delete ${reportName(site)} in the holding place.`;
+      const cure = `If the standby is gone for good, delete ${reportName(site)} at HOLD_URL.`;
       const text = `The standby ${site} has no copy of the items since ${since}, which a takeover would miss: ${why}. ${cure}`;
       return { kind: 'standby-lag', name: site, text };
     }),
@@ -75,11 +75,11 @@ function problemOfRole({ site: { name }, role, newest, reports, failure, recover
   if (role === 'taking-over')
     return `The site ${name} has claimed the service, but its Redis lacks the items: it only holds webhooks. Unless "archive take-over --yes" is running, run it again.`;
   if (failure !== null)
-    return `The site ${name} would not notice a takeover: ${failure}. Let it reach the holding place again. If the other site takes over before that, turn this one off.`;
+    return `The site ${name} would not notice a takeover: ${failure}. Let it reach HOLD_URL again. If the other site takes over before that, turn this one off.`;
   const other = reports?.find(({ site, copy }) => site !== name && copy === null)?.site;
   if (role === 'active' && newest === null && other !== undefined)
-    return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see docs/second-site.md#set-it-up. If ${other} is only a former name, delete ${reportName(other)} in the holding place.`;
+    return `The sites ${name} and ${other} are both active, so each lacks the other's items. Give the standby STANDBY_OF, see docs/second-site.md#set-it-up. If ${other} is only a former name, delete ${reportName(other)} at HOLD_URL.`;
   if (role === 'standby' && reports !== null && other === undefined)
-    return `The standby ${name} finds no active site in the holding place, so nobody may save what it holds. Give both the same HOLD_URL, and each its own SITE.`;
+    return `The standby ${name} finds no active site at HOLD_URL, so nobody may save what it holds. Give both the same HOLD_URL, and each its own SITE.`;
   return null;
 }

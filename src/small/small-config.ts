@@ -21,7 +21,7 @@ export function loadSmallConfig(given: Environment, readFile: (path: string) => 
   // Its Redis writes to the disk before each reply anyway, and in version 7.0 it cannot be asked.
   const env: Environment = { ...given, DURABILITY: given['DURABILITY'] === 'disk' ? '' : given['DURABILITY'] };
   const instance = loadConfig(env, readFile);
-  if (instance.REDIS_URL === undefined) throw new ConfigError('the small set-up needs REDIS_URL');
+  if (instance.REDIS_URL === undefined) throw new ConfigError('the small deployment needs REDIS_URL');
   if (instance.PORT === 0) throw new ConfigError('PORT must not be 0, because the push workers connect to it');
   const ITEMS_URL = `http://${ownAddress(instance.HOST)}:${instance.PORT}`;
   const push = loadPushConfig({ ...env, PORT: env['PUSH_PORT'] || '0', ITEMS_URL }, readFile);

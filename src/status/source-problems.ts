@@ -67,11 +67,11 @@ export function problemsOfSource(facts: SourceFacts, nowMs: number): Problem[] {
   const quietMs = nowMs - (lastEventMs ?? expected?.sinceMs ?? nowMs);
   if (quietMs > (expected?.everyMs ?? Infinity)) {
     const summary = `Source ${name}: no webhook has come for ${durationText(quietMs)}.`;
-    const cure = 'Check at the sender that the webhook is still on, and has the right address.';
+    const cure = 'Check at the sender that the webhook is still on, and has the right URL.';
     problems.push(problem('source-quiet', name, sourcePath(name), summary, cure));
   }
   if (differingLastDay > 0) {
-    const summary = `Source ${name} has sent ${counted(differingLastDay, 'repeat')} with another content in the last day.`;
+    const summary = `Source ${name} has sent ${counted(differingLastDay, 'duplicate')} with other content in the last day.`;
     const doubt =
       differingLastDay === 1
         ? 'It was not saved, and may be another event.'

@@ -47,11 +47,11 @@ function ofCondition({ place, choices }: Condition, items: readonly Item[]): str
   return [...new Set(warnings)];
 }
 
-const ONLY_OBJECTS = 'recent items have an object there; name one of its members';
+const ONLY_OBJECTS = 'recent items have an object there; name one of its fields';
 
 function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
   const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
-  if (missing !== null) return [`${missing}. Items without a key have no order`];
+  if (missing !== null) return [`${missing}. Items without an order key have no order`];
   const hasSeveral =
     ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item).length > 1);
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];

@@ -29,7 +29,10 @@ export const outdatedRule = z
       ),
     steps: z
       .record(placeText, order)
-      .refine((given) => Object.keys(given).length === 1, 'must have one place, like {"/status": ["sent", "read"]}')
+      .refine(
+        (given) => Object.keys(given).length === 1,
+        'must have one field path, like {"/status": ["sent", "read"]}',
+      )
       .optional()
       .describe(
         'One field path with up to 50 values in their order, such as `{ "/status": ["sent", "read"] }`. It decides between equal versions, or alone without `version`. `*` is every other value, and values in an inner list are the same step.',

@@ -12,7 +12,7 @@ export function addressWithLoginIn(text: string): {
   readonly login: Readonly<Record<string, string>>;
 } {
   const url = addressIn(onlyLineIn(text));
-  if (url === null) throw new FileError('it must contain one https:// address');
+  if (url === null) throw new FileError('it must contain one https:// URL');
   if (url.username === '' && url.password === '') return { url, login: {} };
   const credentials = Buffer.from(unescape(`${url.username}:${url.password}`)).toString('base64');
   url.username = '';

@@ -143,7 +143,7 @@ test('the first page names a source that rejects, and the sources name their sen
 test('a repeat that may be another event is among the problems, and marked in the list', async () => {
   const { page } = await openPage(`${url}/console/overview`);
   const problems = cardOf(page, 'Problems');
-  await expectText(problems, 'warehouse has sent 1 repeat with another content');
+  await expectText(problems, 'warehouse has sent 1 duplicate with other content');
   // Stripe has an id for each event, so its repeats are the same event.
   expect(await problems.innerText()).not.toContain('stripe has sent');
   await problems.getByRole('link', { name: /^Source warehouse has sent/ }).click();

@@ -124,7 +124,9 @@ describe('while there is no key file', () => {
     async (danger, settings) => {
       await using service = startService(settings);
       expect(await service.ended()).toMatchObject({ code: 1 });
-      expect(service.stderr).toContain(`API_KEYS_FILE: ${path} does not exist${danger}: restore it, create a key with`);
+      expect(service.stderr).toContain(
+        `API_KEYS_FILE: ${path} does not exist${danger}: restore it, create an API key with`,
+      );
     },
   );
 

@@ -184,7 +184,7 @@ async function checkCopy(deps: TakeOverDeps, { newest, listing }: Takeovers, fai
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
     throw refusal(
       newest !== null && newest.site !== site.name
-        ? `The site ${newest.site} has taken over. To go back, ${first}see "Switch back" in docs/second-site.md.`
+        ? `The site ${newest.site} has taken over. To switch back, ${first}see "Switch back" in docs/second-site.md.`
         : `The site ${site.name} is no standby, because its Redis has data. Run "archive take-over" at the standby.`,
     );
   if (!acceptsLoss && !(await hasNoGaps(own)))

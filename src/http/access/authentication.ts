@@ -57,7 +57,7 @@ export function authenticate(
   app.decorate('failedLogin', (request, problem, client) => {
     const { waitMs } = failures.take(networkOf(request.ip), nowMs());
     // Not audited: an attacker could fill the disk.
-    if (waitMs > 0) return tooMany('too many wrong keys, passwords or tokens', Math.ceil(waitMs / 1_000));
+    if (waitMs > 0) return tooMany('too many wrong API keys, passwords or tokens', Math.ceil(waitMs / 1_000));
     audit(auditLog, request, { event: 'authentication', outcome: 'rejected', client });
     return problem;
   });
@@ -73,7 +73,7 @@ export function authenticate(
       // Also without API keys, subscriptions can have a space.
       if (authorization !== undefined && keys.callerOf(authorization) === PUSH_CALLER) request.caller = PUSH_CALLER;
       if (scopes.length > 0 && keys.isUndecided?.() === true)
-        throw new ServiceFailure('store-unavailable', 'it is not known yet whether keys are required');
+        throw new ServiceFailure('store-unavailable', 'it is not known yet whether API keys are required');
       return;
     }
     const apiKey = request.headers['x-api-key'];

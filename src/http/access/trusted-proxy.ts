@@ -47,7 +47,7 @@ function addRange(list: BlockList, range: string): void {
   const most = version === 6 ? 128 : 32;
   const prefix = bits === undefined ? most : Number(bits);
   if (version === 0 || prefix > most) {
-    throw new Error(`TRUST_PROXY: ${range} is not an address, a CIDR range, loopback or private`);
+    throw new Error(`TRUST_PROXY: ${range} is not an IP address, a CIDR range, loopback or private`);
   }
   list.addSubnet(address, prefix, version === 6 ? 'ipv6' : 'ipv4');
 }

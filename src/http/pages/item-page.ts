@@ -136,10 +136,10 @@ const timeText = (time: string | null): string =>
 
 function repeatsText(repeats: ItemHistory['repeats']): string {
   const count = repeats.reduce((sum, one) => sum + one.count, 0);
-  if (count === 0) return 'Its sender has not repeated it lately.';
+  if (count === 0) return 'Its sender has sent no duplicate lately.';
   const differing = repeats.reduce((sum, one) => sum + one.differing, 0);
-  const times = `Its sender repeated it ${count === 1 ? 'once' : `${count} times`}, last at ${timeText(repeats.at(-1)?.at ?? null)}.`;
-  return differing === 0 ? times : `${times} Repeats with another content: ${differing}.`;
+  const times = `Its sender sent it again ${count === 1 ? 'once' : `${count} times`}, last at ${timeText(repeats.at(-1)?.at ?? null)}.`;
+  return differing === 0 ? times : `${times} Duplicates with other content: ${differing}.`;
 }
 
 function textOf({ id, createdAt, repeats, deliveries }: ItemHistory): string {

@@ -36,10 +36,10 @@ function parse<T extends z.ZodType>(schema: T, input: unknown, where: Where): z.
   if (result.success) return result.data;
   const errors = result.error.issues.flatMap((issue) =>
     issue.code === 'unrecognized_keys'
-      ? issue.keys.map((key) => ({ ...where([...issue.path, key]), detail: 'is not a known member' }))
+      ? issue.keys.map((key) => ({ ...where([...issue.path, key]), detail: 'is not a known field' }))
       : [{ ...where(issue.path), detail: detailOf(issue) }],
   );
-  throw new ProblemError('validation-failed', 'the request has invalid members or parameters', {
+  throw new ProblemError('validation-failed', 'the request has invalid fields or parameters', {
     errors: errors.slice(0, MAX_ERRORS),
   });
 }

@@ -55,7 +55,7 @@ export function toProblem(
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
       return new ProblemError('unsupported-media-type', 'the body must be application/json');
     case 'FST_ERR_BAD_URL':
-      return new ProblemError('bad-request', 'the address is not a valid URL');
+      return new ProblemError('bad-request', 'the URL is not valid');
     default:
   }
   if (error.statusCode !== undefined && error.statusCode >= 400 && error.statusCode < 500) {
@@ -68,14 +68,14 @@ export function toProblem(
 function failureDetail({ code }: ServiceFailure): string {
   switch (code) {
     case 'store-unavailable':
-      return 'the store did not respond in time; repeat the request';
+      return 'Redis did not respond in time; retry the request';
     case 'not-replicated':
-      return 'Redis did not confirm it in time; repeat the request';
+      return 'Redis did not confirm it in time; retry the request';
     case 'overloaded':
-      return 'too many requests are waiting; repeat the request later';
+      return 'too many requests are waiting; retry the request later';
     case 'draining':
-      return 'this instance is shutting down; repeat the request';
+      return 'this instance is shutting down; retry the request';
     case 'storage-full':
-      return 'the store is out of memory; this attempt saved nothing';
+      return 'Redis is out of memory; this attempt saved nothing';
   }
 }

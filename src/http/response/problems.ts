@@ -18,7 +18,7 @@ export const PROBLEMS = {
     'Forbidden',
     'The API key is valid, but lacks the scope that detail names. Ask the operators for a key that has it.',
   ),
-  'not-found': kindOf(404, 'Not found', 'This address does not exist. /docs lists all addresses.'),
+  'not-found': kindOf(404, 'Not found', 'This URL does not exist. /docs lists all routes.'),
   'item-not-found': kindOf(404, 'No such item', 'The item does not exist, or it was erased.'),
   'method-not-allowed': kindOf(405, 'Method not allowed', 'Use one of the methods in the Allow header.'),
   'request-timeout': kindOf(408, 'Request timeout', 'The request took too long to arrive. Send it again.'),
@@ -30,7 +30,7 @@ export const PROBLEMS = {
   'save-in-progress': kindOf(
     409,
     'Save in progress',
-    'Another request is saving this item. Repeat the request after Retry-After.',
+    'Another request is saving this item. Retry the request after Retry-After.',
   ),
   'subscription-in-use': kindOf(
     409,
@@ -45,7 +45,7 @@ export const PROBLEMS = {
   'setup-key-missing': kindOf(
     409,
     'Set-up key missing',
-    'The service lacks the key for stored secrets. Its operators must create or restore SETUP_KEY_FILE. If the key is lost, all secrets must be entered again.',
+    'The service lacks the encryption key for stored secrets. Its operators must create or restore SETUP_KEY_FILE. If the key is lost, all secrets must be entered again.',
   ),
   'cannot-sign': kindOf(
     409,
@@ -65,14 +65,14 @@ export const PROBLEMS = {
   'precondition-failed': kindOf(
     412,
     'Precondition failed',
-    'Somebody has created, changed or deleted the entry since you read it. Read it again, and repeat your change.',
+    'Somebody has created, changed or deleted this source or subscription since you read it. Read it again, and repeat your change.',
   ),
   'payload-too-large': kindOf(
     413,
     'Payload too large',
     'A body can have up to 8 MiB. To send more, stream the items as lines (application/x-ndjson).',
   ),
-  'uri-too-long': kindOf(414, 'URI too long', 'Shorten the address.'),
+  'uri-too-long': kindOf(414, 'URI too long', 'Shorten the URL.'),
   'unsupported-media-type': kindOf(
     415,
     'Unsupported media type',
@@ -81,7 +81,7 @@ export const PROBLEMS = {
   'validation-failed': kindOf(
     422,
     'Validation failed',
-    '`errors` lists each mistake and its place. Correct them before you retry.',
+    '`errors` lists each error and its field. Correct them before you retry.',
   ),
   'idempotency-key-reused': kindOf(
     422,
@@ -91,35 +91,35 @@ export const PROBLEMS = {
   'rate-limited': kindOf(
     429,
     'Too many requests',
-    'This client exceeds its limit. Repeat the request after Retry-After, and send fewer in parallel.',
+    'This client exceeds its limit. Retry the request after Retry-After, and send fewer in parallel.',
   ),
   'headers-too-large': kindOf(431, 'Headers too large', 'Send fewer or shorter headers.'),
   'internal-error': kindOf(
     500,
     'Internal error',
-    'The service has an error. Report the requestId to its operators. You can repeat the request.',
+    'The service has an error. Report the requestId to its operators. You can retry the request.',
   ),
-  'bad-gateway': kindOf(502, 'Bad gateway', 'No instance responded. Repeat the request.'),
+  'bad-gateway': kindOf(502, 'Bad gateway', 'No instance responded. Retry the request.'),
   'store-unavailable': kindOf(
     503,
     'Store unavailable',
-    'Redis did not respond in time. The item may or may not be saved or erased. Repeating the request is safe.',
+    'Redis did not respond in time. The item may or may not be saved or erased. Retrying the request is safe.',
   ),
   'not-replicated': kindOf(
     503,
     'Not replicated',
-    'Redis, or one of its replicas, did not confirm in time. The item may or may not be saved or erased. Repeating the request is safe.',
+    'Redis, or one of its replicas, did not confirm in time. The item may or may not be saved or erased. Retrying the request is safe.',
   ),
   overloaded: kindOf(
     503,
     'Overloaded',
-    'Too many requests are waiting. This one was not started. Repeat it after Retry-After.',
+    'Too many requests are waiting. This one was not started. Retry it after Retry-After.',
   ),
-  draining: kindOf(503, 'Draining', 'This instance is shutting down and did not start the request. Repeat it.'),
+  draining: kindOf(503, 'Draining', 'This instance is shutting down and did not start the request. Retry it.'),
   'secrets-locked': kindOf(
     503,
     'Secrets locked',
-    'The service cannot decrypt the secret of this source. Its operators must restore the set-up key, or enter all secrets again. Repeat the request later.',
+    'The service cannot decrypt the secret of this source. Its operators must restore the encryption key, or enter all secrets again. Retry the request later.',
   ),
   'not-ready': kindOf(
     503,
@@ -129,7 +129,7 @@ export const PROBLEMS = {
   'gateway-timeout': kindOf(
     504,
     'Gateway timeout',
-    'No instance responded in time. The item may or may not be saved. Repeating the request is safe.',
+    'No instance responded in time. The item may or may not be saved. Retrying the request is safe.',
   ),
   'storage-full': kindOf(
     507,

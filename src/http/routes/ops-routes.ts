@@ -13,8 +13,8 @@ const UNCACHED = { 'cache-control': 'no-store' };
 const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, string>> = {
   starting: 'this instance is starting',
   draining: 'this instance is shutting down',
-  misconfigured: 'this instance saves nothing, because the store could lose it',
-  'store-unreachable': 'the store is unavailable for longer than a failover takes',
+  misconfigured: 'this instance saves nothing, because Redis could lose it',
+  'store-unreachable': 'Redis is unavailable for longer than a failover takes',
 };
 const NO_SUBSCRIPTIONS = 'this instance saves items, but cannot serve its subscriptions';
 

@@ -19,7 +19,7 @@ const sentContent = z
   .meta({
     id: 'Content',
     description:
-      'Any JSON value, by default up to 1 MiB in UTF-8 and 96 levels of objects and arrays. Members keep their order, and numbers their digits. ' +
+      'Any JSON value, by default up to 1 MiB in UTF-8 and 96 levels of objects and arrays. Fields keep their order, and numbers their digits. ' +
       'Two strings are the same content if their characters are equal; two other values, if their canonical forms (RFC 8785) are.',
   });
 
@@ -38,7 +38,7 @@ export const dedupKey = z
 
 /** An item to save: a request body, a line of a stream or an element of a batch. */
 export const newItem = z
-  .strictObject({ content: sentContent, dedupKey: dedupKey.optional() }, 'must be an object with the member content')
+  .strictObject({ content: sentContent, dedupKey: dedupKey.optional() }, 'must be an object with the field content')
   .meta({ id: 'NewItem' });
 
 /** `problem`: why it is rejected if it is new. Earlier versions saved such items, whose duplicates still get a 409. */
@@ -69,7 +69,7 @@ const batchBody = z.strictObject(
       .min(1, 'must have at least one item')
       .max(MAX_BATCH_ITEMS, `must have at most ${MAX_BATCH_ITEMS} items; more can be sent as application/x-ndjson`),
   },
-  'must be an object with the member items',
+  'must be an object with the field items',
 );
 
 /**
@@ -151,4 +151,4 @@ const tooLarge = (at: string, maxContentBytes: number): ProblemError =>
   invalid({ pointer: `${at}/content`, detail: `must have at most ${maxContentBytes} bytes in UTF-8` });
 
 const invalid = (error: ProblemDetail): ProblemError =>
-  new ProblemError('validation-failed', 'the request has invalid members or parameters', { errors: [error] });
+  new ProblemError('validation-failed', 'the request has invalid fields or parameters', { errors: [error] });

@@ -42,7 +42,7 @@ export function leaveToNextInstance({
       reply.hijack();
       socket.destroy();
     } else if (readiness.cannotStart && needsStore(request)) {
-      throw new ProblemError('store-unavailable', 'no instance is ready; repeat the request');
+      throw new ProblemError('store-unavailable', 'no instance is ready; retry the request');
     }
     // After the loss of Redis, the last attempt waits for it as long as usual.
   };

@@ -32,7 +32,7 @@ export function lookAgainForNames(app: FastifyInstance, { setup, sources, subscr
     if (isNewest && setup.known.find('sources', source) === undefined) return;
     // After a 404, senders give up.
     void reply.header('x-request-id', request.id);
-    throw new ProblemError('store-unavailable', 'this instance does not know the source now; repeat the request');
+    throw new ProblemError('store-unavailable', 'this instance does not know the source now; retry the request');
   });
   // Not asynchronous, because nearly all requests need no look.
   app.addHook('onRequest', (request, reply, done) => {

@@ -26,11 +26,11 @@ export function whyNotSetup(request: FastifyRequest, { setup, keys }: Pick<AppDe
   if (caller !== null || keys?.areRequired() === true)
     return caller?.scopes.has(SETUP_SCOPE) === true ? null : `This API key does not have the scope ${SETUP_SCOPE}.`;
   if (setup.reach === 'network')
-    return `Other machines can reach this service, so set-up needs a key. To use it, ${CURE}`;
+    return `Other machines can reach this service, so changing its configuration needs an API key. To change it, ${CURE}`;
   const { origin, host = '', 'sec-fetch-site': site = 'none' } = headers;
   const isOwnPage =
     ['none', 'same-origin'].includes(site) && (origin === undefined || URL.parse(origin)?.host === host);
-  if (!isOwnPage) return `Without API keys, no other website may use the set-up. Use the console, or ${CURE}`;
+  if (!isOwnPage) return `Without API keys, no other website may use the configuration. Use the console, or ${CURE}`;
   const hops = [
     socket.remoteAddress,
     ...String(headers['x-forwarded-for'] ?? '')
@@ -40,7 +40,7 @@ export function whyNotSetup(request: FastifyRequest, { setup, keys }: Pick<AppDe
   // At most our own nginx and its client.
   const isNear = hops.length <= 2 && hops.every(setup.reach === 'container' ? isLoopbackOrGateway : isLoopback);
   if (isNear && LOCAL_HOST.test(host) && !Object.keys(headers).some((name) => OF_PROXY.test(name))) return null;
-  return `Without API keys, set-up works only at localhost, and not through a tunnel or proxy. Open http://localhost with the port of the service, or ${CURE}`;
+  return `Without API keys, the configuration can be changed only at localhost, and not through a tunnel or proxy. Open http://localhost with the port of the service, or ${CURE}`;
 }
 
 export const forbidden = (detail: string): ProblemError =>

@@ -38,12 +38,12 @@ const receipt = z
 /** What a worker can add to its report, for the timeline of the item. */
 const details = {
   durationMs: z.number().min(0).max(MAX_DURATION_MS).optional().meta({ description: 'How long the attempt took.' }),
-  status: z.int().min(0).max(999).optional().meta({ description: 'The HTTP status of the receiver, if there is one.' }),
+  status: z.int().min(0).max(999).optional().meta({ description: 'The HTTP status of the endpoint, if there is one.' }),
   answer: z
     .string()
     .optional()
     .meta({
-      description: `The body that the receiver sent. The first ${MAX_ANSWER_LENGTH.failure} characters are kept, or ${MAX_ANSWER_LENGTH.success} after a success.`,
+      description: `The body that the endpoint sent. The first ${MAX_ANSWER_LENGTH.failure} characters are kept, or ${MAX_ANSWER_LENGTH.success} after a success.`,
     }),
 };
 const RECEIPT_OR_OBJECT = 'must be a receipt, or an object with one';

@@ -6,10 +6,10 @@ import type { AppDeps } from '../app-deps.ts';
 import { describeRequest } from './rejections.ts';
 
 const DETAILS = {
-  challenge: 'the sender checked the address, and got the response that it expects',
+  challenge: 'the sender verified the URL, and got the response that it expects',
   'no-event': 'the request had no event',
   'query-ignored': 'this source takes no events from the query of such a request',
-  options: 'the sender asked what the address accepts',
+  options: 'the sender asked what the URL accepts',
   'signature-test':
     'the handshake had a wrong signature, which this sender sends on purpose. If none has a right one, compare the public key',
 };

@@ -77,7 +77,7 @@ const isSignatureTest = (webhook: Webhook, source: Source): boolean =>
 
 const REFUSALS: Readonly<Record<Refusal | 'missing' | 'locked', string>> = {
   missing: 'this source has no secret yet, and accepts nothing until it gets one',
-  locked: 'the set-up key is missing or wrong; it must be restored, or all secrets must be entered again',
+  locked: 'the encryption key is missing or wrong; it must be restored, or all secrets must be entered again',
   wrong: 'the signature, password or token of this delivery is missing or wrong',
   stale: 'the signature of this delivery is right, but its time is missing or not recent; compare the clocks',
 };

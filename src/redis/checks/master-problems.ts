@@ -67,7 +67,7 @@ export function setProblems(poll: Poll, infos: Infos, options: SetOptions): Setu
     const named = [...new Set(answers.map(({ master }) => master))];
     const text =
       named.length > 1
-        ? `the Sentinels name different masters (${named.join(', ')}): list those of one set in REDIS_SENTINELS`
+        ? `the Sentinels name different masters (${named.join(', ')}): list those of one deployment in REDIS_SENTINELS`
         : 'no majority of the Sentinels names a master that can be reached from here: see their logs and those of the Redis nodes';
     problems.push(uncertain('sentinels', 'prevents', text));
   }

@@ -22,7 +22,7 @@ export class RedisSetupStore implements SetupStore {
 
   constructor(shards: Shards, observer: AckObserver) {
     this.#shards = shards;
-    this.#read = new PartitionScript(shards, READ, 'the set-up');
+    this.#read = new PartitionScript(shards, READ, 'the configuration');
     this.#change = new ConfirmedScript(CHANGE, observer);
   }
 
@@ -47,7 +47,7 @@ export class RedisSetupStore implements SetupStore {
       throw new ServiceFailure('store-unavailable', 'the Redis user may not use the keys sub:*');
     if (result.kind === 'confirmed') return result.reply === 1;
     const code = result.mayHaveRun ? 'not-replicated' : 'store-unavailable';
-    throw new ServiceFailure(code, `the change of the set-up is not confirmed: ${result.reason}`);
+    throw new ServiceFailure(code, `the change of the configuration is not confirmed: ${result.reason}`);
   }
 
   async history(before: string | null, limit: number): Promise<(Change & { readonly id: string })[]> {
@@ -61,7 +61,7 @@ export class RedisSetupStore implements SetupStore {
     try {
       return await work(this.#shards.shardOf(0));
     } catch (error) {
-      throw new ServiceFailure('store-unavailable', `the set-up is not available: ${reasonOf(error as Error)}`);
+      throw new ServiceFailure('store-unavailable', `the configuration is not available: ${reasonOf(error as Error)}`);
     }
   }
 }

@@ -252,7 +252,7 @@ test.each(['"$schema": "x",', '/* ours */', '// ours\n'])('%j alone stays in the
 test('a key is not called revoked if it stays in a second list', () => {
   const { id } = create();
   writeFileSync(path, readFileSync(path, 'utf8').replace('{', '{ // merged\n"keys": [],'));
-  expect(() => run('revoke', id)).toThrow('has the member "keys" twice');
+  expect(() => run('revoke', id)).toThrow('has the field "keys" twice');
 });
 
 test('no key is created while the names of the sources cannot be read', () => {

@@ -190,5 +190,5 @@ test('secret rolls a secret from standard input, and rekey moves it to a new key
   addSetupKey(SETUP_KEY_FILE);
   await waitFor(() => setup.known.keys.length === 2, { what: 'the new key was not read' });
   expect((await items('rekey', '--dry-run')).code).toBe(2);
-  expect((await items('rekey')).stdout).toBe('Entries that got the newest key: 1\n');
+  expect((await items('rekey')).stdout).toBe('Sources and subscriptions that got the newest encryption key: 1\n');
 });

@@ -12,7 +12,7 @@ test.each([
   ['cannot be read', { kept: null }],
   ['the content expired', { hasExpired: true }],
   ['at most 30 days', { nowMs: KNOWN.createdMs + MAX_AGE_MS + 1 }],
-  ['the room for them is limited', { kept: { ...kept, mayLackSome: true } }],
+  ['the delivery history has a quota', { kept: { ...kept, mayLackSome: true } }],
   ['a successful attempt', { deliveries: [DONE] }],
 ])('the gap says "%s"', (text, changes) => {
   expect(timelineOf({ ...KNOWN, ...changes }).gap).toEqual(expect.stringContaining(text));
@@ -102,7 +102,7 @@ test('each repeat is shown once: with its note of the same minute, or only count
     { atMs: 100_000, count: 1, changes: null },
     { atMs: 101_000, count: 1, changes: null },
   ]);
-  expect(gap).toContain('the room for them is limited');
+  expect(gap).toContain('the delivery history has a quota');
 });
 
 test('a success is shown beside a failure with the same receipt, and a correction replaces its attempt', () => {

@@ -246,7 +246,7 @@ describe('a connection', () => {
   });
 
   test.each([
-    [0, 200, 'reached: the connection to the receiver broke (ECONNRESET)'],
+    [0, 200, 'reached: the connection to the endpoint broke (ECONNRESET)'],
     [300, 200, 200],
   ])(
     'that took %i ms to open, and breaks %i ms after its second request, gives %s',
@@ -267,7 +267,7 @@ describe('a connection', () => {
 
   test('that is new and breaks is a failure, and is not repeated', async () => {
     using to = await startReceiver((response) => response.destroy());
-    expect(await senderTo({ url: to.url })()).toBe('reached: the connection to the receiver broke (ECONNRESET)');
+    expect(await senderTo({ url: to.url })()).toBe('reached: the connection to the endpoint broke (ECONNRESET)');
     expect(to.received).toHaveLength(1);
   });
 
@@ -385,7 +385,7 @@ describe('the address guard', () => {
   test.each(['127.0.0.1', 'receiver.test'])('holds for %s', async (host) => {
     using to = await startReceiver();
     const url = `http://${host}:${to.port}`;
-    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the address of the receiver is not allowed/);
+    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the IP address of the endpoint is not allowed/);
     expect(to.received).toEqual([]);
     expect(await senderTo({ url })()).toBe(200);
   });
@@ -393,11 +393,11 @@ describe('the address guard', () => {
   test('holds for an address of IPv6, which Node does not look up', async () => {
     using to = await startReceiver();
     const url = `http://[::ffff:127.0.0.1]:${to.port}`;
-    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the address of the receiver is not allowed/);
+    expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the IP address of the endpoint is not allowed/);
   });
 
   test('says if a name is unknown', async () => {
-    expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(/^unreached: the name .* cannot be resolved/);
+    expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(/^unreached: the host name .* cannot be resolved/);
   });
 });
 
@@ -532,7 +532,7 @@ describe('a proxy', () => {
     const isUntrusted = createTlsServer(server);
     onTestFinished(() => void [closes, isUntrusted].map((one) => one.close()));
     expect(await send(wantsLogin.address)).toMatch(/^unreached: the proxy wants another user or password/);
-    expect(await send(refuses.address)).toBe('unreached: the proxy does not connect to the receiver (status 403)');
+    expect(await send(refuses.address)).toBe('unreached: the proxy does not connect to the endpoint (status 403)');
     expect(await send(`127.0.0.1:${await listenOn(closes)}`)).toMatch(/^unreached: no connection to the proxy/);
     expect(await send(`https://127.0.0.1:${await listenOn(isUntrusted)}`)).toMatch(/the proxy \(UNABLE_TO_VERIFY/);
     expect(await send(`socks5://${refuses.address}`)).toMatch(/^unreached: HTTPS_PROXY must be like/);

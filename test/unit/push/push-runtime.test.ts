@@ -379,7 +379,7 @@ test('workers that other machines can reach push nothing to their own machine', 
   save();
   await start({ public: to(receiver.url) }, { HOST: '0.0.0.0' });
 
-  await expect.poll(reasonOf('public')).toMatch(/^the address of the receiver is not allowed/);
+  await expect.poll(reasonOf('public')).toMatch(/^the IP address of the endpoint is not allowed/);
   expect(receiver.received).toEqual([]);
 });
 

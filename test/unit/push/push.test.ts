@@ -133,7 +133,7 @@ describe('a receiver', () => {
     deliveries.save('1');
     using to = await startReceiver();
     await using _ = start({ url: to.url, allow: [] });
-    await expect.poll(async () => (await state())?.lastFailure?.reason).toMatch(/^the address of the receiver/);
+    await expect.poll(async () => (await state())?.lastFailure?.reason).toMatch(/^the IP address of the endpoint/);
     expect(to.received).toEqual([]);
   });
 });
@@ -209,7 +209,7 @@ describe('a receiver that is down', () => {
     saveAll(100, 'good');
     using to = await startReceiver();
     await using worker = start({ url: to.url, allow: [] });
-    await expect.poll(problem).toMatch(/^The receiver is down \(the address .*One item is tried/);
+    await expect.poll(problem).toMatch(/^The receiver is down \(the IP address .*One item is tried/);
     const { failed = 0 } = await worker.attempts();
     await expect.poll(async () => (await worker.attempts())['failed']).toBeGreaterThan(failed);
     expect((await state())?.unread).toBeGreaterThan(50);

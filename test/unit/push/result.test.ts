@@ -45,7 +45,7 @@ test.each([
   ['EAI_AGAIN', false, /cannot be resolved$/, false],
   ['ENETUNREACH', false, /no route/, false],
   ['CERT_HAS_EXPIRED', false, /has expired$/, false],
-  ['ETIMEDOUT', false, /^no connection to the receiver \(ETIMEDOUT\)$/, false],
+  ['ETIMEDOUT', false, /^no connection to the endpoint \(ETIMEDOUT\)$/, false],
   ['ECONNRESET', false, /closed the connection at once$/, false],
   ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', true, /rejects our client certificate$/, false],
   ['ETIMEDOUT', true, /broke \(ETIMEDOUT\)$/, true],

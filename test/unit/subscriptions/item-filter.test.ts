@@ -258,7 +258,10 @@ describe('a warning', () => {
     [{ where: { 'header:x-topic': 'a' } }, 'none of the newest 2'],
     [{ where: { '/kind': { prefix: 'a' } } }, 'none of the newest 2'],
     [{ where: { '/buyer': 'a' } }, 'have an object there'],
-    [{ orderKey: '/order' }, 'orderKey "/order": none of the newest 2 items has a value there. Items without a key'],
+    [
+      { orderKey: '/order' },
+      'orderKey "/order": none of the newest 2 items has a value there. Items without an order key',
+    ],
     [{ orderKey: '/buyer' }, 'have an object there'],
     [{ orderKey: '/tags' }, 'only the first one counts'],
   ])('is given for %j once there are items', (entry, expected) => {

@@ -147,7 +147,7 @@ test.each([
   [{ outdated: BY_V }, 'outdated: needs orderKey'],
   [{ orderKey: '/id', outdated: {} }, 'outdated: needs version or steps'],
   [{ orderKey: '/id', outdated: { version: 'created' } }, 'outdated.version.0: must be a JSON pointer'],
-  [{ orderKey: '/id', outdated: { steps: {} } }, 'outdated.steps: must have one place'],
+  [{ orderKey: '/id', outdated: { steps: {} } }, 'outdated.steps: must have one field path'],
   [{ orderKey: '/id', outdated: { steps: { '/s': ['a', ['b', 'a']] } } }, 'names a value twice'],
 ])('the entry %j is rejected', (entry, message) => {
   expect(() => read(entry)).toThrow(message);

@@ -49,7 +49,7 @@ test.each([
   ['what would be a prefix of about 0 as a number', ['10.0.0.0/', '10.0.0.0/ ', '10.0.0.0/0x1', '10.0.0.0/1e0']],
 ])('%s are rejected by name', (_name, entries) => {
   for (const entry of entries) {
-    expect(() => trustedProxies(['loopback', entry]), entry).toThrow(/^TRUST_PROXY: .* is not an address/);
+    expect(() => trustedProxies(['loopback', entry]), entry).toThrow(/^TRUST_PROXY: .* is not an IP address/);
     expect(() => trustedProxies([entry])).toThrow(entry);
   }
 });

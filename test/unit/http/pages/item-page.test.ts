@@ -59,7 +59,9 @@ describe('the pages for items of any sender', () => {
     const { body, headers } = await service.get(`/item/${id}`);
     expect(headers['cache-control']).toBe('no-store');
     expect(headers['content-security-policy']).toContain("default-src 'none'");
-    expect(body).toMatch(/repeated it 3 times, last at .*2025-11-21 08:00:05 UTC.* Repeats with another content: 1\./);
+    expect(body).toMatch(
+      /sent it again 3 times, last at .*2025-11-21 08:00:05 UTC.* Duplicates with other content: 1\./,
+    );
     expect(body).toContain('<td>shop<td>unread');
     expect(body).toContain('&lt;b&gt;bold&lt;/b&gt;');
     expect(body).not.toContain('<script');

@@ -191,7 +191,7 @@ describe('a set', () => {
   test('that consists of two sets with one name', () => {
     const [first, ...others] = pollOf().answers;
     const poll = { ...pollOf(), confirmed: null, answers: [{ ...first!, master: B }, ...others] };
-    expect(setProblems(poll, new Map(), options)[0]!.text).toMatch(/different masters.*those of one set/);
+    expect(setProblems(poll, new Map(), options)[0]!.text).toMatch(/different masters.*those of one deployment/);
   });
 
   test('without a confirmed master prevents the start', () => {
