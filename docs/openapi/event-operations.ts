@@ -29,14 +29,14 @@ const eventMembers = {
   createdAt: time,
   savedAt: described(time.optional(), 'As in the item.'),
   source: z.string(),
-  type: described(z.string().nullable(), 'As its sender names it in a header or a member, such as `orders/paid`.'),
+  type: described(z.string().nullable(), 'As its sender names it in a header or a field, such as `orders/paid`.'),
   dedupKey: z.string().nullable(),
   sizeBytes: described(z.int(), 'Of the content, in UTF-8.'),
   preview: described(z.string(), 'One line from the content, for people. Its form can change.'),
   isBinary: described(z.boolean(), 'The body is no text. The original request has its bytes.'),
   hasDifferingRepeat: described(
     z.boolean(),
-    'It was sent again with another content, which was not saved. False once the evidence of that is no longer kept.',
+    'It was sent again with another content, which was not saved. False once the delivery history no longer has that duplicate.',
   ),
   deliveries: described(z.array(delivery), 'For each subscription that the API key can use.'),
 };
@@ -96,7 +96,7 @@ const matches = z.strictObject({
     time.nullable(),
     'All events after this time have been looked at. Null if there are no older ones.',
   ),
-  warnings: described(z.array(z.string()), 'Probable mistakes in `sources`, `where`, `orderKey` and `push`.'),
+  warnings: described(z.array(z.string()), 'Probable errors in `sources`, `where`, `orderKey` and `push`.'),
   bodies: described(
     z
       .array(
@@ -193,7 +193,7 @@ export const eventOperations: ZodOpenApiPathsObject = {
       operationId: 'searchEvents',
       tags: ['events'],
       summary: 'Find any text in any event',
-      description: `Searches contents, deduplication keys, headers and queries, newest first, also in the archive. It finds the events with all words, in any fields. Letter case, escapes and the grouping of digits do not matter. Of JSON, it finds the events with all its members. ${LIMITED} To stop a search, send no further request.`,
+      description: `Searches contents, deduplication keys, headers and queries, newest first, also in the archive. It finds the events with all words, in any fields. Letter case, escapes and the grouping of digits do not matter. Of JSON, it finds the events with all its fields. ${LIMITED} To stop a search, send no further request.`,
       requestParams: { header },
       requestBody: { required: true, content: jsonOf(eventSearchBody, { order: { text: '4711' } }) },
       responses: {

@@ -18,7 +18,7 @@ const site = z
     standbyLagSeconds: z.int().min(0).nullable().meta({ description: 'Null if there is no standby.' }),
     seesClaims: z.boolean().meta({
       description:
-        'False while it cannot read the holding place. Another site may then have taken over, whatever `role` says.',
+        'False while it cannot read `HOLD_URL`. Another site may then have taken over, whatever `role` says.',
     }),
   })
   .meta({ description: 'Only with `SITE`, see docs/second-site.md.' });
@@ -80,7 +80,7 @@ export const serviceOperations: ZodOpenApiPathsObject = {
       },
     },
   },
-  '/': { get: page('getFrontPage', 'The console, which is also at every address below /console') },
+  '/': { get: page('getFrontPage', 'The console, which is also at every path below /console') },
   '/docs': { get: page('getDocs', 'This document as an HTML page') },
   '/item': {
     get: itemPage('getSubscriptionsPage', 'How far subscriptions are'),
@@ -142,7 +142,7 @@ export const serviceOperations: ZodOpenApiPathsObject = {
       operationId: 'getMetrics',
       summary: 'Prometheus metrics',
       description:
-        'Not available through nginx. With `METRICS_PORT`, only on that port. Without it, a key with `items:read` and without a space is required once there are spaces.',
+        'Not available through nginx. With `METRICS_PORT`, only on that port. Without it, an API key with `items:read` and without a space is required once there are spaces.',
       responses: {
         200: {
           description: 'The metrics in the Prometheus text format.',

@@ -114,7 +114,7 @@ restore_data() {
   if [ -d "$backup/holding/held" ]; then
     case $(setting HOLD_URL) in
       '' | /holding) tar -C "$backup/holding" -cf - held | compose run --rm --no-deps -T api sh -ec "$UNPACK" /holding ;;
-      *) fail 'The backup has held webhooks, and HOLD_URL names another place. Restore without HOLD_URL, and set it afterwards.' ;;
+      *) fail 'The backup has held webhooks, and HOLD_URL names another location. Restore without HOLD_URL, and set it afterwards.' ;;
     esac
   fi
   compose run --rm --no-deps -T redis-1 sh /ops/redis/restore.sh <"$backup/redis-all.tar" >/dev/null

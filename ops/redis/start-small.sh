@@ -24,7 +24,7 @@ printf '%s\n' "$memory" | grep -qiE '^[1-9][0-9]{0,5}[mg]b$' ||
 # Another node of a set can have newer items, and its Sentinels would later delete what is saved here.
 # shellcheck disable=SC2154 # set by run-node.sh
 if [ -e "$dir/sentinels" ] || { has_data && [ ! -e "$dir/start-as-master" ]; }; then
-  refuse "$dir belongs to a set of several nodes. Start that set, or restore a backup of it into an empty directory (docs/small.md)"
+  refuse "$dir belongs to a deployment with several nodes. Start that deployment, or restore a backup of it into an empty directory (docs/small.md)"
 fi
 
 # With this file, start-redis.sh makes the node the master of a new set, and then removes it. Its text marks the small set-up.

@@ -36,7 +36,7 @@ function memberOf(node: Node, message: string): Node | undefined {
     .toReversed()
     .toSorted((a, b) => b.name.length - a.name.length);
   if (child !== undefined) return memberOf(child.value, message.slice(child.name.length + 1)) ?? child.place;
-  return children.find(({ name }) => message.includes(`unknown member ${JSON.stringify(name)}`))?.place;
+  return children.find(({ name }) => message.includes(`unknown field ${JSON.stringify(name)}`))?.place;
 }
 
 export type Member = { readonly at: readonly string[]; readonly place: Node; readonly value: Node };

@@ -47,7 +47,7 @@ export function membersOf(schema: unknown): string[] {
 function unknownMember(name: string, known: readonly string[]): string {
   const meant = nearest(name, known);
   const cure = meant === undefined ? `remove it, or use one of ${known.join(', ')}` : `did you mean "${meant}"?`;
-  return `has the unknown member ${JSON.stringify(name.slice(0, 64))}; ${cure}`;
+  return `has the unknown field ${JSON.stringify(name.slice(0, 64))}; ${cure}`;
 }
 
 const MAX_TYPING_ERRORS = 2;

@@ -279,7 +279,7 @@ async function repair(
     );
     return 1;
   }
-  const loss = `The contents of ${givenUp} items are lost. They are listed above, and are saved anew if they are sent again.`;
+  const loss = `The contents of ${givenUp} items are lost. They are listed above, and are saved again if their senders resend them.`;
   say(givenUp === 0 ? 'The archive is whole.' : `The archive works again. ${loss}`);
   return 0;
 }

@@ -96,7 +96,7 @@ function findContradiction(config: Config): string | null {
   if (config.STANDBY_OF !== undefined) {
     if (config.SITE === undefined) return 'STANDBY_OF needs SITE: give this site a name';
     if ([config.ARCHIVE_URL, config.HOLD_URL].some((place) => isDeepStrictEqual(place, config.STANDBY_OF)))
-      return 'STANDBY_OF must name the archive of the other site, and ARCHIVE_URL and HOLD_URL two other places';
+      return 'STANDBY_OF must name the archive of the other site, and ARCHIVE_URL and HOLD_URL two other locations';
   }
   if (config.HOLD_URL !== undefined && isDeepStrictEqual(config.HOLD_URL, config.ARCHIVE_URL)) {
     return 'HOLD_URL and ARCHIVE_URL are the same: choose another folder or prefix for HOLD_URL';

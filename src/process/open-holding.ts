@@ -80,9 +80,13 @@ export function addHoldingGauges(set: MetricSet, state: () => HoldingState | nul
       gauge.set(now === null ? 0 : valueIn(now));
     });
   add('holding_in_use', '1 with HOLD_URL.', () => 1);
-  add('holding_problems', 'Problems of the holding place. The log says what to do.', ({ problems }) => problems.length);
-  add('held_webhooks', 'Webhooks in the holding place that wait for Redis.', ({ webhooks }) => webhooks);
-  add('held_bytes', 'Size of the files in the holding place.', ({ bytes }) => bytes);
+  add(
+    'holding_problems',
+    'Problems of the storage for held webhooks. The log says what to do.',
+    ({ problems }) => problems.length,
+  );
+  add('held_webhooks', 'Held webhooks that wait for Redis.', ({ webhooks }) => webhooks);
+  add('held_bytes', 'Size of the files with held webhooks.', ({ bytes }) => bytes);
   add('held_oldest_age_seconds', 'How long the oldest held webhook has waited.', ({ sinceMs }) =>
     sinceMs === null ? 0 : Math.max(0, Date.now() - sinceMs) / 1_000,
   );

@@ -117,7 +117,7 @@ function receiverFrom(
 }
 
 export function signersIn(space: string, signers: Signers | null): Receiver['signers'] {
-  if (signers === null) throw new FileError('Nothing can be signed, because the sources file has a mistake.');
+  if (signers === null) throw new FileError('Nothing can be signed, because the sources file has an error.');
   return [...signers]
     .filter(([source]) => spaceOf(source) === space)
     .map(([source, signer]) => [nameIn(source), signer]);

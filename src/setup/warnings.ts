@@ -26,11 +26,11 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
   const isOtherSender = differs(({ senderName }) => senderName);
   return sentences([
     differs(({ space }) => space) &&
-      `${had} another space. Repeats of saved events are saved again, and the subscriptions of the former space get nothing more from it.`,
+      `${had} another space. Duplicates of saved events are saved again, and the subscriptions of the former space get nothing more from it.`,
     isOtherSender &&
-      `${had} another sender. A new event with the key of a saved one is taken for a duplicate and lost; a new name avoids that.`,
+      `${had} another sender. A new event with the deduplication key of a saved one is taken for a duplicate and lost; a new name avoids that.`,
     differs(identityOf) &&
-      `${had} another dedupKey, ignore or items. Repeats of saved events are saved again, and a key that different events share loses all but the first.`,
+      `${had} another dedupKey, ignore or items. Duplicates of saved events are saved again, and a key that different events share loses all but the first.`,
     !isNew &&
       !isOtherSender &&
       next.asksFor !== 'nothing' &&
@@ -38,10 +38,10 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
       'Webhooks are verified in another way. They are rejected unless the sender does the same.',
     next.asksFor === 'nothing' &&
       (isNew || before?.asksFor !== 'nothing') &&
-      'Anybody who knows the address can post events, and can make a real one a duplicate.',
+      'Anybody who knows the URL can post events, and can make a real one a duplicate.',
     before?.holds === true &&
       !next.holds &&
-      'Its webhooks are no longer held while Redis is away. They are lost unless the sender repeats them.',
+      'Its webhooks are no longer held while Redis is down. They are lost unless the sender retries.',
     before?.keepsRejected === true &&
       !next.keepsRejected &&
       'Webhooks with a wrong signature are no longer kept, so they cannot be accepted later.',
@@ -52,7 +52,7 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
 export function sourceDeletionWarnings({ space, name }: Source, consumers: readonly Consumer[]): string[] {
   const names = consumers.filter(({ sources }) => sources?.includes(inSpace(space, name))).map((one) => one.name);
   return sentences([
-    'Its address will answer 404, and what the sender posts there is lost. Saved events stay.',
+    'Its URL will answer 404, and what the sender posts there is lost. Saved events stay.',
     names.length > 0 && `These subscriptions name it, and get nothing more from it: ${names.join(', ')}.`,
   ]);
 }
@@ -83,7 +83,7 @@ function startWarnings({ from }: Consumer, { state, nowMs }: Surroundings): stri
   const timeMs = typeof from === 'object' && 'timeMs' in from ? from.timeMs : nowMs;
   return sentences([
     (from === 'beginning' || timeMs < nowMs - RECENT_MS) &&
-      'It also gets events that are already saved. A receiver that has had them gets them a second time.',
+      'It also gets events that are already saved. A handler that has had them gets them a second time.',
     timeMs > nowMs + RECENT_MS && '"from" is in the future. It may skip the events that are saved until then.',
   ]);
 }
@@ -103,7 +103,7 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
     !covers(next, before) &&
       'The filter becomes narrower. Events that it leaves out are skipped, also saved ones that it has not looked at yet.',
     !covers(before, next) &&
-      'The filter becomes wider. Events that it has left out so far do not come by themselves; a replay brings them, and repeats the others.',
+      'The filter becomes wider. Events that it has left out so far do not come by themselves; a replay brings them, and sends the others again.',
     !isDeepStrictEqual(next.from, before.from) &&
       '"from" counts only for a new subscription. This one continues where it is; a replay moves it.',
     next.orderKey !== before.orderKey &&
@@ -117,7 +117,7 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
     before.push !== undefined &&
       next.push !== undefined &&
       (before.push.as !== next.push.as || (before.push.body === undefined) !== (next.push.body === undefined)) &&
-      'The receiver gets requests of another form, also for the events that wait.',
+      'The endpoint gets requests of another form, also for the events that wait.',
   ]);
 }
 
@@ -145,10 +145,10 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
   return sentences([
     isNewAddress &&
       Boolean(before?.address) &&
-      'Events that wait go to the new address. Those that were delivered are not sent again.',
+      'Events that wait go to the new URL. Those that were delivered are not sent again.',
     isNewAddress &&
       twins.length > 0 &&
-      `The same address gets the events of ${twins.map((twin) => twin.consumer.name).join(', ')}, so it can get an event twice.`,
+      `The same URL gets the events of ${twins.map((twin) => twin.consumer.name).join(', ')}, so it can get an event twice.`,
     isNewAddress &&
       push.url !== undefined &&
       COULD_BE_SECRET.test(address.pathname) &&
@@ -157,7 +157,7 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
     push.as === 'original' &&
       (isNewAddress || before?.consumer.push?.as !== 'original') &&
       withPasswords.length > 0 &&
-      `The receiver can learn the tokens and passwords of ${withPasswords.map(({ name }) => name).join(', ')}.`,
+      `The endpoint can learn the tokens and passwords of ${withPasswords.map(({ name }) => name).join(', ')}.`,
     accepted.length > 0 && `An event that gets ${accepted.join(' or ')} counts as delivered, and is not tried again.`,
   ]);
 }
@@ -168,6 +168,6 @@ export function subscriptionDeletionWarnings(state: SubscriptionState | null): s
   return sentences([
     open > 0 &&
       `Up to ${open} ${open === 1 ? 'event is' : 'events are'} not delivered yet (${parked} parked), and never will be. The events themselves stay saved.`,
-    'Its position is deleted. A new subscription with this name begins anew; to stop only for a while, pause it.',
+    'Its position is deleted. A new subscription with this name starts from scratch; to stop only for a while, pause it.',
   ]);
 }

@@ -92,11 +92,11 @@ function responseFrom(given: z.output<typeof written>, context: z.RefinementCtx)
   if (names.length > MAX_HEADERS) fail(`must be at most ${MAX_HEADERS}`, 'headers');
   for (const name of names) {
     if (!HEADER_NAME.test(name)) fail('must be the name of a header', 'headers', name);
-    if (OWN_HEADERS.test(name)) fail('is set by the service; the Content-Type is the member type', 'headers', name);
+    if (OWN_HEADERS.test(name)) fail('is set by the service; the Content-Type is the field type', 'headers', name);
   }
   for (const kind of ['hash', 'hmac'] as const) {
     const isUsed = placeholdersOf(template).some(({ place }) => place === kind);
-    if (isUsed && given[kind] === undefined) fail(`has {${kind}}, and needs the member ${kind}`);
+    if (isUsed && given[kind] === undefined) fail(`has {${kind}}, and needs the field ${kind}`);
     if (!isUsed && given[kind] !== undefined && body !== null) fail(`needs {${kind}} in the body or a header`, kind);
   }
   return template;

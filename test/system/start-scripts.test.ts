@@ -55,8 +55,13 @@ test('a node that was idle still writes a change to the disk', () => {
 });
 
 test.each([
-  ['a node of a Sentinel set', { 'data/sentinels': 'id' }, {}, 'belongs to a set of several nodes'],
-  ['data of unknown origin', { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) }, {}, 'belongs to a set of several'],
+  ['a node of a Sentinel set', { 'data/sentinels': 'id' }, {}, 'belongs to a deployment with several nodes'],
+  [
+    'data of unknown origin',
+    { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) },
+    {},
+    'belongs to a deployment with several',
+  ],
   ['a size without a unit', {}, { REDIS_MAXMEMORY: '256' }, 'REDIS_MAXMEMORY must be a size such as 256mb'],
   ['a misspelled switch', {}, { REDIS_REWRITE: 'false' }, 'REDIS_REWRITE must be on or off'],
 ])('the small set-up does not start with %s', (_what, files, env, reason) => {

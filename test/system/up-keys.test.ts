@@ -44,7 +44,7 @@ test('sources, subscriptions and a first key are applied when they appear, and n
     (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body: 'order 17' })).status;
 
   write('subscriptions.json', { subscriptions: { erp: { psuh: {} } } });
-  expect(await said('unknown member "psuh"')).toContain('Not in use yet');
+  expect(await said('unknown field "psuh"')).toContain('Not in use yet');
   write('subscriptions.json', { subscriptions: { erp: { push: { url: receiver.url, secretFile: 'absent.secret' } } } });
   expect(await said('absent.secret')).toContain('Not in use yet');
   expect(await post('demo')).toBe(201);

@@ -155,7 +155,7 @@ async function bring(
   if (losses.length > 0) say('Run this again, because a sweep may have been replacing files. What remains is lost.');
   if (!isFinal)
     say(
-      'The old site has not stepped down, so it may have more. Let it run and read the holding place, and run this again. If its Redis is lost for good, add --accept-loss.',
+      'The old site has not stepped down, so it may have more. Let it run and read HOLD_URL, and run this again. If its Redis is lost for good, add --accept-loss.',
     );
   return isFinal && losses.length === 0;
 }

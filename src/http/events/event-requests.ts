@@ -41,7 +41,8 @@ const filters = {
     .optional()
     .meta({ description: 'The subscription that `state` is about. Without `state`: only events that it wants.' }),
   repeat: z.literal('differs', 'must be differs').optional().meta({
-    description: 'Only events that were sent again with another content, as long as the evidence of that is kept.',
+    description:
+      'Only events that were sent again with another content, as long as the delivery history has that duplicate.',
   }),
   cursor: cursor.meta({ description: 'The `nextCursor` of the previous page. Repeat all other parameters.' }),
 };

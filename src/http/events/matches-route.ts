@@ -23,7 +23,10 @@ const PAGE_ITEMS = 100;
 const MAX_CONDITIONS = 100;
 
 const config = { scope: 'items:read' as const, statusCodes: [200, 400, 401, 403, 413, 415, 422, 429, 500, 503] };
-const conditions = where.refine(({ length }) => length <= MAX_CONDITIONS, `must have at most ${MAX_CONDITIONS} places`);
+const conditions = where.refine(
+  ({ length }) => length <= MAX_CONDITIONS,
+  `must have at most ${MAX_CONDITIONS} field paths`,
+);
 const filterMembers = z.object({
   where: conditions.default([]),
   orderKey: orderKey.optional(),

@@ -161,7 +161,7 @@ export class ArchiverStore {
     if (restored.stamp === present.stamp) return 0;
     const args = { ...restored, base: present.stamp, round: round ?? state.round };
     if ((await this.#runFor(state, round === undefined ? 'restoreSetup' : 'setup', args)) !== 1)
-      throw new Interrupted('the set-up has changed');
+      throw new Interrupted('the configuration has changed');
     return countOfEntries(restored);
   }
 

@@ -164,13 +164,9 @@ test.each([
   [
     z.strictObject({ secretFile: z.string().optional() }),
     { secret: 1 },
-    'has the unknown member "secret"; did you mean "secretFile"?',
+    'has the unknown field "secret"; did you mean "secretFile"?',
   ],
-  [
-    z.strictObject({ in: z.string().optional() }),
-    { id: 1 },
-    'has the unknown member "id"; remove it, or use one of in',
-  ],
+  [z.strictObject({ in: z.string().optional() }), { id: 1 }, 'has the unknown field "id"; remove it, or use one of in'],
 ])('a wrong member is told what it can be (%#)', (schema, a, message) => {
   expect(() => parseFile(z.object({ a: schema }), JSON.stringify({ a }))).toThrow(new FileError(`a: ${message}`));
 });

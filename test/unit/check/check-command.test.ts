@@ -44,7 +44,7 @@ test('all mistakes of all files are listed at once, with line and cure', () => {
   const { lines, exitCode } = check();
   expect(lines).toEqual([
     expect.stringMatching(/^api-keys\.json:3: it is not valid JSON: /),
-    'sources.json:2: sources.erp: has the unknown member "dedupkey"; did you mean "dedupKey"?',
+    'sources.json:2: sources.erp: has the unknown field "dedupkey"; did you mean "dedupKey"?',
     'sources.json:3: it is not valid JSON: a comma is missing after line 2',
     expect.stringMatching(/^sources\.json:3: sources\.form\.verify\.secretFile: .* only comments/),
     'sources.json:4: sources.shop.timeout: must be a text in double quotes',

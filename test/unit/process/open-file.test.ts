@@ -123,7 +123,7 @@ test('mistakes and warnings have their file and line, also those of a changed fi
     .toEqual([
       `${path}:3: sources.form: is also in line 2, and only this later one counts; rename or remove one of them`,
       `${join(dir, 'form.secret')}:2: the quotes count as part of the secret; remove them (sources.form.verify.secretFile)`,
-      `${path}:3: sources.form: has the unknown member "dedupkey"; did you mean "dedupKey"?`,
+      `${path}:3: sources.form: has the unknown field "dedupkey"; did you mean "dedupKey"?`,
     ]);
 });
 

@@ -397,7 +397,9 @@ describe('the address guard', () => {
   });
 
   test('says if a name is unknown', async () => {
-    expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(/^unreached: the host name .* cannot be resolved/);
+    expect(await senderTo({ url: 'https://unknown.test' })()).toMatch(
+      /^unreached: the host name .* cannot be resolved/,
+    );
   });
 });
 

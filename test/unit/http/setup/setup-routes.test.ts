@@ -222,12 +222,7 @@ describe('a warning explains', () => {
     ['subscriptions', types('a', 'b'), types('b', 'a'), []],
     ['subscriptions', {}, { from: 'beginning' }, [/only for a new subscription/]],
     ['subscriptions', PUSH, {}, [/Nothing is pushed/]],
-    [
-      'subscriptions',
-      PUSH,
-      { push: { url: `${PUSH.push.url}/T01/abcdEFGHijklMNOP` } },
-      [/new address/, /in the clear/],
-    ],
+    ['subscriptions', PUSH, { push: { url: `${PUSH.push.url}/T01/abcdEFGHijklMNOP` } }, [/new URL/, /in the clear/]],
   ])('%s: %j to %j', async (kind, before, after, expected) => {
     const { put } = await openSetupApp();
     await put(`/${kind}/one`, before);

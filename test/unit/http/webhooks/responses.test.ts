@@ -164,7 +164,7 @@ test.each([
   [open({ response: { status: 204, body: 'a' } }), 'response.body: must be empty'],
   [open({ response: { body: '{secret}' } }), 'response.body: must be a text of at most'],
   [open({ response: { bdoy: '' } }), 'bdoy'],
-  [open({ response: { body: '{hmac}' } }), 'needs the member hmac'],
+  [open({ response: { body: '{hmac}' } }), 'needs the field hmac'],
   [open({ response: { headers: { 'X-Accel-Redirect': '/' } } }), 'is set by the service'],
   [open({ response: 17 }), 'must be a text or an object'],
   [open({ checks: [{ body: 'OK' }] }), 'needs when, or a placeholder'],
