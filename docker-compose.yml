@@ -67,6 +67,10 @@ x-set: &set
   # Password, users and certificates of the role; see the service "secrets".
   SECRETS: /run/secrets
 
+x-node-settings: &node-settings
+  <<: *set
+  REDIS_REWRITE: ${REDIS_REWRITE:-on}
+
 # A volume of this machine, unless .env names a bucket.
 x-archive: &archive
   ARCHIVE_URL: ${ARCHIVE_URL:-/archive}
@@ -93,6 +97,8 @@ x-redis: &redis
   healthcheck:
     <<: *healthcheck
     test: [CMD, sh, /ops/redis/healthy.sh, node]
+    # Without the RDB preamble, a node with many millions of items loads for minutes, see docs/benchmarks.md.
+    start_period: 20m
   depends_on: &has-secrets
     secrets: { condition: service_completed_successfully }
   deploy:
@@ -343,19 +349,19 @@ services:
     <<: *redis
     hostname: redis-1
     networks: { data: { ipv4_address: '${DATA_NETWORK:-10.89.240}.11' } }
-    environment: { <<: *set, ANNOUNCE: redis-1, INITIAL_MASTER: redis-1 }
+    environment: { <<: *node-settings, ANNOUNCE: redis-1, INITIAL_MASTER: redis-1 }
     volumes: ['./ops/redis:/ops/redis:ro', 'redis-1:/data', 'secret-replication:/run/secrets:ro']
   redis-2:
     <<: *redis
     hostname: redis-2
     networks: { data: { ipv4_address: '${DATA_NETWORK:-10.89.240}.12' } }
-    environment: { <<: *set, ANNOUNCE: redis-2, INITIAL_MASTER: redis-1 }
+    environment: { <<: *node-settings, ANNOUNCE: redis-2, INITIAL_MASTER: redis-1 }
     volumes: ['./ops/redis:/ops/redis:ro', 'redis-2:/data', 'secret-replication:/run/secrets:ro']
   redis-3:
     <<: *redis
     hostname: redis-3
     networks: { data: { ipv4_address: '${DATA_NETWORK:-10.89.240}.13' } }
-    environment: { <<: *set, ANNOUNCE: redis-3, INITIAL_MASTER: redis-1 }
+    environment: { <<: *node-settings, ANNOUNCE: redis-3, INITIAL_MASTER: redis-1 }
     volumes: ['./ops/redis:/ops/redis:ro', 'redis-3:/data', 'secret-replication:/run/secrets:ro']
   # One more replica, with COMPOSE_PROFILES=replica in .env.
   redis-4:
@@ -363,7 +369,7 @@ services:
     profiles: [replica]
     hostname: redis-4
     networks: { data: { ipv4_address: '${DATA_NETWORK:-10.89.240}.14' } }
-    environment: { <<: *set, ANNOUNCE: redis-4, INITIAL_MASTER: redis-1 }
+    environment: { <<: *node-settings, ANNOUNCE: redis-4, INITIAL_MASTER: redis-1 }
     volumes: ['./ops/redis:/ops/redis:ro', 'redis-4:/data', 'secret-replication:/run/secrets:ro']
 
   # The volumes of the Sentinels have the current master and their votes. Without them, a Sentinel could vote twice.

@@ -71,6 +71,19 @@ export class RedisNode extends Part {
     this.dir = dir;
   }
 
+  /** Also waits past the timeout while it loads its data, which takes minutes with many millions of items. */
+  override async ready(timeoutMs?: number, signal?: AbortSignal): Promise<void> {
+    for (;;) {
+      try {
+        return await super.ready(timeoutMs, signal);
+      } catch (error) {
+        signal?.throwIfAborted();
+        const reply = await askRedis(this, ['PING'], 30_000).catch((failure: Error) => failure.message);
+        if (!/^(LOADING|PONG)/.test(String(reply)) || !this.running) throw error;
+      }
+    }
+  }
+
   /** A data node. Unless it is that of the small set-up, it asks the Sentinels in its environment for the master. */
   static data(options: NodeOptions, start: 'start-redis.sh' | 'start-small.sh' = 'start-redis.sh'): RedisNode {
     const { port, host = LOOPBACK } = options;

@@ -1,4 +1,5 @@
 // ops/redis/rewrite.sh beside the node of the small deployment. test/slow/erasure-files.test.ts has several nodes.
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -197,6 +198,20 @@ test.each([
   const log = ['XRANGE', 'test-items:{0}', '-', '+'] as const;
   expect(await restored.ask(...log)).toEqual(await ask(...log));
   await expect.poll(restored.report).toBe(0);
+});
+
+test('the start of a node does not time out while it loads its data', async () => {
+  const options = eagerNodes();
+  const slowly = ['--key-load-delay', '300000', '--loading-process-events-interval-bytes', '1024'];
+  const { node, ask } = await startNode({ ...options, redisArgs: slowly });
+  await ask('MSET', ...Array.from({ length: 8 }, (_, i) => [`test-${i}`, randomBytes(2_000).toString('hex')]).flat());
+  await ask('BGREWRITEAOF');
+  await expect.poll(() => ask('INFO', 'persistence')).toContain('aof_rewrite_in_progress:0');
+  await node.stop();
+  await node.start();
+  await untilLogged(node, 'Reading RDB base file');
+  await node.ready(1);
+  expect(await ask('DBSIZE')).toBe(8);
 });
 
 test('with REDIS_REWRITE=off, a node uses the preamble again, and withdraws its report', async () => {
