@@ -13,7 +13,10 @@ const own = [...readFileSync(new URL('ops/items/help.txt', home), 'utf8').matchA
   .slice(1)
   .map(([, one]) => one);
 
-if ([...own, 'archive', 'check-files', 'shards'].includes(name) || args.some((arg) => /^--data($|=)/.test(arg))) {
+const isOwn =
+  [...own, 'archive', 'check-files', 'shards'].includes(name) || (name === 'erase' && args.includes('--now'));
+
+if (isOwn || args.some((arg) => /^--data($|=)/.test(arg))) {
   const child = spawn('sh', [fileURLToPath(new URL('items', home)), ...args], { stdio: 'inherit' });
   // The terminal sends Ctrl-C to both; only other signals must be passed on.
   process.on('SIGINT', () => {});

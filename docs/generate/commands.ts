@@ -28,7 +28,7 @@ const section = (title: string, help: string): string => `### ${code(title)}\n\n
 
 function operatorSections(): string[] {
   const [, overview = '', ...others] = readProjectFile('ops/items/help.txt').split(/^== .*\n/m);
-  return [block(overview), ...others.map((help) => section(/^\S+ \S+/.exec(help)?.[0] ?? '', help))];
+  return [block(overview), ...others.map((help) => section(/^\S+ \S+( --now)?/.exec(help)?.[0] ?? '', help))];
 }
 
 /** That program runs when it is imported. */

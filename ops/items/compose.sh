@@ -81,6 +81,9 @@ step_in() {
   compose run --rm --no-deps -T "$service" node "$STEPS" "$@" </dev/null
 }
 
+instance_step() { step_in api "$@"; }
+sweep_archive() { pass_to_archiver sweep; }
+
 # with_user_files DOCKER_OPTION… -- COMMAND…: in the directory of the caller, and with each folder that an argument names.
 with_user_files() {
   need_image

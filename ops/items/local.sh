@@ -126,6 +126,11 @@ examine() {
   examine_backup "$data/last-backup" "$(cat "$(setting SETUP_KEY_FILE)")" "$(cd "$keys_dir" 2>/dev/null && find . -type f | sed 's|^\.|keys|')"
 }
 
+# --- for erase.sh ---
+
+instance_step() { backup_step "$@"; }
+sweep_archive() { node "$(program src/archiver/command)" sweep --data "$data"; }
+
 # --- for backup.sh ---
 
 plain_step() { shift && node "$steps" "$@"; }

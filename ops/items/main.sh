@@ -85,6 +85,7 @@ main() {
     --version) sed -n 's/.*"version": *"\([^"]*\)".*/\1/p' "$home/package.json" && exit ;;
   esac
   case " $OWN_COMMANDS " in *" $1 "*) is_own=yes ;; *) is_own= ;; esac
+  if [ "$1" = erase ]; then for word; do [ "$word" != --now ] || is_own=yes; done; fi
   if [ -z "$is_own" ] && ! help_of items | sed -n '/^Passed on/,/^$/p' | tr ', ' '\n\n' | grep -qxF -e "$1"; then
     misuse "There is no command \"$1\"."
   fi
@@ -96,7 +97,7 @@ main() {
   trap 'exit 130' INT TERM HUP
   # The installed package has no Compose files.
   [ -f "$home/docker-compose.yml" ] || data=${data:-items-data}
-  if [ -n "$data" ]; then parts='backup doctor local'; else parts='backup doctor compose compose-change compose-backup compose-update compose-doctor'; fi
+  if [ -n "$data" ]; then parts='backup doctor erase local'; else parts='backup doctor erase compose compose-change compose-backup compose-update compose-doctor'; fi
   # shellcheck source=/dev/null
   for part in $parts; do . "$home/ops/items/$part.sh"; done
   [ -n "$is_own" ] || { pass_on "$@"; exit; }

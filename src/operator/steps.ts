@@ -16,6 +16,8 @@ const STEPS: Readonly<Record<string, () => Promise<Step>>> = {
   'check-secrets': async () => (await import('./prove.ts')).checkSecrets,
   'await-held': async () => (await import('./prove.ts')).awaitHeld,
   count: async () => (await import('./prove.ts')).countItems,
+  'begin-erasure': async () => (await import('./erase-now.ts')).beginErasure,
+  'await-erasure': async () => (await import('./erase-now.ts')).awaitErasure,
   'check-instance': async () => (await import('./doctor.ts')).checkInstance,
   'check-endpoints': async () => (await import('./doctor.ts')).checkEndpoints,
   'check-update': async () => (await import('./check-update.ts')).checkUpdate,

@@ -15,6 +15,8 @@ import { spaceOf } from '../items/space.ts';
 import type { RedisStore } from '../redis/store.ts';
 import { listSites, newestOf, readReport } from '../site/site-files.ts';
 
+export { CLOCK_MARGIN_MS, type ErasureLocation, type ErasureStatus } from '../erasure/status.ts';
+
 /** Only reading a file tells the spaces of its webhooks. More than this is a backlog, which keeps all spaces pending. */
 const MAX_HELD = { files: 100, plainBytes: 16 * 2 ** 20 };
 /** The clock of an instance dates a held webhook. */

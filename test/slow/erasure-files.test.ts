@@ -1,11 +1,15 @@
-// Once a Redis node reports a rewrite, none of its files contains what was erased before, also after faults.
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+// Once a Redis node reports a rewrite, none of its files contains what was erased before, also after faults. After
+// `./items erase --now`, neither does any other file of the service.
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { placeOf } from '../../src/redis/data/keys.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import type { RedisSet } from '../../stack/redis-set.ts';
+import { ROOT } from '../../stack/root.ts';
+import { loginAs } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { accessTo, command, openTestStore, saved } from '../support/open-store.ts';
 import { atNode, runScript } from '../support/ops-script.ts';
@@ -21,7 +25,9 @@ import {
   saveBetween,
   untilLogged,
 } from '../support/rewrites.ts';
+import { postJson } from '../support/steady-senders.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { startUp } from '../support/up.ts';
 
 const MARKER = 'erika.beispiel@example.com';
 
@@ -176,4 +182,44 @@ test('in a Redis Cluster, the nodes of every shard report to the master of the f
   const atMs = await requestRewrites(withMarker[1]!);
   await expectCleaned(owners.flat()[0]!, cluster.nodes, atMs);
   for (const { dir } of withMarker) expect(filesWith(dir, 'stays')).not.toEqual([]);
+});
+
+test.each([
+  { name: 'the small deployment', flags: ['--small'], nodes: ['redis-1'] },
+  { name: 'a Sentinel deployment', flags: ['--instances', '1'], nodes: ['redis-1', 'redis-2', 'redis-3'] },
+])('after "./items erase --now" in $name, no file has the text', { timeout: 900_000 }, async ({ flags, nodes }) => {
+  const cwd = temporaryFolder('erase-now');
+  const data = join(cwd, 'data');
+  mkdirSync(join(cwd, 'keys'));
+  writeFileSync(join(cwd, 'keys/sources.json'), JSON.stringify({ sources: { shop: { verify: 'none', hold: true } } }));
+  const up = await startUp(cwd, ['--keep', 'data', ...flags]);
+  await up.said('Ctrl-C');
+  const items = (...args: string[]) =>
+    new Promise<string>((resolve) => {
+      execFile(join(ROOT, 'items'), [...args, '--data', 'data'], { cwd }, (error, stdout, stderr) =>
+        resolve(`${stdout}${stderr}exit code ${error?.code ?? 0}`),
+      );
+    });
+  const post = (event: object) => postJson(`${up.url}/v1/sources/shop`, JSON.stringify(event));
+  const withMarker = () => filesWith(data, MARKER).join('\n');
+
+  // A long content is compressed, and a held one passes through the holding location.
+  for (let n = 0; n < 40; n++) await post({ n, mail: n === 20 ? MARKER : 'stays' });
+  await post({ mail: MARKER, note: 'long '.repeat(1_000) });
+  const { ports } = JSON.parse(readFileSync(join(data, 'ports.json'), 'utf8')) as { ports: Record<string, number> };
+  const master = { host: '127.0.0.1', port: ports['redis-1']!, ...loginAs(join(data, 'redis/secrets'), 'operator') };
+  await askRedis(master, ['CONFIG', 'SET', 'maxmemory', '1'], LONGEST_MS);
+  expect((await post({ mail: MARKER, note: 'held' })).body).toEqual({ isHeld: true });
+  expect(withMarker()).toMatch(/^holding\/held\//m);
+  await askRedis(master, ['CONFIG', 'SET', 'maxmemory', '128mb'], LONGEST_MS);
+  const search = async () => (await items('search', '--anywhere', '--ids', MARKER)).match(/^\d\S+$/gm) ?? [];
+  await expect.poll(search).toHaveLength(3);
+  for (const folder of ['archive/', ...nodes.map((node) => `redis/${node}/`)])
+    await expect.poll(withMarker).toContain(folder);
+
+  for (const id of await search()) expect(await items('delete', id, '--yes')).toContain('exit code 0');
+  expect(await items('erase', '--now')).toMatch(/^Complete: what was erased before .*\nexit code 0$/m);
+  expect(withMarker()).toBe('');
+  for (const folder of ['archive', ...nodes.map((node) => `redis/${node}`)])
+    expect(filesWith(join(data, folder), 'stays'), folder).not.toEqual([]);
 });

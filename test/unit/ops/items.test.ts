@@ -53,6 +53,10 @@ test.each([
   [['scale', '65'], 'from 1 to 64'],
   [['install', '--host', 'https://a.example'], '--host needs a name'],
   [['install', 'PORT=1', '--proxy'], '--proxy needs --host'],
+  [
+    ['erase', 'jo@example.com', '--now'],
+    '"erase --now" takes nothing else. Run it after you have erased the items. See "./items erase --now --help"',
+  ],
   [['status', '--data'], '--data needs a folder'],
 ])('%j is refused, and changes nothing', (args, text) => {
   const { items, read } = deployment();
