@@ -1,6 +1,7 @@
 // The fields for a push with a body of its own.
 import { useRef, useState } from 'preact/hooks';
 import { Field, type Options, SelectField, TextField, VERBATIM } from '../ui/fields.tsx';
+import { Help } from '../ui/help.tsx';
 import { bodyIn, bodyText, defaultsOf, fieldsIn, starterFor, withBody } from './body-draft.ts';
 import { CHAT_FORMATS } from './chat-address.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
@@ -49,7 +50,12 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
       />
       <Field
         label="Body"
-        hint="JSON or a text. A placeholder such as {body:/order/id} is replaced by that value of the event."
+        hint={
+          <>
+            JSON or a text. A placeholder such as <code>{'{body:/order/id}'}</code> is replaced by that value of the
+            event. <Help section="docs/chat.md#placeholders" />
+          </>
+        }
       >
         {(ids) => (
           <textarea

@@ -25,6 +25,8 @@ const AFTER_0_5: Readonly<Record<string, (entry: Definition, push: Definition) =
   delay: (entry) => 'delay' in entry,
   'push.perMinute': (_entry, push) => 'perMinute' in push,
   'a fraction in push.perSecond': (_entry, push) => !Number.isInteger(push['perSecond'] ?? 1),
+  'push.body': (_entry, push) => 'body' in push,
+  'the chat format in push.as': (_entry, push) => ['telegram', 'google-chat', 'gotify'].some((as) => as === push['as']),
 };
 
 /** Add one for everything new in the data that an earlier release would get wrong. */

@@ -54,7 +54,8 @@ test.each([
     [expect.stringContaining('subscriptions/shop (delay, push.perMinute). ')],
   ],
   [{ push: { perSecond: 0.2 } }, [expect.stringContaining('push.perSecond')]],
-  [{ push: { perSecond: 2 } }, []],
+  [{ push: { as: 'gotify', body: {} } }, [expect.stringContaining('(push.body, the chat format in push.as)')]],
+  [{ push: { as: 'slack', perSecond: 2 } }, []],
 ])('a stored subscription with %j keeps 0.5.0 away if that cannot read it', async (entry, reasons) => {
   const data = dataWith({ stored: { 'subscriptions/shop': 'created' }, record: { kind: 'subscriptions', entry } });
   expect(await obstaclesFor('0.5.0', data)).toEqual(reasons);
