@@ -6,7 +6,10 @@ import { readSubscriptions } from '../../../src/subscriptions/subscription-file.
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';
 
 const FORM = 'application/x-www-form-urlencoded';
-const anyText = fc.string({ unit: 'binary' });
+const anyText = fc.oneof(
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: fc.constantFrom(...Array.from('"\\&=+%2,}\n')) }),
+);
 
 test('a placeholder that stands alone keeps its type and its digits, and one in a text is text', () => {
   const event = '{"id":820982911946154501,"total":19.90,"paid":true,"note":null,"to":{"a": [1e400]},"zip":"01234"}';
