@@ -24,6 +24,9 @@ const location = z
       .array(z.strictObject({ name: z.string(), count: count('Its rejected webhooks from before `at`.') }))
       .optional()
       .meta({ description: 'Only for `rejected-webhooks`: the sources of your space that keep some.' }),
+    acceptedAt: time.optional().meta({
+      description: 'Only for `rejected-webhooks`, if one was accepted after `at`. Search again: it is an item now.',
+    }),
   })
   .meta({ id: 'ErasureLocation' });
 

@@ -35,6 +35,8 @@ export type ErasureLocation = {
   readonly detail: string;
   readonly dueAt: string | null;
   readonly sources?: KeptRemains['sources'];
+  /** When a rejected webhook last became an event, if that was after the erasure. */
+  readonly acceptedAt?: string;
 };
 
 export type ErasureStatus = {
@@ -86,9 +88,12 @@ const located = (
 
 const OUT_OF_REACH = (
   [
-    ['backups', 'Backups from before, also those of updates. Let them expire, and erase again after a restore.'],
-    ['copies', 'Copies of the archive, old versions in a bucket, and deleted blocks of disks.'],
-    ['former-nodes', 'The disks of Redis nodes that were removed, and of sites that have stepped down.'],
+    [
+      'backups',
+      'Those from before, also of updates, still have the events. Let them expire, and erase again after a restore.',
+    ],
+    ['copies', 'Copies of the archive, old versions in a bucket, and deleted blocks of disks can have the bytes.'],
+    ['former-nodes', 'Delete the disks of removed Redis nodes, and of sites that have stepped down.'],
     ['logs', 'Logs have no contents, but digests and ids of events, and IP addresses of their senders.'],
     ['memory', 'Redis can keep erased bytes in its memory until it restarts. No request returns them.'],
     ['consumers', 'Handlers and other consumers keep what they have received, and are not notified of an erasure.'],
@@ -115,7 +120,7 @@ export function erasureStatusOf(facts: ErasureFacts, atMs: number, space: string
     ...nodesIn(view),
     ...view.standbys.map((standby) => standbyIn(view, standby)),
     ...heldIn(view),
-    rejectedIn(view),
+    { ...rejectedIn(view), ...(facts.rejected.acceptedMs > atMs && { acceptedAt: timeOf(facts.rejected.acceptedMs) }) },
     notesIn(view),
     ...OUT_OF_REACH,
   ];
@@ -179,8 +184,8 @@ function rejectedIn(view: View): ErasureLocation {
   const { atMs, nowMs, rejected } = view;
   const { sources } = rejected;
   if (sources.length > 0) {
-    const counts = sources.map(({ name, count }) => `${count} of ${name}`).join(', ');
-    const detail = `No search finds the rejected webhooks that can be recovered: ${counts}. Accept them and search again, or discard them.`;
+    const counts = sources.map(({ name, count }) => `${count} from "${name}"`).join(', ');
+    const detail = `Rejected webhooks are kept for recovery, and no search finds them: ${counts}. Accept them and search again, or discard them.`;
     return { ...located('rejected-webhooks', 'pending', detail, { dueMs: atMs + KEPT_AGE_MS + NODES_MS }), sources };
   }
   // The store forgets after a week when the last one has left. None from before stays longer than a week.

@@ -60,6 +60,8 @@ export type KeptRemains = {
   readonly sources: readonly { readonly name: string; readonly count: number }[];
   /** When a webhook was last accepted or discarded, or has expired. It can be 0 if that is more than seven days ago. */
   readonly goneMs: number;
+  /** The same for accepted ones alone. */
+  readonly acceptedMs: number;
 };
 
 /** All methods throw `ServiceFailure`. */

@@ -75,9 +75,9 @@ describe('with the rights of an instance', async () => {
     const earlier = (source: string): ToKeep => webhook(source, { atMs });
     await add(kept, earlier('shop'), earlier('acme/shop'), earlier('acme/shop'), webhook('acme/shop'));
     await add(kept, webhook('old/shop', { atMs: atMs - KEPT_AGE_MS }));
-    expect(await kept.remains('', atMs)).toEqual({ sources: [{ name: 'shop', count: 1 }], goneMs: 0 });
-    expect(await kept.remains('acme', atMs)).toEqual({ sources: [{ name: 'shop', count: 2 }], goneMs: 0 });
-    expect(await kept.remains('old', atMs)).toEqual({ sources: [], goneMs: atMs });
+    expect(await kept.remains('', atMs)).toMatchObject({ sources: [{ name: 'shop', count: 1 }], goneMs: 0 });
+    expect(await kept.remains('acme', atMs)).toMatchObject({ sources: [{ name: 'shop', count: 2 }], goneMs: 0 });
+    expect(await kept.remains('old', atMs)).toMatchObject({ sources: [], goneMs: atMs });
 
     await kept.removeAll('shop');
     expect((await kept.remains('', atMs)).goneMs).toBeGreaterThan(atMs);

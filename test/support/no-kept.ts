@@ -6,5 +6,5 @@ export const NO_KEPT: KeptStore = {
   read: async () => ({ count: 0, oldest: null, newest: null, notKept: [], webhooks: [] }),
   remove: async () => false,
   removeAll: async () => 0,
-  remains: async () => ({ sources: [], goneMs: 0 }),
+  remains: async () => ({ sources: [], goneMs: 0, acceptedMs: 0 }),
 };

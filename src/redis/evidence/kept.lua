@@ -6,6 +6,7 @@
 --   bytes    the costs of the webhooks in its sorted set
 --   last     the last position that was given, as digits
 --   goneMs   when the last webhook has left. Its bytes are in the files of Redis until these are rewritten
+--   acceptedMs  when one was last accepted
 --   notKept  for each reason: count, firstMs and lastMs
 --
 -- Each source has a reserve that no other can take, and all share the rest. Nothing is removed to make room, so a flood
@@ -141,7 +142,7 @@ function calls.read()
 end
 
 function calls.remove()
-  stateOf(call.source)
+  stateOf(call.source).acceptedMs = now
   return remove(call.source, call.position, call.position)
 end
 
@@ -150,13 +151,14 @@ function calls.removeAll()
   return remove(call.source, '-inf', '+inf')
 end
 
--- Source, count and goneMs. Without `call.space`, of all spaces.
+-- Source, count, goneMs and acceptedMs. Without `call.space`, of all spaces.
 function calls.remains()
   local found = {}
   for _, source in ipairs(redis.call('HKEYS', keys.sources)) do
     if not call.space or (source:match('^(.*)/') or '') == call.space then
-      local goneMs = stateOf(source).goneMs or 0
-      found[#found + 1] = { source, redis.call('ZCOUNT', indexOf(source), '-inf', '(' .. call['until']), goneMs }
+      local state = stateOf(source)
+      local count = redis.call('ZCOUNT', indexOf(source), '-inf', '(' .. call['until'])
+      found[#found + 1] = { source, count, state.goneMs or 0, state.acceptedMs or 0 }
     end
   end
   return found

@@ -32,7 +32,10 @@ type Calls = {
   };
   remove: { args: { source: string; position: string }; reply: number };
   removeAll: { args: { source: string }; reply: number };
-  remains: { args: { space?: string; until: string }; reply: [source: Buffer, count: number, goneMs: number][] };
+  remains: {
+    args: { space?: string; until: string };
+    reply: [source: Buffer, count: number, goneMs: number, acceptedMs: number][];
+  };
 };
 
 const positionIn = (digits: Buffer): number => Number(digits.toString());
@@ -88,6 +91,7 @@ export class RedisKeptStore implements KeptStore {
     return {
       sources: sources.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
       goneMs: Math.max(0, ...all.map(([, , goneMs]) => goneMs)),
+      acceptedMs: Math.max(0, ...all.map(([, , , acceptedMs]) => acceptedMs)),
     };
   }
 

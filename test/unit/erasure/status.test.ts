@@ -18,7 +18,7 @@ const nodes = (...times: number[]) => times.map((cleanMs, i) => ({ name: `redis-
 const CLEAN: StoreFacts = { nowMs: AT + HOUR, sweptMs: AT + 1, nodes: nodes(AT + CLOCK_MARGIN_MS), noteMs: 8 * DAY };
 
 type Given = Partial<StoreFacts> & {
-  rejected?: KeptRemains;
+  rejected?: Omit<KeptRemains, 'acceptedMs'>;
   place?: MemoryFiles;
   site?: string;
   space?: string | null;
@@ -27,7 +27,7 @@ type Given = Partial<StoreFacts> & {
 function statusOf({ rejected = { sources: [], goneMs: 0 }, place, site, space = '', ...facts }: Given = {}) {
   const store = {
     erasureFacts: async () => ({ ...CLEAN, ...facts }),
-    kept: { ...NO_KEPT, remains: async () => rejected },
+    kept: { ...NO_KEPT, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
   };
   return readErasureStatus({ store, holdingPlace: place, site }, { atMs: AT, space });
 }
