@@ -1,6 +1,7 @@
 // The exports of the package.
 export type * from './contract.ts';
 export type { Delivery } from './delivery.ts';
+export type { ErasureCall, ErasureLocation, ErasureStatus } from './erasure.ts';
 export { ProblemError, UnreachableError } from './errors.ts';
 export type {
   BodyPreview,

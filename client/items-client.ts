@@ -15,6 +15,7 @@ import type {
   Stats,
   SubscriptionState,
 } from './contract.ts';
+import { type ErasureCall, type ErasureStatus, readErasure } from './erasure.ts';
 import { ProblemError } from './errors.ts';
 import {
   type EventPage,
@@ -255,6 +256,11 @@ export class ItemsClient {
     const path = `/v1/items/${encodeURIComponent(id)}`;
     const gone = await this.#unlessGone({ method: 'DELETE', path, expected: [204] }, signal, () => false);
     return gone !== false;
+  }
+
+  /** Which locations still have what was erased. Call it after your last `delete`, and later with the `at` that it gave. */
+  async erasureStatus(call: ErasureCall = {}): Promise<ErasureStatus> {
+    return await readErasure(this.#connection, call);
   }
 
   /** Totals since the service was set up. */

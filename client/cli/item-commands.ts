@@ -1,4 +1,4 @@
-// items post, find, get, delete and stats: one request each.
+// items post, find, get, delete and stats.
 import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
@@ -71,18 +71,24 @@ export const get: Command = {
 };
 
 export const erase: Command = {
-  summary: 'Erases an item for good. Its content can be saved again.',
-  usage: 'ID --yes [options]',
-  help: '  --yes               it is meant',
+  summary: 'Erases items for good, by their ids. Their contents can be saved again.',
+  usage: 'ID… --yes [options]',
+  help: '  --yes               it is meant\n\nIf an id does not exist, the others are still erased, and the exit code is 4.\n',
   options: { yes: { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context) {
-    const id = onlyArgument(context, 'ID');
-    if (context.values['yes'] !== true) throw new UsageError('This erases the item for good. Confirm with --yes.');
-    if (!(await context.client.delete(id, { signal: context.signal }))) return notFound(context, id);
-    if (context.output.isJson) await context.output.json({ id, deleted: true });
-    else context.output.say(`Erased ${id}.`);
-    return EXIT.ok;
+    const { client, output, signal, values } = context;
+    const ids = new Set(context.positionals);
+    if (ids.size === 0) throw new UsageError('Give at least one ID.');
+    const what = ids.size === 1 ? 'the item' : `${ids.size} items`;
+    if (values['yes'] !== true) throw new UsageError(`This erases ${what} for good. Confirm with --yes.`);
+    let code: number = EXIT.ok;
+    for (const id of ids) {
+      if (!(await client.delete(id, { signal }))) code = notFound(context, id);
+      else if (output.isJson) await output.json({ id, deleted: true });
+      else output.say(`Erased ${id}.`);
+    }
+    return code;
   },
 };
 

@@ -4,6 +4,7 @@ import { ProblemError, UnreachableError } from '../errors.ts';
 import { ItemsClient } from '../items-client.ts';
 import { accept } from './accept-command.ts';
 import { type Command, type Context, EXIT, helpOf, Interrupted, readArguments, textOf, UsageError } from './command.ts';
+import { erasePerson } from './erase-command.ts';
 import { parseExactly } from './exact-json.ts';
 import { exportItems, tail } from './flow-commands.ts';
 import { importItems } from './import-command.ts';
@@ -25,6 +26,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   find,
   search,
   delete: erase,
+  erase: erasePerson,
   tail,
   stats,
   subscriptions,

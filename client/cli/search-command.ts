@@ -119,19 +119,22 @@ function callOf({ values, signal, output }: Context): SearchCall {
   };
 }
 
-function showProgress(text: string): void {
+export function showProgress(text: string): void {
   if (process.stderr.isTTY) process.stderr.write(CLEAR_LINE + text);
 }
 
 async function print({ output, values }: Context, event: FoundEvent): Promise<void> {
   if (values['ids'] === true) return output.line(event.id);
-  if (output.isJson) return output.json(event);
-  const { id, createdAt, source, type, deliveries, snippet } = event;
+  return output.isJson ? output.json(event) : output.line(eventText(event));
+}
+
+/** Two lines: the event with its deliveries, and the found text with its surroundings. */
+export function eventText({ id, createdAt, source, type, deliveries, snippet }: FoundEvent): string {
   const states = deliveries
     .filter(({ state, outcome, isRemoved }) => outcome !== 'filtered' && !(isRemoved && state === 'unread'))
     .map((delivery) => `${delivery.subscription}: ${stateText(delivery)}`);
   const head = [id, createdAt, source, type ?? '', ...states].filter((part) => part !== '').join('  ');
-  await output.line(`${printable(head)}\n    ${printable(snippet.before + snippet.text + snippet.after)}`);
+  return `${printable(head)}\n    ${printable(snippet.before + snippet.text + snippet.after)}`;
 }
 
 function stateText({ state, outcome, isFailing, isRemoved }: FoundEvent['deliveries'][number]): string {
@@ -140,7 +143,7 @@ function stateText({ state, outcome, isFailing, isRemoved }: FoundEvent['deliver
 }
 
 /** Senders write these texts, and a terminal would obey their control characters. */
-const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\uFFFD');
+export const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\uFFFD');
 
 function* conclusionOf(found: number, isComplete: boolean, last: SearchPage | undefined): Generator<string> {
   const count = found === 0 ? 'No event' : found === 1 ? '1 event' : `${found} events`;

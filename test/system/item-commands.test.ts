@@ -57,11 +57,15 @@ test.each([['get'], ['delete', '--yes']])('%s ends with 4 for an unknown id', as
   expect(await items(service.url, ...args, '1-0-0')).toMatchObject({ code: 4, stdout: '' });
 });
 
-test('delete erases nothing without --yes, or with two ids', async () => {
+test('delete erases nothing without --yes, and with it also the items after an unknown id', async () => {
   const [one, two] = [idOf('stays'), idOf('stays too')];
   expect(await items(service.url, 'delete', one)).toMatchObject({ code: 2 });
-  expect(await items(service.url, 'delete', one, two, '--yes')).toMatchObject({ code: 2 });
   expect([has('stays'), has('stays too')]).toEqual([true, true]);
+  expect(await items(service.url, 'delete', one, '1-0-0', two, one, '--yes')).toMatchObject({
+    code: 4,
+    stderr: `Erased ${one}.\nThere is no item 1-0-0.\nErased ${two}.\n`,
+  });
+  expect([has('stays'), has('stays too')]).toEqual([false, false]);
 });
 
 test('undo erases at the service of the import only, and only what the import has recorded', async () => {

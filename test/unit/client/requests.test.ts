@@ -421,6 +421,7 @@ test('no call sends a request if its signal is aborted', async () => {
       shop[name]('1', call),
     ),
     ...[client.list(call), client.searchEvents('1', call), shop.parked(call)].map((pages) => pages.next()),
+    client.erasureStatus(call),
     shop.retryParked('all', call),
     shop.forgetVersions(call),
     shop.traffic('day', call),

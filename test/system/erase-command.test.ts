@@ -1,0 +1,134 @@
+// `items erase` at a real service: only reviewed events go, and the receipt says what is left.
+import { createHmac } from 'node:crypto';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { expect, test, vi } from 'vitest';
+import type { Receipt } from '../../client/erase-person.ts';
+import { evidenceService } from '../support/evidence-service.ts';
+import { itemsInProcess } from '../support/items-in-process.ts';
+
+const { url, client, folder, send } = await evidenceService({
+  sources: { code: { verify: { scheme: 'github', secretFile: 'secret' } } },
+  files: { secret: 'the secret of the sender' },
+});
+
+const items = (...args: string[]) => itemsInProcess(url, 'erase', ...args);
+const save = async (content: object): Promise<string> => (await client.save({ ...content })).item.id;
+const exist = (...ids: string[]) => Promise.all(ids.map(async (id) => (await client.get(id)) !== null));
+const receiptIn = (path: string) => JSON.parse(readFileSync(path, 'utf8')) as Receipt;
+
+/** Two events of a person, and one of another whose address contains hers. */
+async function person(name: string) {
+  const mail = `${name}@example.com`;
+  const [byMail, byNumber, other] = [
+    await save({ mail }),
+    await save({ customer: `cus_${name}` }),
+    await save({ mail: `mo${mail}` }),
+  ];
+  const path = join(folder, `${name}.json`);
+  return { mail, byMail, byNumber, other, path, args: [mail, `cus_${name}`, '--receipt', path] };
+}
+
+/** The answers of somebody at a terminal. */
+function typing(text: string): Disposable {
+  const input = Object.assign(new PassThrough().end(text), { isTTY: true });
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as unknown as typeof process.stdin);
+  const { isTTY } = process.stderr;
+  process.stderr.isTTY = true;
+  return {
+    [Symbol.dispose]() {
+      stdin.mockRestore();
+      process.stderr.isTTY = isTTY;
+    },
+  };
+}
+
+test('without a terminal, nothing is erased until the events are named and confirmed', async () => {
+  const { byMail, byNumber, other, path, args } = await person('ada');
+  const stranger = (await client.save('of somebody else')).item.id;
+  const listed = await items(...args, '--yes');
+  expect(listed).toMatchObject({ code: 2, stdout: expect.stringContaining('moada@example.com') });
+  expect(/--only (\S+) --yes/.exec(listed.stderr)?.[1]?.split(',').toSorted()).toEqual(
+    [byMail, byNumber, other].toSorted(),
+  );
+  for (const more of [
+    ['--only', byMail],
+    ['--only', `${byMail},${stranger}`, '--yes'],
+    ['--only', `${byMail},all`, '--yes'],
+    ['--only', '', '--yes'],
+    ['--only', byMail, '--yes', '--receipt', join(folder, 'secret')],
+    ['--only', byMail, '--yes', '--receipt', join(folder, 'no folder', 'receipt')],
+  ])
+    expect((await items(...args, ...more)).code, more.join(' ')).toBe(2);
+  expect([await exist(byMail, byNumber, other, stranger), existsSync(path)]).toEqual([[true, true, true, true], false]);
+
+  expect((await items(...args, '--only', `${byMail},${byNumber}`, '--yes')).code).toBe(0);
+  expect(await exist(byMail, byNumber, other)).toEqual([false, false, true]);
+  expect(receiptIn(path)).toMatchObject({ erased: [byMail, byNumber], excluded: [other], unreviewed: [] });
+  expect(readFileSync(path, 'utf8')).not.toMatch(/ada@|cus_ada/);
+});
+
+test('in a terminal, only the chosen events are erased, and only after a yes', async () => {
+  const { mail, byMail, other, path } = await person('bea');
+  for (const answers of ['', '\n', 'all\n', 'all\nno\n', '3\nyes\n', 'all but\nyes\n', 'all but 1x\nyes\n']) {
+    using _ = typing(answers);
+    expect((await items(mail, '--receipt', path)).code, answers).toBe(2);
+  }
+  expect(await exist(byMail, other)).toEqual([true, true]);
+  using _ = typing('0-2\nall but 1\nyes\n');
+  const { code, stderr } = await items(mail, '--receipt', path);
+  const [first, second] = [1, 2].map((n) => new RegExp(`${n}\\. (\\d+-\\d+-\\d+)`).exec(stderr)?.[1] ?? '');
+  expect([code, await exist(first!, second!)]).toEqual([0, [true, false]]);
+});
+
+test('an event that comes after the review is not erased, and keeps the receipt incomplete', async () => {
+  const { mail, byMail, path, args } = await person('cleo');
+  const { fetch } = globalThis;
+  let late = '';
+  using _ = vi.spyOn(globalThis, 'fetch').mockImplementation(async (input, init) => {
+    if (init?.method === 'DELETE') late = (await client.save({ mail, late: true })).item.id;
+    return fetch(input, init);
+  });
+  expect((await items(...args, '--only', byMail, '--yes')).code).toBe(1);
+  expect([await exist(late), (await items('--status', path)).code]).toEqual([[true], 1]);
+  expect(receiptIn(path)).toMatchObject({ unreviewed: [late], isComplete: false });
+});
+
+test('a receipt is renewed for its own time, and notices rejected webhooks and an event that is back', async () => {
+  const { mail, byMail, other, path, args } = await person('dora');
+  const headers = { 'x-github-delivery': '1', 'x-hub-signature-256': `sha256=${'0'.repeat(64)}` };
+  await send({ source: 'code', body: JSON.stringify({ mail }), headers });
+  await expect.poll(async () => (await client.erasureStatus()).isComplete).toBe(false);
+  expect((await items(...args, '--only', byMail, '--yes')).stderr).toContain('items accept code --discard');
+  const { at } = receiptIn(path);
+  expect(await items('--status', path)).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/pending.*1 from "code"/),
+  });
+
+  await client.source('code').discardKept();
+  expect(await items('--status', path)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/reach +Managed Redis/),
+  });
+  expect(receiptIn(path)).toMatchObject({ at, isComplete: true, erased: [byMail] });
+
+  writeFileSync(path, JSON.stringify({ ...receiptIn(path), erased: [byMail, other] }));
+  expect([(await items('--status', path)).code, receiptIn(path).returned]).toEqual([1, [other]]);
+  writeFileSync(path, JSON.stringify({ ...receiptIn(path), space: 'acme' }));
+  for (const file of [path, join(folder, 'sources'), folder]) expect((await items('--status', file)).code).toBe(2);
+});
+
+test('a rejected webhook that is accepted after the search keeps the receipt incomplete', async () => {
+  const { mail, byMail, path, args } = await person('erin');
+  const body = JSON.stringify({ mail, isRejected: true });
+  const signature = `sha256=${createHmac('sha256', 'the right secret').update(body).digest('hex')}`;
+  await send({ source: 'code', body, headers: { 'x-github-delivery': '2', 'x-hub-signature-256': signature } });
+  await expect.poll(async () => (await client.erasureStatus()).isComplete).toBe(false);
+  await items(...args, '--only', byMail, '--yes');
+  writeFileSync(join(folder, 'secret'), 'the right secret');
+  await expect.poll(async () => (await client.source('code').acceptKept()).saved).toBe(1);
+  for (let n = 0; n < 2; n++)
+    expect(await items('--status', path)).toMatchObject({ code: 1, stderr: expect.stringContaining('were accepted') });
+});
