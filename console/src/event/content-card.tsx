@@ -2,6 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { bytes, number } from '../format.ts';
 import { Action, Choice, copy } from '../ui/actions.tsx';
+import { saveFile } from '../ui/download.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Card } from '../ui/parts.tsx';
 import { BinaryBody } from './binary-body.tsx';
@@ -149,10 +150,8 @@ function Request({ event: { summary, original, webhookSource }, pattern }: Props
   );
 }
 
-/** With a type and a name that no program runs or shows as a page. */
+/** With a name that no program runs or shows as a page. */
 function download({ summary, original }: StoredEvent): void {
-  const href = URL.createObjectURL(new Blob([original.body.slice()], { type: 'application/octet-stream' }));
   const ending = summary.isBinary || textOf(original.body) === null ? 'bin' : 'txt';
-  Object.assign(document.createElement('a'), { href, download: `${summary.id}.${ending}` }).click();
-  URL.revokeObjectURL(href);
+  saveFile(`${summary.id}.${ending}`, original.body.slice());
 }

@@ -93,7 +93,7 @@ export function EventTable({ events, searched = '' }: Props) {
 
 export const titleOf = ({ type, dedupKey, id }: EventSummary): string => type || dedupKey || `Event ${id}`;
 
-const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
+export const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) => (
   <code>
     {place !== 'content' && `${place}: `}
     {before.length > MAX_BEFORE ? `…${before.slice(-MAX_BEFORE)}` : before}

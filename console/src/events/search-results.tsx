@@ -1,8 +1,11 @@
 // The results of a search, and how far it has come.
+import { useState } from 'preact/hooks';
 import type { EventFilter, SearchMatch } from '../../../client/index.ts';
+import { EraseDialog } from '../erasure/erase-dialog.tsx';
 import { counted, duration } from '../format.ts';
-import { eventsPath, pathTo } from '../router.ts';
+import { eventsPath, pathTo, SEARCH_AGAIN } from '../router.ts';
 import { messageOf, useSession } from '../session.ts';
+import { Icon } from '../ui/icon.tsx';
 import { Empty, Loading, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { EventTable, UnreadableNotice } from './event-table.tsx';
@@ -12,7 +15,13 @@ import { type Search, useSearch } from './use-search.ts';
 type Props = { readonly text: string; readonly filter: EventFilter; readonly match: SearchMatch | undefined };
 
 export function SearchResults({ text, filter, match }: Props) {
-  const search = useSearch(useSession().client, text, { ...filter, match });
+  const { client, access } = useSession();
+  const search = useSearch(client, text, { ...filter, match });
+  const [isErasing, setErasing] = useState(false);
+  function endErasure(hasErased: boolean): void {
+    setErasing(false);
+    if (hasErased) dispatchEvent(new Event(SEARCH_AGAIN));
+  }
   const { events, last, isRunning, isComplete, error, unreadable, wholeCount } = search;
   const mayBeInside = last?.match === 'whole' && events.length > 0 && /\d/.test(text);
   const isOnlyInside = wholeCount === 0 && events.length > 0;
@@ -35,14 +44,22 @@ export function SearchResults({ text, filter, match }: Props) {
             </b>{' '}
             <span class="muted">{progressText(search)}</span>
           </span>
-          {!isComplete && (
-            <button class="button" onClick={() => (isRunning ? search.stop() : search.resume())}>
-              {isRunning ? 'Stop' : 'Search further'}
-            </button>
-          )}
-          {isComplete && mayBeInside && (
-            <a href={eventsPath({ ...filter, match: 'anywhere' }, text)}>Also search inside longer numbers</a>
-          )}
+          <div class="row wide">
+            {!isComplete && (
+              <button class="button" onClick={() => (isRunning ? search.stop() : search.resume())}>
+                {isRunning ? 'Stop' : 'Search further'}
+              </button>
+            )}
+            {isComplete && mayBeInside && (
+              <a href={eventsPath({ ...filter, match: 'anywhere' }, text)}>Also search inside longer numbers</a>
+            )}
+            {access.may.erase && events.length > 0 && (
+              <button class="button" onClick={() => setErasing(true)}>
+                <Icon name="trash" />
+                Erase…
+              </button>
+            )}
+          </div>
           {!isComplete && <progress aria-label="Searched" value={last?.reachedAt ? last.progress : 0} />}
         </div>
         {events.length > 0 && <EventTable events={events} searched={text} />}
@@ -58,6 +75,7 @@ export function SearchResults({ text, filter, match }: Props) {
           </div>
         )}
       </div>
+      {isErasing && <EraseDialog text={text} onClose={endErasure} />}
       {last?.expiredUntil && (
         <p class="muted">
           Contents from before <Clock at={last.expiredUntil} /> have expired, and could not be searched.

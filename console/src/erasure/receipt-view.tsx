@@ -1,0 +1,88 @@
+// The receipt of an erasure, which stays up to date while it is shown.
+import { leftoversOf, type Receipt, receiptName, receiptText, withStatus } from '../../../client/erase-person.ts';
+import { canBeHurried, type ErasureLocation, locationTitle } from '../../../client/erasure.ts';
+import { counted } from '../format.ts';
+import { messageOf, useSession } from '../session.ts';
+import { saveFile } from '../ui/download.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Badge, Notice, type Tone } from '../ui/parts.tsx';
+import { Clock } from '../ui/time.tsx';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { HiddenEvents } from './hidden-events.tsx';
+
+const LOOKS: Readonly<Record<ErasureLocation['state'], readonly [word: string, tone: Tone]>> = {
+  done: ['Done', 'good'],
+  pending: ['Pending', 'warn'],
+  retained: ['Retained', 'info'],
+  'out-of-reach': ['Out of reach', 'plain'],
+};
+
+type Props = { readonly made: Receipt; readonly onSearch: () => void; readonly onClose: () => void };
+
+export function ReceiptView({ made, onSearch, onClose }: Props) {
+  const { client } = useSession();
+  const { at } = made;
+  const { value: status, error } = useData(at, (signal) => client.erasureStatus({ at, signal }), LIVE_MS);
+  const receipt = status === undefined ? made : withStatus(made, status);
+  const leftovers = leftoversOf(receipt);
+  return (
+    <div class="erasure">
+      {error !== null && <Notice tone="bad">This receipt may be out of date. {messageOf(error)}</Notice>}
+      {leftovers.length > 0 ? (
+        <Notice tone="warn">
+          <b>Not complete: search again.</b>
+          {leftovers.map((sentence) => (
+            <p key={sentence}>{sentence}</p>
+          ))}
+        </Notice>
+      ) : receipt.isComplete ? (
+        <Notice tone="good">
+          <b>Complete, except for what is out of reach.</b>
+        </Notice>
+      ) : (
+        <Notice tone="info">
+          <b>The events can no longer be read, and some locations are pending.</b>
+          {canBeHurried(receipt) && (
+            <p>
+              An operator can clean the archive and Redis at once with <code>./items erase --now</code>.
+            </p>
+          )}
+        </Notice>
+      )}
+      <p>
+        {receipt.excluded.length > 0 && `You have kept ${counted(receipt.excluded.length, 'event')}. `}
+        <b>Download the receipt now: the service does not store it.</b> It has the ids, and not the text.{' '}
+        <code>items erase --status FILE</code> brings it up to date.
+      </p>
+      <HiddenEvents status={receipt} />
+      <ul class="locations" aria-label="Locations">
+        {receipt.locations.map((location) => {
+          const { state, detail, dueAt } = location;
+          return (
+            <li key={locationTitle(location)}>
+              <Badge tone={LOOKS[state][1]}>{LOOKS[state][0]}</Badge>
+              <p>
+                <b>{locationTitle(location)}:</b>{' '}
+                <span class="muted">
+                  {detail} {dueAt !== null && ['Due by ', <Clock key="due" at={dueAt} />, '.']}
+                </span>
+              </p>
+            </li>
+          );
+        })}
+      </ul>
+      <div class="row end">
+        <button class="button" onClick={onClose}>
+          Close
+        </button>
+        <button class="button" onClick={onSearch}>
+          Search again
+        </button>
+        <button class="button primary" onClick={() => saveFile(receiptName(at), receiptText(receipt))}>
+          <Icon name="download" />
+          Download the receipt
+        </button>
+      </div>
+    </div>
+  );
+}
