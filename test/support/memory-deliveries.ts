@@ -30,6 +30,8 @@ export class MemoryDeliveries implements Deliveries {
   maxWaiting = MAX_WAITING;
   /** The number of calls of `take`. */
   takes = 0;
+  /** The subscription of each pull that waits for an item. */
+  readonly waitingPulls: string[] = [];
   supportsOrderKeys = true;
   isDown = false;
   #nowMs = START_MS;
@@ -93,7 +95,9 @@ export class MemoryDeliveries implements Deliveries {
       if (signal?.aborted === true) break;
       const taken = this.#known(now).take(now, options);
       if (taken.length > 0 || waitMs === 0 || end.aborted) return taken;
+      this.waitingPulls.push(now.name);
       await Promise.race([this.#changed.promise, ended.promise]);
+      this.waitingPulls.splice(this.waitingPulls.indexOf(now.name), 1);
     }
     return [];
   }

@@ -168,7 +168,10 @@ test('a corrected entry ends the pauses that it can have caused, and no others',
 
 test('so does an entry that was corrected while no worker ran', async () => {
   const { url, close, seen } = await failOnce('restarted', [302, 401, 409, 422, 500]);
+  // A pull that the service still has open could take an item for the stopped worker, and no lease ends here.
+  await expect.poll(() => deliveries.waitingPulls).toContain('restarted');
   await close();
+  await expect.poll(() => deliveries.waitingPulls).not.toContain('restarted');
   await start({ restarted: to(`${url}/new`, 'a.secret', { accept: [409] }) });
   await expect.poll(seen).toEqual([[302, 401, 409], 2]);
 });
