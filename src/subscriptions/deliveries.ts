@@ -135,7 +135,7 @@ export type SubscriptionState = {
   /** Until then, no item is handed out: see `pause`. */
   readonly pausedUntilMs: number | null;
   /** See `halt`. */
-  readonly halt: { readonly atMs: number; readonly by: string } | null;
+  readonly halt: { readonly atMs: number; readonly by: string; readonly untilMs?: number } | null;
   /** The limit `perSecond` allows no item now. */
   readonly isAtRate: boolean;
   readonly lastFailure: FailedAttempt | null;
@@ -233,6 +233,12 @@ export type Trouble = {
   readonly failure: { readonly atMs: number; readonly reason: string } | null;
 };
 
+/** By the clock of the store: from now on, or in ms since 1970. */
+export type HaltEnd = { readonly forMs: number } | { readonly untilMs: number };
+
+/** An item that a subscription wants, with the digest of its order key; see `decide`. */
+export type Replayed = { readonly position: ItemPosition; readonly key: string };
+
 /** The reason of an item that `park` has set aside, as in manage.lua. */
 export const PARKED_BY_OPERATOR = 'parked by an operator';
 
@@ -281,10 +287,10 @@ export interface Deliveries {
   /** Hands out no item for so long. It never shortens a pause. */
   pause(name: string, ms: number): Promise<void>;
   /**
-   * The pause of a person: hands out no item until `resume`. `by` is the client of the API key, or empty. A second call changes
-   * nothing. Creates the subscription if necessary.
+   * The pause of a person: hands out no item until its end or `resume`. `by` is the client of the API key, or empty. A second
+   * call only replaces the end. Creates the subscription if necessary.
    */
-  halt(subscription: Subscription, by: string): Promise<void>;
+  halt(subscription: Subscription, by: string, end?: HaltEnd): Promise<void>;
   /** Ends `halt` and `pause`. */
   resume(name: string): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */
@@ -311,6 +317,11 @@ export interface Deliveries {
   resend(subscription: Subscription, position: ItemPosition): Promise<ResendOutcome>;
   /** Makes those of the items due now that wait or are parked. Returns them. Reads no content. */
   resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]>;
+  /**
+   * Delivers those of the items again that are finished or parked; the others come anyway. Finished ones are new again, as after
+   * `seek`: they keep the order of their keys, and can be skipped as outdated. The oldest must come first.
+   */
+  replay(subscription: Subscription, items: readonly Replayed[]): Promise<void>;
   /** Parks an item that waits for its next attempt. */
   park(subscription: Pick<Subscription, 'name' | 'whenParked'>, position: ItemPosition): Promise<SetAsideOutcome>;
   /** Finishes an item that waits or is parked, without delivering it. */

@@ -4,9 +4,10 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { itemAt } from '../../src/items/item.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
+import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
 import type { AttemptResult, Deliveries, Subscription } from '../../src/subscriptions/deliveries.ts';
 import { where } from '../../src/subscriptions/item-filter.ts';
+import { decide } from '../../src/subscriptions/selection.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { command, DECIDES_AT_ONCE, openTestStore, saved } from '../support/open-store.ts';
 
@@ -16,6 +17,9 @@ const DAY_MS = 86_400_000;
 const store = await openTestStore(DECIDES_AT_ONCE);
 const memory = new MemoryDeliveries();
 memory.nowMs = Date.now();
+
+/** Of the pause of a person. The last two are over at once. */
+const ENDS = [undefined, { forMs: DAY_MS }, { forMs: 0 }, { untilMs: 1 }];
 
 const order = fc.constantFrom<Partial<Subscription>>(
   {},
@@ -52,18 +56,30 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ resend: fc.nat(20) }) },
   { weight: 2, arbitrary: fc.record({ setAside: fc.constantFrom('park', 'drop'), which: fc.nat(20) }) },
   { weight: 1, arbitrary: fc.record({ wanted: fc.subarray([1, 2, 3], { minLength: 1 }) }) },
+);
+/** Apart from the others, because they hold items back, and would leave those less to do. */
+const stepInTime = fc.oneof(
+  { weight: 14, arbitrary: step },
   // No item of this test is as old as the delay, so removing it stands for its end.
   { weight: 2, arbitrary: fc.record({ delayMs: fc.constantFrom(DAY_MS, undefined) }) },
+  { weight: 2, arbitrary: fc.record({ halt: fc.constantFrom(...ENDS) }) },
+  { weight: 1, arbitrary: fc.constant({ resume: true }) },
+  { weight: 2, arbitrary: fc.record({ replay: fc.nat(20), length: fc.integer({ min: 1, max: 6 }) }) },
 );
+
+type Step = typeof stepInTime extends fc.Arbitrary<infer T> ? T : never;
 
 /** Does the same with both, and expects the same results. */
 async function expectSame(work: (deliveries: Deliveries, side: 0 | 1) => Promise<unknown>): Promise<void> {
   expect(await work(store.deliveries, 0)).toEqual(await work(memory, 1));
 }
 
-test('each item is delayed, delivered, settled, parked and replayed like in memory', async () => {
+test.each<[string, fc.Arbitrary<Step>, number]>([
+  ['delivered, settled, parked and replayed', step, 40],
+  ['delayed, paused, and replayed in a span', stepInTime, 25],
+])('each item is %s like in memory', async (_what, oneStep, numRuns) => {
   await fc.assert(
-    fc.asyncProperty(order, fc.array(step, { minLength: 3, maxLength: 15 }), async (ordered, steps) => {
+    fc.asyncProperty(order, fc.array(oneStep, { minLength: 3, maxLength: 15 }), async (ordered, steps) => {
       const name = randomUUID();
       let subscription: Subscription = { name, from: 'now', ...ordered };
       const positions: ItemPosition[] = [];
@@ -83,6 +99,28 @@ test('each item is delayed, delivered, settled, parked and replayed like in memo
           subscription = { ...subscription, where: where.parse({ '/order': next.wanted }) };
         } else if ('delayMs' in next) {
           subscription = { ...subscription, ...next };
+        } else if ('halt' in next) {
+          await expectSame(async (deliveries) => {
+            await deliveries.halt(subscription, `person-${attempts.length}`, next.halt);
+            const { halt } = (await deliveries.state(name))!;
+            return halt && { by: halt.by, hasEnd: halt.untilMs !== undefined };
+          });
+        } else if ('resume' in next) {
+          await expectSame((deliveries) => deliveries.resume(name));
+        } else if ('replay' in next && positions.length > 0) {
+          const items = positions
+            .slice(next.replay % positions.length)
+            .slice(0, next.length)
+            .flatMap((position) => {
+              const wanted = decide(
+                subscription,
+                memory.items.find(({ id }) => id === formatItemId(position))!,
+              );
+              return wanted === null ? [] : [{ position, key: wanted.key }];
+            });
+          // Redis would take a second report of a finished attempt for that of the next one.
+          [attempts.length, hasSought] = [0, true];
+          await expectSame((deliveries) => deliveries.replay(subscription, items));
         } else if ('resend' in next && positions.length > 0) {
           await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
         } else if ('setAside' in next && positions.length > 0) {
@@ -137,6 +175,6 @@ test('each item is delayed, delivered, settled, parked and replayed like in memo
         return deliveries.state(name);
       });
     }),
-    { numRuns: 40, seed: 46, endOnFailure: true },
+    { numRuns, seed: 46, endOnFailure: true },
   );
 });

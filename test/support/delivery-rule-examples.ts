@@ -367,6 +367,28 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect(idsOf(await take())).toEqual(ids);
     });
 
+    test('of a person ends by itself if it has an end, which a second request replaces', async () => {
+      const { ids, name, deliveries, take, state } = await start(numbered(1));
+      const subscription = { name, from: 'now' } as const;
+      await deliveries.halt(subscription, 'ada');
+      await deliveries.halt(subscription, 'bob', { forMs: LATER.afterMs });
+      await deliveries.resendWaiting(name);
+      expect(await take()).toEqual([]);
+      expect(await state()).toMatchObject({ halt: { by: 'ada', untilMs: expect.any(Number) }, pausedUntilMs: null });
+      await deliveries.halt(subscription, 'bob');
+      expect((await state())?.halt).not.toHaveProperty('untilMs');
+      await deliveries.halt(subscription, 'bob', { forMs: 0 });
+      expect(await state()).toMatchObject({ halt: null, pausedUntilMs: null });
+      expect(idsOf(await take())).toEqual(ids);
+    });
+
+    test('of a worker outlasts a shorter one of a person', async () => {
+      const { name, deliveries, take } = await start(numbered(1));
+      await deliveries.pause(name, LATER.afterMs);
+      await deliveries.halt({ name, from: 'now' }, 'ada', { forMs: 0 });
+      expect(await take()).toEqual([]);
+    });
+
     test('of a person holds new and due items until it is resumed, whatever else is done', async () => {
       const { ids, name, deliveries, take, settle, state } = await start(numbered(3));
       const [failed, running] = await take({ max: 2 });

@@ -7,8 +7,10 @@ import {
   type Deliveries,
   type Delivery,
   type DeliveryStart,
+  type HaltEnd,
   type ItemRepeat,
   MAX_WAITING,
+  type Replayed,
   type ResendOutcome,
   type Settlement,
   type SettleOutcome,
@@ -119,8 +121,11 @@ export class MemoryDeliveries implements Deliveries {
     if (known !== undefined) known.pausedUntilMs = Math.max(known.pausedUntilMs, this.nowMs + ms);
   }
 
-  async halt(subscription: Subscription, by: string): Promise<void> {
-    this.#known(subscription).halt ??= { atMs: this.nowMs, by };
+  async halt(subscription: Subscription, by: string, end?: HaltEnd): Promise<void> {
+    const known = this.#known(subscription);
+    const since = { atMs: known.halt?.atMs ?? this.nowMs, by: known.halt?.by ?? by };
+    known.halt = { ...since, ...(end && { untilMs: 'forMs' in end ? this.nowMs + end.forMs : end.untilMs }) };
+    this.#wake();
   }
 
   async resume(name: string): Promise<void> {
@@ -179,6 +184,10 @@ export class MemoryDeliveries implements Deliveries {
         return entry !== undefined && known?.resend(entry.item, 'not-wanted') === 'resent';
       }),
     );
+  }
+
+  async replay({ name }: Subscription, items: readonly Replayed[]): Promise<void> {
+    for (const { position, key } of items) this.#change(name, (known) => known?.replay(formatItemId(position), key));
   }
 
   async park({ name, whenParked }: Pick<Subscription, 'name' | 'whenParked'>, position: ItemPosition) {

@@ -68,7 +68,6 @@ export class MemorySubscription {
   readonly space: string;
   readonly entries = new Map<string, Entry>();
   pausedUntilMs = 0;
-  halt: SubscriptionState['halt'] = null;
   receiver: { readonly atMs: number; readonly problem: string } | null = null;
   lastNews = '';
   readonly #store: Store;
@@ -80,6 +79,7 @@ export class MemorySubscription {
   #next: number;
   #sought = 0;
   #replay = 0;
+  #halt: SubscriptionState['halt'] = null;
   #isRetryTurn = true;
   #trial: Entry | null = null;
 
@@ -87,6 +87,14 @@ export class MemorySubscription {
     this.#store = store;
     this.space = space;
     this.#next = next;
+  }
+
+  get halt(): SubscriptionState['halt'] {
+    return (this.#halt?.untilMs ?? Infinity) > this.#store.nowMs ? this.#halt : null;
+  }
+
+  set halt(halt: SubscriptionState['halt']) {
+    this.#halt = halt;
   }
 
   take(subscription: Subscription, { max, maxRetries = max, leaseMs, limits }: TakeOptions): Delivery[] {
@@ -162,6 +170,14 @@ export class MemorySubscription {
     if (entry.state === 'parked') this.#reopen(entry);
     if (entry.state === 'waiting') entry.dueMs = 0;
     return 'resent';
+  }
+
+  replay(id: string, key: string): void {
+    const [entry, place] = [this.entries.get(id), this.#placeOf(id)];
+    if (entry?.state === 'parked') this.#reopen(entry);
+    if (entry !== undefined || place >= this.#next) return;
+    const isFirst = key === '' || !this.entries.values().some((other) => other.key === key);
+    this.entries.set(id, { ...UNTRIED, item: this.#store.items[place]!, key, state: isFirst ? 'ready' : 'queued' });
   }
 
   park(id: string, whenParked: Subscription['whenParked']): SetAsideOutcome {

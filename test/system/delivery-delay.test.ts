@@ -1,8 +1,9 @@
-// Subscriptions with `delay` in Redis. The items are minutes apart, and a shorter delay stands for time that passes.
+// Delays, low rates, timed pauses and replays of a span in Redis. The items are minutes apart, and a shorter delay stands for time that passes.
 import { describe, expect, test, vi } from 'vitest';
 import { countsKey, itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
 import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
 import type { Delivery, Subscription } from '../../src/subscriptions/deliveries.ts';
+import { orderKeyOf } from '../../src/subscriptions/item-filter.ts';
 import { outdatedRule } from '../../src/subscriptions/outdated-rule.ts';
 import { AT_ONCE, DONE, idsOf, numbered, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
@@ -185,6 +186,47 @@ describe('of a burst', () => {
     const { take } = await start(items, BURSTS, 10);
     expect(await take()).toHaveLength(5);
   });
+});
+
+describe('a pause with an end', () => {
+  const SUBSCRIPTION = { name: 'example', from: 'now' } as const;
+
+  test('lets a waiting pull go on by itself', async () => {
+    const { deliveries, take } = await start(burst(0, [1]), {});
+    const untilMs = Date.now() + 500;
+    await deliveries.halt(SUBSCRIPTION, 'ada', { untilMs });
+    const [taken] = await take({ ...WAITS, leaseMs: 1_000 });
+    expect(taken!.leasedUntilMs - 1_000).toBeGreaterThanOrEqual(untilMs);
+  });
+
+  test('is stored so that release 0.5.0 keeps it, ends it and can resume it', async () => {
+    const { deliveries, redis, keyspace, state, name } = await start([], {});
+    await deliveries.halt(SUBSCRIPTION, 'ada');
+    await deliveries.halt(SUBSCRIPTION, 'ada', { forMs: 60 * MINUTE_MS });
+    const keys = [0, 1, 2, 3].map((partition) => keysOfSubscription(keyspace, partition, name).state);
+    expect(await redis.hmget(keys[0]!, 'halted', 'paused')).toEqual([null, String((await state())?.halt?.untilMs)]);
+    for (const key of keys) await redis.hdel(key, 'halted', 'paused');
+    expect((await state())?.halt).toBeNull();
+  });
+});
+
+test('a replayed item is skipped if it is outdated, and waits for the version that a worker has', async () => {
+  const entry = { name: 'example', from: 'now', orderKey: '/id', outdated: rule('skip') } as const;
+  const { deliveries, take, settle, drain, ids, outcomes } = await start(burst(0, [1, 2, 3]), {
+    ...entry,
+    from: 'beginning',
+  });
+  for (let n = 0; n < 2; n++) await settle(await take(), DONE);
+  const running = await take();
+  const key = orderKeyOf('/id', running[0]!.item);
+  await deliveries.replay(
+    entry,
+    ids.slice(0, 2).map((id) => ({ position: positionAt(id), key })),
+  );
+  expect(await take()).toEqual([]);
+  await settle(running, DONE);
+  expect(await drain()).toEqual([]);
+  expect(await outcomes(ids)).toEqual(['outdated', 'outdated', 'done']);
 });
 
 test('with several masters, all instances together get one item for each turn of a low rate', async () => {

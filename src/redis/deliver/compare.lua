@@ -28,7 +28,7 @@ do
     storeTries(item.part, item.id, tries)
   end
 
-  -- The item of an order queue that is open or parked. That is the first, unless it was overtaken.
+  -- The item of an order queue that is open or parked. That is the first, except after `requeue` and `readmit`.
   local function currentInQueue(name, key)
     local function isCurrent(item) return withScore(item).score or parkedAt(item.part, item.id) end
     local first = firstInQueue(name, key)

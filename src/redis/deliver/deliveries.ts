@@ -7,11 +7,13 @@ import {
   type Deliveries,
   type Delivery,
   type DeliveryStart,
+  type HaltEnd,
   type ItemDelivery,
   type ItemRepeat,
   type ItemState,
   MAX_WAITING,
   type ParkedPage,
+  type Replayed,
   type ResendOutcome,
   type SetAsideOutcome,
   type SettleOutcome,
@@ -138,9 +140,9 @@ export class RedisDeliveries implements Deliveries {
     await this.#masters.ofAll('pause', { name, ms });
   }
 
-  async halt(subscription: Subscription, by: string): Promise<void> {
+  async halt(subscription: Subscription, by: string, end?: HaltEnd): Promise<void> {
     await this.create(subscription);
-    await this.#masters.everywhere('halt', { name: subscription.name, by });
+    await this.#masters.everywhere('halt', { name: subscription.name, by, token: randomUUID(), ...end });
   }
 
   async resume(name: string): Promise<void> {
@@ -199,6 +201,11 @@ export class RedisDeliveries implements Deliveries {
 
   resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]> {
     return this.#items.resendUnfinished(name, positions);
+  }
+
+  replay(subscription: Subscription, items: readonly Replayed[]): Promise<void> {
+    this.#check(subscription);
+    return this.#items.replay(subscription, items);
   }
 
   async park(

@@ -88,7 +88,7 @@ export type DeliveryCalls = {
   create: { args: Start & { space: string }; reply: number[] };
   seek: { args: Start & { token: string }; reply: number[] };
   remove: { args: { name: string }; reply: number[] };
-  halt: { args: { name: string; by: string }; reply: number[] };
+  halt: { args: { name: string; by: string; token: string; forMs?: number; untilMs?: number }; reply: number[] };
   resume: { args: { name: string }; reply: number[] };
   take: { args: TakeArgs; reply: TakeReply };
   /** 0 for a turn, or the ms until the next one. With `isUnused`, it gives one back. */
@@ -120,6 +120,11 @@ export type DeliveryCalls = {
     reply: [ids: string[], last?: string];
   };
   resend: { args: OfItem & { mayReopen: boolean }; reply: ItemState };
+  /** `key` is the digest of the order key, or empty. */
+  replay: {
+    args: { name: string; filterText: string; items: readonly { partition: number; id: string; key: string }[] };
+    reply: 1;
+  };
   park: { args: OfItem & { holdsKey: boolean }; reply: SetAsideOutcome };
   drop: { args: OfItem; reply: SetAsideOutcome };
   resendWaiting: { args: OfPart & { most: number }; reply: [count: number, left: number] };

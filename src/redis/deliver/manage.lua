@@ -92,20 +92,41 @@ function run.pause(call)
   return 1
 end
 
-local function isHalted(part) return command('HGET', part.state, 'halted') ~= false end
+-- The pause of a person, or nil. One with an end is in force by `paused` alone, so earlier releases keep it and end it, too.
+local function haltOf(part)
+  local halted, timed, paused = unpack(command('HMGET', part.state, 'halted', 'timedHalt', 'paused'))
+  local atMs, by = (halted or ''):match('^(%d+) (.*)$')
+  if atMs then return { atMs = tonumber(atMs), by = by } end
+  local sinceMs, untilMs, byWhom = (timed or ''):match('^(%d+) (%d+) %S+ (.*)$')
+  if not sinceMs or tonumber(untilMs) <= now or tonumber(paused or 0) < tonumber(untilMs) then return nil end
+  return { atMs = tonumber(sinceMs), by = byWhom, untilMs = tonumber(untilMs) }
+end
 
--- The pause of a person. Version 0.4.0 knows only `paused`, so that is set too.
+-- Begins the pause of a person, or replaces its end. Version 0.4.0 knows only `paused`, so that is always set.
+-- `token` names this call, because a repetition must not move the end.
 function run.halt(call)
-  return eachPart(call.name, function(part) return not part.pos or isHalted(part) end, function(part)
-    command('HSET', part.state, 'halted', digits(now) .. ' ' .. call.by, 'paused', digits(NEVER_MS))
+  local untilMs = call.untilMs or call.forMs and now + call.forMs
+  local function isDone(part)
+    local stored = part.pos and command('HGET', part.state, untilMs and 'timedHalt' or 'halted')
+    return not part.pos or stored and (not untilMs or stored:match('^%d+ %d+ (%S+)') == call.token)
+  end
+  tell(call.name, DUE)
+  return eachPart(call.name, isDone, function(part)
+    local before = haltOf(part)
+    local atMs, by = digits(before and before.atMs or now), before and before.by or call.by
+    -- A longer pause of a worker stays.
+    local workerMs = not before and tonumber(command('HGET', part.state, 'paused') or 0) or 0
+    setField(part, 'halted', not untilMs and atMs .. ' ' .. by)
+    setField(part, 'timedHalt', untilMs and table.concat({ atMs, digits(untilMs), call.token, by }, ' ') or false)
+    setField(part, 'paused', digits(math.max(workerMs, untilMs or NEVER_MS)))
   end)
 end
 
 function run.resume(call)
   tell(call.name, DUE)
-  local function runs(part) return not isHalted(part) and not command('HGET', part.state, 'paused') end
+  local function runs(part) return not haltOf(part) and not command('HGET', part.state, 'paused') end
   return eachPart(call.name, runs, function(part)
-    command('HDEL', part.state, 'halted', 'paused')
+    command('HDEL', part.state, 'halted', 'timedHalt', 'paused')
   end)
 end
 
@@ -165,6 +186,23 @@ function run.resend(call)
   return state
 end
 
+-- Delivers finished and parked items again, in this order. The others come anyway.
+function run.replay(call)
+  for _, one in ipairs(call.items) do
+    local part = adopt(partOf(logAt(one.partition), call.name))
+    local state, item
+    if part.pos and not isAfter(one.id, part.pos) then state, item = find(part, one.id) end
+    if state == STATE.parked then
+      reopen(item)
+    elseif state == STATE.finished then
+      readmit(itemOf(part, one.id, one.key))
+      -- Shown when it is finished again. Under the same filter, its mark says that already.
+      if outcomeOf(part, one.id) ~= call.filterText then setEnding(part, one.id, 'done') end
+    end
+  end
+  return 1
+end
+
 -- Parks an item that waits for its next attempt. Returns its state after that.
 function run.park(call)
   local part = adopt(partOf(logAt(call.partition), call.name))
@@ -193,7 +231,7 @@ end
 -- Makes some of the items due that wait for a retry, and ends the pause of a worker. Returns how many, and how many are left.
 function run.resendWaiting(call)
   local part = adopt(partOf(logAt(call.partition), call.name))
-  if part.pos and not isHalted(part) then setField(part, 'paused', false) end
+  if part.pos and not haltOf(part) then setField(part, 'paused', false) end
   tell(call.name, DUE)
   local items = notDueIn(part, math.min(call.most, CHANGED_AT_ONCE))
   for _, item in ipairs(items) do postpone(item, triesOf(part, item.id), now) end

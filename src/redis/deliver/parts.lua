@@ -21,6 +21,7 @@
 --   seeking, sweep          what is left to do after `seek`, see sweep.lua
 --   rate, paused            the times from which `perSecond`, and a pause, allow the next item
 --   halted                  while a person has paused it: since when, and who. See `halt` in manage.lua
+--   timedHalt               in its place if the pause has an end: since when, until when, the name of the call, and who
 --   ahead                   the last id that was found ahead of the clock, and when. See delay.lua
 --   trial                   the item that is on trial, see take.lua
 --   receiver                only in partition 0: when the push workers reported its problem, and the text

@@ -69,8 +69,8 @@ local function stateOf(part, partitions)
   for i, value in ipairs(command('HMGET', part.state, unpack(COUNTED))) do
     state[COUNTED[i]] = math.ceil(tonumber(value or 0))
   end
-  local haltedMs, by = (command('HGET', part.state, 'halted') or ''):match('^(%d+) (.*)$')
-  if haltedMs then state.halt, state.paused = { atMs = tonumber(haltedMs), by = by }, 0 end
+  state.halt = haltOf(part)
+  if state.halt then state.paused = 0 end
   if not isOwn(part) then state.formerDone = state.done end
   local missed, open = missedIn(part), command('ZCARD', part.open)
   state.missed = state.missed + missed

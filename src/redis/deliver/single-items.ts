@@ -5,11 +5,12 @@ import type { ItemStore } from '../../items/ports.ts';
 import {
   type ItemDelivery,
   type ItemRepeat,
+  type Replayed,
   type ResendOutcome,
   type SetAsideOutcome,
   type Subscription,
 } from '../../subscriptions/deliveries.ts';
-import { outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
+import { filterText, outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
 import type { DeliveryCalls } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 import { outcomeNamed } from './item-states.ts';
@@ -80,6 +81,19 @@ export class SingleItems {
     for (let from = 0; from < positions.length; from += RESENT_AT_ONCE)
       resent.push(...(await Promise.all(positions.slice(from, from + RESENT_AT_ONCE).map(resendOne))).flat());
     return resent;
+  }
+
+  async replay(subscription: Subscription, replayed: readonly Replayed[]): Promise<void> {
+    const { name, orderKey } = subscription;
+    const all = replayed.map(({ position, key }) => ({ partition: position.partition, id: idOf(position), key }));
+    for (const partition of new Set(all.map((one) => one.partition))) await this.makeFindable(name, partition);
+    // Order queues span the partitions, which are then all on one master.
+    for (const [partition, some] of Map.groupBy(all, (one) => (orderKey === undefined ? one.partition : 0))) {
+      for (let from = 0; from < some.length; from += RESENT_AT_ONCE) {
+        const items = some.slice(from, from + RESENT_AT_ONCE);
+        await this.#deps.masters.at(partition, 'replay', { name, filterText: filterText(subscription), items });
+      }
+    }
   }
 
   async park(name: string, holdsKey: boolean, position: ItemPosition): Promise<SetAsideOutcome> {

@@ -2,7 +2,7 @@
 -- changes `open`, `parked` or the order queues.
 --
 --   unread    after `pos`
---   queued    only in its order queue: another item with its key has its turn. That is the first, or see overtake.lua
+--   queued    only in its order queue: another item with its key has its turn. That is the first, except after `requeue` and `readmit`
 --   ready     in `open` with the score 0: no worker has tried it
 --   leased    in `open`; the score is the end of the lease, less half a millisecond if the item was alone in its pull
 --   waiting   in `open`; the score is minus the time of the next attempt
@@ -166,6 +166,16 @@ end
 local function dequeueFirst(name, key)
   local first = firstInQueue(name, key)
   if first then dequeue(first) end
+end
+
+-- finished -> queued or ready. It keeps the order of its key, but does not take the turn from a later item that has it.
+local function readmit(item)
+  local isQueued = item.key ~= '' and memberWith(queuesOf(item.part.name), item.key)
+  if item.key ~= '' then
+    command('ZADD', queuesOf(item.part.name), 0, queueMemberOf(item))
+    command('HSET', item.part.keys, item.id, item.key)
+  end
+  if not isQueued then dequeue(item) end
 end
 
 -- queued -> ready, because the subscription no longer has an order key.
