@@ -169,7 +169,7 @@ export type SubscriptionState = {
   readonly estimates?: readonly string[];
   /** The limit that holds items back now, such as `concurrency`, `rate`, `delay` or `pause`. */
   readonly limit?: string | null;
-  /** Until when a worker has paused it, for example after a 429 of its receiver. */
+  /** When its pause ends: that of a person with `pausedAt`, and else that of a worker, as after a 429. */
   readonly pausedUntil?: string | null;
   /** Since when a person has paused it. Services before 0.5.0 omit this member and the next. */
   readonly pausedAt?: string | null;

@@ -30,6 +30,18 @@ export type HandlerOptions = WorkOptions & {
   readonly concurrency?: number;
 };
 type Call = { readonly signal?: AbortSignal };
+type CountOptions = Call & { readonly until?: string | undefined };
+type ReplayOptions = Call & {
+  /** A long span takes several requests. After an error, continue from the last time that this has got. */
+  readonly onProgress?: (replayedUntil: string) => void;
+};
+/** With one of them, the pause ends by itself. Services up to 0.5.0 ignore both: then the state has no `pausedUntil`. */
+type PauseOptions = Call & {
+  /** Such as `30m` or `2h`, at most `30d`. */
+  readonly for?: string | undefined;
+  /** Such as `2027-01-31T06:00:00Z`. */
+  readonly until?: string | undefined;
+};
 
 export class Subscription implements AsyncIterable<Delivery> {
   readonly name: string;
@@ -139,11 +151,12 @@ export class Subscription implements AsyncIterable<Delivery> {
     await this.#ask({ method: 'DELETE', path: `/parked/${encodeURIComponent(id)}`, expected: [204] }, signal);
   }
 
-  /** How many past items meet the filter, from a time such as `2027-01-31T00:00:00Z` or from the first one. */
-  async countMatches(since = '1970-01-01T00:00:00Z', { signal }: Call = {}): Promise<number> {
+  /** How many past items meet the filter, from a time such as `2027-01-31T00:00:00Z` or from the first one, and before `until`. */
+  async countMatches(since = '1970-01-01T00:00:00Z', { until, signal }: CountOptions = {}): Promise<number> {
+    const end = until === undefined ? '' : `&until=${encodeURIComponent(until)}`;
     let total = 0;
     for (let next: string | null = since; next !== null;) {
-      const path = `/matches?since=${encodeURIComponent(next)}`;
+      const path = `/matches?since=${encodeURIComponent(next)}${end}`;
       const answer = await this.#ask({ method: 'GET', path, expected: [200] }, signal);
       const { matching, countedUntil } = answer as { readonly matching: number; readonly countedUntil: string | null };
       total += matching;
@@ -157,9 +170,28 @@ export class Subscription implements AsyncIterable<Delivery> {
     return (await this.#ask({ ...postOf('/seek', { to }), expected: [200] }, signal)) as SubscriptionState;
   }
 
-  /** Hands out no item until `resume`. Items wait meanwhile, and workers finish those that they have. */
-  async pause({ signal }: Call = {}): Promise<SubscriptionState> {
-    return (await this.#ask({ ...postOf('/pause', {}), expected: [200] }, signal)) as SubscriptionState;
+  /** Delivers the items again that were saved from `since` (or `beginning`) and before `until`. Returns how many. */
+  async replay(since: string, until: string, { onProgress, signal }: ReplayOptions = {}): Promise<number> {
+    let total = 0;
+    for (let next: string | null = since; next !== null;) {
+      const answer = await this.#ask({ ...postOf('/seek', { to: next, until }), expected: [200] }, signal);
+      const { replayed, replayedUntil } = answer as {
+        readonly replayed: number;
+        readonly replayedUntil: string | null;
+      };
+      total += replayed;
+      next = replayedUntil;
+      if (next !== null) onProgress?.(next);
+    }
+    return total;
+  }
+
+  /** Hands out no item until the end or `resume`. Items wait meanwhile, and workers finish those that they have. */
+  async pause({ signal, for: duration, until }: PauseOptions = {}): Promise<SubscriptionState> {
+    return (await this.#ask(
+      { ...postOf('/pause', { for: duration, until }), expected: [200] },
+      signal,
+    )) as SubscriptionState;
   }
 
   /** Continues where `pause` has stopped it. */

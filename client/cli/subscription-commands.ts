@@ -181,10 +181,11 @@ function historyText({ id, createdAt, repeats, deliveries: all }: ItemHistory, r
 
 export const seek: Command = {
   summary: 'Delivers the items of a subscription again from a time, or skips them.',
-  usage: 'NAME TIME [--yes] [options]',
+  usage: 'NAME TIME [--until TIME] [--yes] [options]',
   help: `  TIME                such as 2027-01-31 (local time), 2027-01-31T00:00:00Z (UTC), "beginning" or "now"
+  --until TIME        deliver only the items from before this time again, and skip none
   --yes               do it; without it, only count the items`,
-  options: { yes: { type: 'boolean', default: false } },
+  options: { until: { type: 'string' }, yes: { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context: Context) {
     const { client, output, signal, values, positionals } = context;
@@ -194,6 +195,8 @@ export const seek: Command = {
     if (to !== 'beginning' && to !== 'now' && Number.isNaN(Date.parse(to))) {
       throw new UsageError(`"${to}" is no time. Use one such as 2027-01-31T00:00:00Z, "beginning" or "now".`);
     }
+    const until = textOf(values, 'until');
+    if (until !== undefined) return replay(context, name, to, withZone(until, context));
     if (values['yes'] !== true) {
       if (to === 'now') {
         output.say(`This skips every item that ${name} has not delivered yet. Add --yes.`);
@@ -205,29 +208,70 @@ export const seek: Command = {
       );
       return EXIT.ok;
     }
-    const state = await client.subscription(name).seek(to, { signal });
-    if (output.isJson) await output.json(state);
-    else await output.line(tableOf([state]));
-    return EXIT.ok;
+    return show(context, await client.subscription(name).seek(to, { signal }));
   },
 };
 
-const switching = (action: 'pause' | 'resume', summary: string): Command => ({
-  summary,
+async function replay(context: Context, name: string, since: string, until: string): Promise<number> {
+  const { client, output, signal, values } = context;
+  if (since === 'now' || Number.isNaN(Date.parse(until)) || Date.parse(until) <= Date.parse(since))
+    throw new UsageError('--until must be a time after TIME, such as 2027-01-31T01:00:00Z.');
+  const subscription = client.subscription(name);
+  if (values['yes'] !== true) {
+    const count = await subscription.countMatches(since === 'beginning' ? undefined : since, { until, signal });
+    output.say(
+      `Items in that time that meet the filter of ${name}: ${count}. --yes delivers them again, and no others.`,
+    );
+    return EXIT.ok;
+  }
+  const onProgress = (time: string): void => output.say(`Replayed up to ${time}. If this fails, continue from there.`);
+  const replayed = await subscription.replay(since, until, { onProgress, signal });
+  if (output.isJson) await output.json({ replayed });
+  else await output.line(`Items that are delivered again: ${replayed}`);
+  return EXIT.ok;
+}
+
+async function show({ output }: Context, state: SubscriptionState): Promise<number> {
+  if (output.isJson) await output.json(state);
+  else await output.line(tableOf([state]));
+  return EXIT.ok;
+}
+
+export const pause: Command = {
+  summary: 'Lets a subscription deliver nothing for a while, or until it is resumed. Its items wait.',
+  usage: 'NAME [--for DURATION | --until TIME] [options]',
+  help: `  NAME                the name of a subscription
+  --for DURATION      it continues by itself after this time, such as 30m or 2h
+  --until TIME        or at this time, such as 2027-01-31T06:00 (local time) or 2027-01-31T06:00:00Z`,
+  options: { for: { type: 'string' }, until: { type: 'string' } },
+  deadlineSeconds: 60,
+  async run(context) {
+    const { client, output, signal, values } = context;
+    const name = onlyArgument(context, 'NAME');
+    const [duration, time] = [textOf(values, 'for'), textOf(values, 'until')];
+    if (duration !== undefined && time !== undefined) throw new UsageError('Give --for or --until, not both.');
+    const until = time === undefined ? undefined : withZone(time, context);
+    const state = await client.subscription(name).pause({ for: duration, until, signal });
+    await show(context, state);
+    if ((duration ?? until) === undefined || !state.pausedAt || state.pausedUntil) return EXIT.ok;
+    output.say(
+      `This service is too old to end a pause by itself. ${name} is paused until you run "items resume ${name}".`,
+    );
+    return EXIT.failed;
+  },
+};
+
+export const resume: Command = {
+  summary: 'Lets a paused subscription continue where it was.',
   usage: 'NAME [options]',
   help: '  NAME                the name of a subscription',
   options: {},
   deadlineSeconds: 60,
   async run(context) {
-    const { client, output, signal } = context;
-    const state = await client.subscription(onlyArgument(context, 'NAME'))[action]({ signal });
-    if (output.isJson) await output.json(state);
-    else await output.line(tableOf([state]));
-    return EXIT.ok;
+    const { client, signal } = context;
+    return show(context, await client.subscription(onlyArgument(context, 'NAME')).resume({ signal }));
   },
-});
-export const pause = switching('pause', 'Lets a subscription deliver nothing until it is resumed. Its items wait.');
-export const resume = switching('resume', 'Lets a paused subscription continue where it was.');
+};
 
 async function idsIn(subscription: Subscription, signal: AbortSignal): Promise<string[]> {
   const ids: string[] = [];
@@ -266,7 +310,8 @@ function tableOf(states: readonly SubscriptionState[]): string {
 
 function remarksOn({ problem, limit, pausedUntil, pausedAt, pausedBy, warnings = [] }: SubscriptionState): string[] {
   if (problem !== null) return [problem, ...warnings];
-  if (typeof pausedAt === 'string') return [`${pausedBy ?? 'Somebody'} paused it at ${pausedAt}.`, ...warnings];
+  const end = typeof pausedUntil === 'string' ? ` It continues by itself at ${pausedUntil}.` : '';
+  if (typeof pausedAt === 'string') return [`${pausedBy ?? 'Somebody'} paused it at ${pausedAt}.${end}`, ...warnings];
   if (typeof pausedUntil === 'string') return [`Its consumer asked for a pause until ${pausedUntil}.`, ...warnings];
   return typeof limit === 'string' ? [`The limit "${limit}" holds items back.`, ...warnings] : [...warnings];
 }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { matchesQuery, parkedQuery } from '../../src/http/request/queries.ts';
 import {
   idsBody,
+  pauseBody,
   pullBody,
   receiverBody,
   resendBody,
@@ -142,7 +143,9 @@ const state = z
       .enum(LIMITS)
       .nullable()
       .meta({ description: 'The limit that holds items back now. The first three make it `blocked`.' }),
-    pausedUntil: time.nullable().meta({ description: 'A worker has asked for a pause until then.' }),
+    pausedUntil: time.nullable().meta({
+      description: 'When its pause ends: that of a person with `pausedAt`, and else one that a worker has asked for.',
+    }),
     pausedAt: time.nullable().meta({ description: 'Since when a person has paused it.' }),
     pausedBy: z
       .string()
@@ -183,6 +186,13 @@ const state = z
       description: 'The figures that are estimated, or can include items that the subscription does not want.',
     }),
     lastFailure: failure.nullable(),
+    replayed: count(
+      'Only after a seek with `until`: the items of the span that this request delivers again.',
+    ).optional(),
+    replayedUntil: time.nullable().optional().meta({
+      description:
+        'Only after a seek with `until`. If it is not null, the span was too long for one request: repeat it with this time as `to`.',
+    }),
   })
   .meta({ id: 'Subscription' });
 const STATE = {
@@ -317,13 +327,14 @@ const setAside = (verb: 'park' | 'drop', outcome: string, description: string) =
   },
 });
 
-const switching = (verb: 'pause' | 'resume', summary: string, description: string, example: object) => ({
+const switching = (verb: 'pause' | 'resume', summary: string, description: string, example: object, more = {}) => ({
   post: {
     operationId: `${verb}Subscription`,
     tags: ['subscriptions'],
     summary,
     description,
     requestParams: inSubscription,
+    ...more,
     responses: { 200: ok('Its state.', state, example), ...problemResponses(...BODY_CODES, ...READ_CODES) },
   },
 });
@@ -521,13 +532,17 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
     post: {
       operationId: 'seekSubscription',
       tags: ['subscriptions'],
-      summary: 'Continue from another time',
+      summary: 'Continue from another time, or replay a span of time',
       description:
-        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay, but a step forward skips those that no worker has had. Other subscriptions notice nothing.',
+        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay, but a step forward skips those that no worker has had. With `until`, only the items of that span are delivered again, and none is skipped. Other subscriptions notice nothing.',
       requestParams: inSubscription,
       requestBody: {
         required: true,
-        content: jsonOf(seekBody, { time: { to: '2027-01-01T00:00:00Z' }, all: { to: 'beginning' } }),
+        content: jsonOf(seekBody, {
+          time: { to: '2027-01-01T00:00:00Z' },
+          all: { to: 'beginning' },
+          span: { to: '2027-01-01T10:00:00Z', until: '2027-01-01T11:00:00Z' },
+        }),
       },
       responses: { 200: ok('Its state.', state, STATE), ...problemResponses(...BODY_CODES, ...READ_CODES) },
     },
@@ -535,8 +550,9 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
   '/v1/subscriptions/{name}/pause': switching(
     'pause',
     'Pause a subscription',
-    'No item is pulled or pushed until it is resumed. Items wait meanwhile, and workers finish those that they have. A second request changes nothing.',
+    'No item is pulled or pushed until the end in `for` or `until`, or until it is resumed. Items wait meanwhile, and workers finish those that they have. A second request only replaces the end.',
     { ...STATE, state: 'paused', pausedAt: ITEM.createdAt, pausedBy: 'support' },
+    { requestBody: { required: false, content: jsonOf(pauseBody, { hour: { for: '1h' }, open: {} }) } },
   ),
   '/v1/subscriptions/{name}/resume': switching(
     'resume',

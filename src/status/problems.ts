@@ -176,7 +176,7 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
   }
   if (parked > 0)
     add('items-parked', `${counted(parked, 'item is', 'items are')} parked.`, 'Read the errors, then retry or drop.');
-  if (pausedSeconds !== undefined && pausedSeconds >= FORGOTTEN_PAUSE_SECONDS)
+  if (pausedSeconds !== undefined && pausedSeconds >= FORGOTTEN_PAUSE_SECONDS && backlog.pausedUntil === undefined)
     add(
       'subscription-paused',
       `it has been paused for ${durationText(1_000 * pausedSeconds)}.`,

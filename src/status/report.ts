@@ -171,6 +171,8 @@ export type SubscriptionCounts = {
   /** By a person, and for how long. */
   readonly isPaused?: true;
   readonly pausedSeconds?: number;
+  /** As in RFC 3339, if the pause ends by itself. */
+  readonly pausedUntil?: string;
   /** Whether an attempt has failed, among those that are still known. */
   readonly hasFailed?: boolean;
   /** See `SubscriptionState`. Only for a push, and if there are any. */

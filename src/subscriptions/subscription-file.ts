@@ -26,7 +26,7 @@ export const NO_ORDER_IN_CLUSTER =
   'needs Redis with Sentinels, because each master of a Redis Cluster has its own clock';
 export const MAX_LEASE_SECONDS = 43_200;
 const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-const MAX_PAUSE_MS = 30 * UNIT_MS.d;
+export const MAX_PAUSE_MS = 30 * UNIT_MS.d;
 
 /** `30s`, `5m`, `2h` or `8d`. */
 function durationIn(text: string): number | null {
@@ -34,7 +34,7 @@ function durationIn(text: string): number | null {
   const ms = Number(digits) * UNIT_MS[(unit ?? 's') as keyof typeof UNIT_MS];
   return unit === undefined || ms > MAX_PAUSE_MS ? null : ms;
 }
-const duration = readBy(durationIn, 'a time like 30s, 5m, 2h or 8d, at most 30d');
+export const duration = readBy(durationIn, 'a time like 30s, 5m, 2h or 8d, at most 30d');
 
 /** It is also a part of names in the store. */
 const subscriptionName = clientName.refine((name) => !name.includes('.'), 'must not contain a dot');

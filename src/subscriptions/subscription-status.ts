@@ -95,6 +95,7 @@ export const countsOf = (state: SubscriptionState, consumer: Consumer | undefine
   behindSeconds: state.halt === null ? behindSecondsOf(state, consumer) : 0,
   problem: statusOf(consumer, state).problem,
   ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
+  ...(state.halt?.untilMs !== undefined && { pausedUntil: new Date(state.halt.untilMs).toISOString() }),
   ...(hasFailed(state, consumer) && { hasFailed: true }),
   ...(consumer?.push !== undefined && state.timeouts.own + state.timeouts.ofProxy > 0 && { timeouts: state.timeouts }),
   ...(consumer !== undefined && isExample(consumer) && { isExample: true as const }),

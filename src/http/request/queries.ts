@@ -52,6 +52,10 @@ export const matchesQuery = z.object({
     .datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' })
     .optional()
     .meta({ description: 'Only items that were saved then or later. By default all.' }),
+  until: z.iso
+    .datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' })
+    .optional()
+    .meta({ description: 'Only items that were saved before then.' }),
 });
 
 export const listQuery = z.object({

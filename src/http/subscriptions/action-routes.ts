@@ -13,8 +13,10 @@ import { groupsOf } from '../evidence/error-routes.ts';
 import { sendFresh } from '../evidence/responses.ts';
 import { ProblemError } from '../response/problems.ts';
 import { continueAfterGone } from './continue-after-gone.ts';
+import { timeOf } from './item-history.ts';
+import { replaySpan } from './replay-span.ts';
 import { consumerOf, knownName } from './subscription-access.ts';
-import { idsBody, readBody, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
+import { idsBody, readBody, readPause, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
 import { type StateDeps, stateOf } from './subscription-states.ts';
 
 const config = {
@@ -114,20 +116,29 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.post('/v1/subscriptions/:name/seek', options, async (request, reply) => {
-    const { to } = readBody(seekBody, request.body);
+    const { to, until } = readBody(seekBody, request.body);
     const acting = await actingFor(request);
     acting.audit('seek');
-    await deliveries.seek(acting.subscription, to);
-    acting.mark('skipped');
+    let replay = {};
+    if (until === undefined) {
+      await deliveries.seek(acting.subscription, to);
+      acting.mark('skipped');
+    } else {
+      const span = { sinceMs: typeof to === 'string' ? 0 : to.timeMs, endMs: Date.parse(until) };
+      const { matching, untilMs } = await replaySpan(consumerOf(request, deps), span, deps, () => !reply.raw.destroyed);
+      if (matching > 0) acting.mark('retried');
+      replay = { replayed: matching, replayedUntil: timeOf(untilMs) };
+    }
     await continueAfterGone(acting.subscription, deps);
-    return sendFresh(reply, await stateOf(request, deps, acting.subscription));
+    return sendFresh(reply, { ...(await stateOf(request, deps, acting.subscription)), ...replay });
   });
 
   app.post('/v1/subscriptions/:name/pause', options, async (request, reply) => {
     const consumer = consumerOf(request, deps);
+    const end = readPause(request.body);
     const acting = await actingFor(request);
     acting.audit('pause');
-    await deliveries.halt(consumer, nameIn(request.caller?.client ?? ''));
+    await deliveries.halt(consumer, nameIn(request.caller?.client ?? ''), end);
     return sendFresh(reply, await stateOf(request, deps, acting.subscription));
   });
 

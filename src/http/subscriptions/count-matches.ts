@@ -1,6 +1,8 @@
-// Counts past items that a subscription would get, to try a changed filter before `seek`.
+// Finds past items that a subscription would get, to try a changed filter before `seek`, and to replay a span of time.
+import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import type { ItemStore, ListCursor } from '../../items/ports.ts';
-import { wants } from '../../subscriptions/selection.ts';
+import type { Replayed } from '../../subscriptions/deliveries.ts';
+import { decide } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 
 const PAGE_ITEMS = 1_000;
@@ -14,6 +16,15 @@ type Counted = {
   readonly untilMs: number | null;
 };
 
+type Options = {
+  /** Only items that were saved before. */
+  readonly endMs?: number | undefined;
+  /** Ends soon after so many. */
+  readonly most?: number;
+  /** Gets the counted items, oldest first. */
+  readonly onMatch?: (item: Replayed) => void;
+};
+
 /** Counts items that were saved at `sinceMs` or later. `isWanted` is false once the client is gone. */
 export async function countMatches(
   consumer: Consumer,
@@ -21,27 +32,33 @@ export async function countMatches(
   store: Pick<ItemStore, 'list'>,
   partitions: number,
   isWanted: () => boolean,
+  { endMs = Infinity, most = Infinity, onMatch }: Options = {},
 ): Promise<Counted> {
   const startedMs = performance.now();
-  const before = { ms: sinceMs - 1, seq: MAX_SEQ };
+  const before = sinceMs <= 0 ? null : { ms: sinceMs - 1, seq: MAX_SEQ };
   let from: ListCursor | null = { order: 'asc', positions: Array.from({ length: partitions }, () => before) };
-  if (sinceMs === 0) from = { order: 'asc', positions: Array.from({ length: partitions }, () => null) };
   let matching = 0;
   // Of the last millisecond, which the next request would count again.
-  let last = { ms: sinceMs, matching: 0 };
-  while (from !== null && isWanted()) {
-    const isLate = performance.now() - startedMs > MAX_COUNT_MS;
+  let last = { ms: sinceMs, items: [] as Replayed[] };
+  const countLast = (): void => {
+    matching += last.items.length;
+    for (const item of last.items) onMatch?.(item);
+  };
+  while (from !== null && last.ms < endMs && isWanted()) {
+    const isLate = performance.now() - startedMs > MAX_COUNT_MS || matching >= most;
     if (isLate && last.ms > sinceMs) return { matching, untilMs: last.ms };
     const page = await store.list(from, PAGE_ITEMS, { space: consumer.space ?? '', isWanted });
     for (const item of page.items) {
-      const ms = Date.parse(item.createdAt);
-      if (ms !== last.ms) {
-        matching += last.matching;
-        last = { ms, matching: 0 };
+      const position = parseItemId(item.id) as ItemPosition;
+      if (position.ms !== last.ms) {
+        countLast();
+        last = { ms: position.ms, items: [] };
       }
-      if (wants(consumer, item)) last.matching++;
+      const wanted = position.ms < endMs ? decide(consumer, item) : null;
+      if (wanted !== null) last.items.push({ position, key: wanted.key });
     }
     from = page.next;
   }
-  return { matching: matching + last.matching, untilMs: null };
+  countLast();
+  return { matching, untilMs: null };
 }

@@ -53,10 +53,13 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.get('/v1/subscriptions/:name/matches', READ, async (request, reply) => {
-    const { since = '1970-01-01T00:00:00Z' } = parseQuery(matchesQuery, request.query);
+    const { since = '1970-01-01T00:00:00Z', until } = parseQuery(matchesQuery, request.query);
     const isWanted = (): boolean => !reply.raw.destroyed;
     const consumer = consumerOf(request, deps);
-    const { matching, untilMs } = await countMatches(consumer, Date.parse(since), store, deps.partitions(), isWanted);
+    const endMs = until === undefined ? undefined : Date.parse(until);
+    const { matching, untilMs } = await countMatches(consumer, Date.parse(since), store, deps.partitions(), isWanted, {
+      endMs,
+    });
     return reply.headers(NO_STORE).send(JSON.stringify({ matching, countedUntil: timeOf(untilMs) }));
   });
 

@@ -1,8 +1,9 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
 import { MAX_ANSWER_LENGTH } from '../../evidence/attempts.ts';
+import type { HaltEnd } from '../../subscriptions/deliveries.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
-import { deliveryStart, MAX_LEASE_SECONDS } from '../../subscriptions/subscription-file.ts';
+import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../subscriptions/subscription-file.ts';
 import { readJson } from '../save/item-body.ts';
 import { ProblemError } from '../response/problems.ts';
 import { itemPosition } from '../request/queries.ts';
@@ -159,13 +160,54 @@ export const receiverBody = z
   )
   .meta({ id: 'Receiver' });
 
+const time = z.iso.datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' });
+
 export const seekBody = z
   .strictObject(
     {
       to: deliveryStart.meta({
         description: 'Items that were saved then or later are delivered, whatever became of them before.',
       }),
+      until: time.optional().meta({
+        description:
+          'Only the items that were saved before this time are delivered again. The position stays, so no item is skipped.',
+      }),
     },
     OBJECT,
   )
+  .refine(
+    ({ to, until }) => until === undefined || to === 'beginning' || (to !== 'now' && !(to.timeMs >= Date.parse(until))),
+    {
+      path: ['until'],
+      message: 'must be later than the time in "to"',
+    },
+  )
   .meta({ id: 'Seek' });
+
+export const pauseBody = z
+  .strictObject(
+    {
+      for: duration
+        .optional()
+        .meta({ description: 'The pause ends by itself after this time, such as `30m` or `2h`, up to `30d`.' }),
+      until: time
+        .refine((text) => !(Date.parse(text) <= Date.now()), 'must be in the future')
+        .refine((text) => !(Date.parse(text) > Date.now() + MAX_PAUSE_MS), 'must be within 30 days')
+        .optional()
+        .meta({ description: 'The pause ends by itself at this time, within 30 days.' }),
+    },
+    OBJECT,
+  )
+  .refine((given) => given.for === undefined || given.until === undefined, {
+    path: ['until'],
+    message: 'cannot be combined with "for"; remove one of them',
+  })
+  .meta({ id: 'Pause' });
+
+/** Undefined for a pause without an end, which needs no body. Throws a problem. */
+export function readPause(body: unknown): HaltEnd | undefined {
+  if (['', 'null'].includes((body as Buffer | undefined)?.toString().trim() ?? '')) return undefined;
+  const { for: forMs, until } = readBody(pauseBody, body);
+  if (forMs !== undefined) return { forMs };
+  return until === undefined ? undefined : { untilMs: Date.parse(until) };
+}

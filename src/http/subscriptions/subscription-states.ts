@@ -47,7 +47,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     sources: consumer?.sources?.map(nameIn) ?? null,
     setup: consumer === undefined ? null : shownSetup(consumer),
     limit: state && limitOf(consumer, state),
-    pausedUntil: timeOf(pausedUntilMs),
+    pausedUntil: timeOf(state?.halt?.untilMs ?? pausedUntilMs),
     pausedAt: timeOf(state?.halt?.atMs ?? null),
     pausedBy: state?.halt?.by || null,
     warnings: state?.versionsLostMs === undefined ? warnings : [...warnings, lostVersionsText(state.versionsLostMs)],

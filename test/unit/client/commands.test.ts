@@ -384,6 +384,38 @@ test('pause and resume show the state, and who has paused it', async () => {
   expect(await run('resume shop', stateOf('shop'))).toMatchObject({ asked: ['POST /subscriptions/shop/resume {}'] });
 });
 
+test('pause has an end on request, and fails if the service has ignored that', async () => {
+  const paused = { ...stateOf('shop'), state: 'paused', pausedAt: AT, pausedUntil: null };
+  expect(await run('pause shop --for 2h', { ...paused, pausedUntil: AT })).toMatchObject({
+    code: 0,
+    asked: ['POST /subscriptions/shop/pause {"for":"2h"}'],
+    stdout: expect.stringContaining(`It continues by itself at ${AT}.`),
+  });
+  expect(await run(`pause shop --until ${AT}`, paused)).toMatchObject({
+    code: 1,
+    asked: [`POST /subscriptions/shop/pause {"until":"${AT}"}`],
+    stderr: expect.stringContaining('items resume shop'),
+  });
+  expect(await run(`pause shop --for 2h --until ${AT}`)).toMatchObject({ code: 2, asked: [] });
+});
+
+test('seek with an end counts that span without --yes, and replays all its parts with it', async () => {
+  const [middle, end] = ['2027-01-31T12:30:00.000Z', '2027-01-31T13:00:00.000Z'];
+  expect(await run(`seek shop ${AT} --until ${end}`, { matching: 17, countedUntil: null })).toMatchObject({
+    asked: [`GET /subscriptions/shop/matches?since=${AT}&until=${end}`],
+    stderr: expect.stringContaining(': 17.'),
+  });
+  const parts = [
+    { replayed: 10, replayedUntil: middle },
+    { replayed: 7, replayedUntil: null },
+  ];
+  expect(await run(`seek shop ${AT} --until ${end} --yes --json`, ...parts)).toMatchObject({
+    asked: [AT, middle].map((to) => `POST /subscriptions/shop/seek {"to":"${to}","until":"${end}"}`),
+    stdout: lines({ replayed: 17 }),
+  });
+  expect(await run(`seek shop ${end} --until ${AT} --yes`)).toMatchObject({ code: 2, asked: [] });
+});
+
 test('seek counts from its time without --yes, and moves there with it', async () => {
   expect(await run(`seek shop ${AT}`, { matching: 17, countedUntil: null })).toMatchObject({
     asked: [`GET /subscriptions/shop/matches?since=${AT}`],

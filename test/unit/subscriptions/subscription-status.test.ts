@@ -74,3 +74,14 @@ test.each([
   const state = { ...BEHIND, ...times, waiting: 1, halt: null } as SubscriptionState;
   expect(problemsOfSubscription(countsOf(state, consumer.get('shop'))).map(({ kind }) => kind)).toEqual(kinds);
 });
+
+test.each([
+  [{}, ['subscription-paused']],
+  [{ untilMs: Date.now() + HOUR_MS }, []],
+])('only a pause without an end can be forgotten: %#', (end, kinds) => {
+  const state = { ...BEHIND, halt: { atMs: 0, by: '', ...end }, lastFailure: null } as SubscriptionState;
+  expect(problemsOfSubscription(countsOf(state, undefined)).map(({ kind }) => kind)).toEqual([
+    'subscription-stopped',
+    ...kinds,
+  ]);
+});

@@ -45,3 +45,50 @@ test('the response says where a count that has taken too long continues', async 
   const counted: unknown = (await service.get('/v1/subscriptions/shop/matches?since=1970-01-01T00:00:01Z')).json();
   expect(counted).toEqual({ matching: 3, countedUntil: '1970-01-01T00:00:01.001Z' });
 });
+
+async function withFinishedItems() {
+  const consumers = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}');
+  const deliveries = new MemoryDeliveries();
+  deliveries.add(...POSITIONS.map((position) => itemAt(position, CONTENT, 'shop')));
+  const shop = consumers.get('shop')!;
+  const take = () => deliveries.take(shop, { max: 100, leaseMs: 1_000, waitMs: 0 });
+  await deliveries.settle(
+    shop,
+    (await take()).map(({ attempt }) => ({ attempt, verdict: 'done' })),
+  );
+  const service = await createTestApp({
+    store: { ...new MemoryItems().store, list },
+    subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  });
+  useFakeTime();
+  const seek = async (body: object) =>
+    (await service.post(JSON.stringify(body), {}, '/v1/subscriptions/shop/seek')).json<Record<string, unknown>>();
+  return { service, deliveries, take, seek };
+}
+const timeAt = (ms: number): string => new Date(ms).toISOString();
+
+test('a span that takes several requests is replayed whole, and nothing before or after it', async () => {
+  const { service, deliveries, take, seek } = await withFinishedItems();
+  await using _ = service;
+  const counts: unknown[] = [];
+  for (let to: unknown = timeAt(1_001); to !== null;) {
+    const { replayed, replayedUntil } = await seek({ to, until: timeAt(1_003) });
+    counts.push(replayed);
+    to = replayedUntil;
+  }
+  expect(counts).toEqual([3, 3]);
+  expect((await take()).map(({ item }) => item)).toEqual(deliveries.items.slice(3, 9));
+  const counted = await service.get(`/v1/subscriptions/shop/matches?since=${timeAt(1_002)}&until=${timeAt(1_003)}`);
+  expect(counted.json()).toEqual({ matching: 3, countedUntil: null });
+});
+
+test('a span is rejected if it ends before it begins, and while too many items wait', async () => {
+  const { service, deliveries, take, seek } = await withFinishedItems();
+  await using _ = service;
+  for (const to of ['now', timeAt(1_003)])
+    expect(await seek({ to, until: timeAt(1_003) })).toMatchObject({ errors: [{ pointer: '/until' }] });
+  const state = (await deliveries.state('shop'))!;
+  vi.spyOn(deliveries, 'state').mockResolvedValue({ ...state, waiting: 1_000_000 });
+  expect(await seek({ to: 'beginning', until: timeAt(1_003) })).toMatchObject({ code: 'overloaded' });
+  expect(await take()).toEqual([]);
+});

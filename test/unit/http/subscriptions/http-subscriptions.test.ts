@@ -98,6 +98,35 @@ describe('a worker', () => {
     expect(await pull('shop', {}, headers)).toMatchObject([{ attempt: 1, item: { content: 1 } }]);
   });
 
+  test('gets items again when a pause with an end is over', async () => {
+    deliveries.save('1');
+    const pausedUntil = '2027-01-01T00:30:00.000Z';
+    expect((await post('shop/pause', { for: '30m' })).json()).toMatchObject({ state: 'paused', pausedUntil });
+    expect(await pull('shop')).toEqual([]);
+    deliveries.nowMs = Date.parse(pausedUntil);
+    expect(await read('subscriptions/shop')).toMatchObject({ state: 'active', pausedAt: null, pausedUntil: null });
+    expect(await pull('shop')).toHaveLength(1);
+
+    deliveries.nowMs = Date.now();
+    const until = new Date(Date.now() + 86_400_000).toISOString();
+    expect((await post('shop/pause', { until })).json()).toMatchObject({ state: 'paused', pausedUntil: until });
+    const withoutBody = await service.app.inject({ method: 'POST', url: '/v1/subscriptions/shop/pause' });
+    expect(withoutBody.json()).toMatchObject({ state: 'paused', pausedUntil: null });
+  });
+
+  test.each([
+    [{ duration: '1h' }, '/duration'],
+    [{ for: 60 }, '/for'],
+    [{ for: '31d' }, '/for'],
+    [{ until: 'tomorrow' }, '/until'],
+    [{ until: '2020-01-01T00:00:00Z' }, '/until'],
+    [{ until: '2999-01-01T00:00:00Z' }, '/until'],
+    [{ for: '1h', until: new Date(Date.now() + 86_400_000).toISOString().replace(/T.*/, 'T23:59:59Z') }, '/until'],
+  ])('is not paused by the invalid request %#', async (body, pointer) => {
+    expect((await post('shop/pause', body)).json()).toMatchObject({ status: 422, errors: [{ pointer }] });
+    expect(await read('subscriptions/shop')).toMatchObject({ state: 'active' });
+  });
+
   test('can give an item back for later, pause the subscription, and ask for fresh items only', async () => {
     for (const text of ['1', '2']) deliveries.save(text);
     const { receipt } = await take('shop');
