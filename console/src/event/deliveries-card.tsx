@@ -62,6 +62,8 @@ export function DeliveriesCard({ timeline, states }: Props) {
 
 /** Why the subscription delivers nothing now. */
 function holdUpOf({ name, state, problem, pausedAt, pausedUntil }: SubscriptionState) {
+  if (pausedAt && pausedUntil && problem === null)
+    return [`${name} is paused. The event waits until it continues `, <Ago key="end" at={pausedUntil} />, '.'];
   if (pausedAt && problem === null) return `${name} is paused. The event waits until it is resumed.`;
   if (problem !== null) return `${name} is ${state}. ${sentence(problem)}`;
   return pausedUntil ? [`${name} has asked for a pause, which ends `, <Ago key="end" at={pausedUntil} />, '.'] : null;

@@ -1,4 +1,4 @@
-// Delivers all events from a time again. It shows how many first.
+// Delivers the events from a time again, or those of a span of time. It shows how many first.
 import { useState } from 'preact/hooks';
 import type { SubscriptionState } from '../../../client/index.ts';
 import { minuteAgo, RECENT } from '../events/filters.tsx';
@@ -16,23 +16,36 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
   const [input, setInput] = useState(() => inputAgo(3_600_000));
   const sinceMs = Date.parse(input);
   const since = Number.isNaN(sinceMs) ? null : new Date(sinceMs).toISOString();
+  const [end, setEnd] = useState('');
+  const until = Number.isNaN(Date.parse(end)) ? undefined : new Date(end).toISOString();
   const { value: count, error } = useData(
-    input,
-    async (signal) => (since === null ? null : await subscription.countMatches(since, { signal })),
+    `${input} ${end}`,
+    async (signal) => (since === null ? null : await subscription.countMatches(since, { until, signal })),
     null,
   );
   const { oldestUnfinishedAt: oldest } = state;
-  // A replay moves the position of the subscription, also forward.
-  const maySkip = oldest !== null && Date.parse(oldest) < sinceMs && state.unread !== 0;
+  // A replay without an end moves the position of the subscription, also forward.
+  const maySkip = until === undefined && oldest !== null && Date.parse(oldest) < sinceMs && state.unread !== 0;
   async function replay(): Promise<Message> {
-    await subscription.seek(since ?? '').finally(onClose);
+    if (until === undefined) await subscription.seek(since ?? '').finally(onClose);
+    else {
+      // After an error, the dialog offers the rest.
+      let reached: string | undefined;
+      await subscription
+        .replay(since ?? '', until, { onProgress: (time) => (reached = time) })
+        .catch((failure: unknown) => {
+          if (reached !== undefined) setInput(localInput(Date.parse(reached)));
+          throw failure;
+        });
+      onClose();
+    }
     return good(`Replaying ${counted(count ?? 0, 'event')} to ${state.name}.`);
   }
   return (
     <Dialog title={`Replay to ${state.name}`} help="docs/subscriptions.md#replay" onClose={onClose}>
       <p class="muted">
-        All its events from this time on are delivered again, also those that were delivered before. They keep their
-        ids.
+        Its events from this time on, or only those before the end, are delivered again, also those that were delivered
+        before. They keep their ids.
       </p>
       <label class="labelled">
         From
@@ -50,6 +63,16 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
           </button>
         ))}
       </div>
+      <label class="labelled">
+        Until (optional)
+        <input
+          class="field"
+          type="datetime-local"
+          max="9999-12-31T23:59"
+          value={end}
+          onInput={(event) => setEnd(event.currentTarget.value)}
+        />
+      </label>
       {error !== null && <Notice tone="bad">{messageOf(error)}</Notice>}
       <p class="answer" role="status">
         <b>

@@ -15,6 +15,7 @@ import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { aboutText, backlogOf, behindText, countText, gathersBursts, isSetUp, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
+import { PauseDialog } from './pause-dialog.tsx';
 import { RemovedNotice } from './removed-notice.tsx';
 import { ReplayDialog } from './replay-dialog.tsx';
 import { setupRows } from './setup-rows.tsx';
@@ -29,6 +30,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
   const subscription = client.subscription(name);
   const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);
   const [isReplaying, setReplaying] = useState(false);
+  const [isPausing, setPausing] = useState(false);
   const state = data.value;
   const entry = { kind: 'subscriptions', name, list: useSetup().value } as const;
   return (
@@ -45,6 +47,12 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
           </a>
         )}
         {state && access.may.manage && isSetUp(state) && <PauseButton {...state} />}
+        {state && access.may.manage && isSetUp(state) && (
+          <button class="button" onClick={() => setPausing(true)}>
+            <Icon name="clock" />
+            {state.pausedAt ? 'Set an end…' : 'Pause for…'}
+          </button>
+        )}
         {state && access.may.manage && isSetUp(state) && (
           <button class="button" onClick={() => setReplaying(true)}>
             <Icon name="replay" />
@@ -67,6 +75,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
               load={(range, signal) => subscription.traffic(range, { signal })}
             />
             <EntryHistory {...entry} />
+            {isPausing && <PauseDialog state={loaded} onClose={() => setPausing(false)} />}
             {isReplaying && <ReplayDialog state={loaded} onClose={() => setReplaying(false)} />}
           </>
         )}
@@ -96,13 +105,13 @@ function Notices(state: SubscriptionState) {
     <>
       {pausedAt && (
         <Notice tone="info">
-          Paused {pausedBy && `by ${pausedBy} `}since <Clock at={pausedAt} />. Its events are saved, and wait until it
-          is resumed.
+          Paused {pausedBy && `by ${pausedBy} `}since <Clock at={pausedAt} />. Its events are saved, and wait until it{' '}
+          {pausedUntil ? ['continues by itself at ', <Clock key="end" at={pausedUntil} />] : 'is resumed'}.
         </Notice>
       )}
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
       {slow && <Notice tone="bad">{slow.text}</Notice>}
-      {pausedUntil && (
+      {pausedUntil && !pausedAt && (
         <Notice tone="warn">
           Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.
         </Notice>
