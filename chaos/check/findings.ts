@@ -22,6 +22,7 @@ export const FINDING_KINDS = {
   disordered: 'delivered before an earlier one with the same order key was done',
   steppedBack: 'an older version without a mark after a newer one was confirmed, or written last',
   suppressed: 'skipped or marked as outdated, although no higher version was confirmed',
+  early: 'delivered before the end of its delay, or during a pause',
   vanished: 'delivered, and absent',
 } as const;
 

@@ -1,8 +1,11 @@
-// Versions of objects that were saved in random order, and what two consumers that copy them saw.
+// Versions of objects that were saved in random order, and what three consumers that copy them saw.
 
-/** The subscriptions. The consumer of the first obeys the mark, that of the second writes all that comes. */
+/** The subscriptions. The consumer of the first obeys the mark, the others write all that comes. */
 export const MARKING = 'marking';
 export const SKIPPING = 'skipping';
+/** It skips, too, and delivers only the last of a burst. */
+export const BURSTING = 'bursting';
+export const BURST_DELAY_SECONDS = 1;
 
 /** The content of an item. No two items have the same. */
 export type Version = { readonly object: string; readonly version: number };
@@ -13,6 +16,10 @@ export type Copied = {
   readonly deliveries: (Version & { readonly freshness: string; readonly askedAtMs: number; readonly atMs: number })[];
   /** Each `done`: when it was sent, and when it was settled. That is Infinity if it was not, or the response was lost. */
   readonly confirmations: (Version & { readonly toldAtMs: number; doneAtMs: number })[];
+  /** Deliveries whose lease began before the end of their delay, or in a confirmed pause. */
+  readonly early?: Version[];
+  /** Only in BURSTING: items that the service showed as skipped, and when that response came. */
+  readonly skips?: (Version & { readonly atMs: number })[];
   /** The version that was written last, by object. */
   readonly written: Map<string, number>;
 };
@@ -26,5 +33,10 @@ export type VersionJournal = {
 
 export const newVersionJournal = (): VersionJournal => ({
   saved: new Map(),
-  copies: new Map([MARKING, SKIPPING].map((name) => [name, { deliveries: [], confirmations: [], written: new Map() }])),
+  copies: new Map(
+    [MARKING, SKIPPING, BURSTING].map((name) => [
+      name,
+      { deliveries: [], confirmations: [], early: [], skips: [], written: new Map() },
+    ]),
+  ),
 });

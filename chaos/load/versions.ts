@@ -1,9 +1,17 @@
-// Senders of shuffled versions, and consumers that copy them. These fail, park, crash, are late, and replay everything.
+// Senders of shuffled versions, and consumers that copy them. These fail, park, crash, are late, pause, and replay everything.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../journal/attempt.ts';
 import { asJson } from '../journal/content-form.ts';
 import type { Journal } from '../journal/journal.ts';
-import { type Copied, MARKING, newVersionJournal, SKIPPING, type Version } from '../journal/version-journal.ts';
+import {
+  BURST_DELAY_SECONDS,
+  BURSTING,
+  type Copied,
+  MARKING,
+  newVersionJournal,
+  SKIPPING,
+  type Version,
+} from '../journal/version-journal.ts';
 import { askService } from './ask-service.ts';
 import { Dice } from './dice.ts';
 import { drain } from './drain.ts';
@@ -16,22 +24,27 @@ const VERSIONS = Array.from({ length: 8 }, (_, n) => n);
 const LEASE_SECONDS = 2;
 const RETRY_PARKED_MS = 1_000;
 const ROUNDS_PER_REPLAY = 15;
+const ROUNDS_PER_PAUSE = 6;
+const PAUSE = '3s';
 
 /** The entries of the subscriptions file. */
-export const COPYING_SUBSCRIPTIONS = Object.entries({ [MARKING]: 'mark', [SKIPPING]: 'skip' }).map(([name, then]) => {
+export const COPYING_SUBSCRIPTIONS = [MARKING, SKIPPING, BURSTING].map((name) => {
   const where = { '/version': VERSIONS };
   // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name
-  const outdated = { version: '/version', then };
-  return [name, { from: 'beginning', where, orderKey: '/object', whenParked: 'continue', outdated }] as const;
+  const outdated = { version: '/version', then: name === MARKING ? 'mark' : 'skip' };
+  const delay = name === BURSTING ? { delay: `${BURST_DELAY_SECONDS}s` } : {};
+  return [name, { from: 'beginning', where, orderKey: '/object', whenParked: 'continue', outdated, ...delay }] as const;
 });
 
 type Delivery = {
   readonly receipt: string;
   readonly leasedUntil: string;
   readonly freshness: string;
-  readonly item: { readonly content: Version };
+  readonly item: { readonly content: Version; readonly createdAt: string };
 };
+type History = { readonly deliveries: readonly { readonly subscription: string; readonly outcome: string | null }[] };
 type Results = { readonly results: readonly { readonly receipt: string; readonly outcome: string }[] };
+type Paused = { readonly pausedAt: string | null; readonly pausedUntil: string | null };
 type State = Readonly<Record<'unread' | 'leased' | 'waiting' | 'parked', number>>;
 
 export class Versions {
@@ -41,6 +54,10 @@ export class Versions {
   readonly #dice: Dice;
   readonly #load: readonly Promise<void>[];
   readonly #workers: readonly Promise<void>[];
+  /** The first item of each object. */
+  readonly #firsts = new Map<string, Version & { readonly id: string }>();
+  /** The confirmed pauses of SKIPPING, by the clock of Redis. Nobody resumes it. */
+  readonly #pauses: (readonly [fromMs: number, untilMs: number])[] = [];
   /** A replay ends all leases, so a worker must not use what it has asked for before. Infinity while one is under way. */
   #replayedAtMs = 0;
   #objects = 0;
@@ -59,6 +76,18 @@ export class Versions {
     );
   }
 
+  /** Whether a later version came in BURSTING in place of the first one of its object. */
+  get hasMergedBurst(): boolean {
+    const deliveries = Map.groupBy(this.journal.copies.get(BURSTING)?.deliveries ?? [], ({ object }) => object);
+    return [...this.#firsts].some(([object, first]) =>
+      deliveries.get(object)?.every(({ version }) => version !== first.version),
+    );
+  }
+
+  get hasPaused(): boolean {
+    return this.#pauses.length > 0;
+  }
+
   /** Ends the saves and the mistakes. */
   async stop(): Promise<void> {
     this.#isCareful = true;
@@ -66,11 +95,11 @@ export class Versions {
     this.#client.close();
   }
 
-  /** Waits until both subscriptions have finished all items, or none for `stallMs`. */
+  /** Waits until the subscriptions have finished all items, or none for `stallMs`. */
   async finish(stallMs: number): Promise<void> {
     await drain(async () => {
-      await this.#toBoth('/parked/retry', { all: true });
-      const states = await this.#toBoth<State>('');
+      await this.#toAll('/parked/retry', { all: true });
+      const states = await this.#toAll<State>('');
       return states.reduce(
         (sum, one) => sum + (one ? one.unread + one.leased + one.waiting + one.parked : Infinity),
         0,
@@ -90,7 +119,9 @@ export class Versions {
           content: asJson(JSON.stringify({ object, version })),
           idempotencyKey: `${object}-${version}`,
         };
-        if ((await saveOnce(this.#client, saves, request, () => this.#isCareful)) === null) return;
+        const id = await saveOnce(this.#client, saves, request, () => this.#isCareful);
+        if (id === null) return;
+        if (saved.length === 0) this.#firsts.set(object, { object, version, id });
         saved.push(version);
         await sleep(pauseMs);
       }
@@ -100,12 +131,25 @@ export class Versions {
   async #operate(): Promise<void> {
     for (let round = 1; !this.#isCareful; round++) {
       await sleep(RETRY_PARKED_MS);
-      await this.#toBoth('/parked/retry', { all: true });
+      await this.#toAll('/parked/retry', { all: true });
+      if (round % ROUNDS_PER_PAUSE === 1) await this.#pause();
       if (round % ROUNDS_PER_REPLAY !== 0) continue;
       this.#replayedAtMs = Infinity;
-      while ((await this.#toBoth('/seek', { to: 'beginning' })).includes(null) && !this.#isCareful) await sleep(200);
+      while ((await this.#toAll('/seek', { to: 'beginning' })).includes(null) && !this.#isCareful) await sleep(200);
       this.#replayedAtMs = nowMs();
     }
+  }
+
+  async #pause(): Promise<void> {
+    const state = await askService<Paused>(this.#url, `subscriptions/${SKIPPING}/pause`, { for: PAUSE });
+    if (state?.pausedAt && state.pausedUntil)
+      this.#pauses.push([Date.parse(state.pausedAt), Date.parse(state.pausedUntil)]);
+  }
+
+  #isEarly(name: string, { item, leasedUntil }: Delivery): boolean {
+    const leasedMs = Date.parse(leasedUntil) - 1_000 * LEASE_SECONDS;
+    if (name === BURSTING) return leasedMs < Date.parse(item.createdAt) + 1_000 * BURST_DELAY_SECONDS;
+    return name === SKIPPING && this.#pauses.some(([fromMs, untilMs]) => fromMs < leasedMs && leasedMs < untilMs);
   }
 
   async #work(name: string, copy: Copied): Promise<void> {
@@ -117,9 +161,20 @@ export class Versions {
       const deliveries = answer?.deliveries ?? [];
       for (const { item, freshness } of deliveries)
         copy.deliveries.push({ ...item.content, freshness, askedAtMs, atMs: nowMs() });
+      copy.early?.push(...deliveries.filter((one) => this.#isEarly(name, one)).map(({ item }) => item.content));
+      if (name === BURSTING) await Promise.all(deliveries.map((one) => this.#inspectBurst(copy, one)));
       const own = deliveries.filter(({ leasedUntil }) => Date.parse(leasedUntil) > Date.now());
       if (own.length > 0 && askedAtMs > this.#replayedAtMs) await this.#handle(name, copy, own);
     }
+  }
+
+  /** Before the delivery is confirmed, the item that it has overtaken must not be skipped yet. */
+  async #inspectBurst(copy: Copied, { item }: Delivery): Promise<void> {
+    const first = this.#firsts.get(item.content.object);
+    if (first === undefined || copy.written.has(first.object)) return;
+    const history = await askService<History>(this.#url, `items/${first.id}/deliveries`);
+    const own = history?.deliveries.find(({ subscription }) => subscription === BURSTING);
+    if (own?.outcome === 'outdated') copy.skips?.push({ ...first, atMs: nowMs() });
   }
 
   async #handle(name: string, copy: Copied, deliveries: readonly Delivery[]): Promise<void> {
@@ -127,7 +182,7 @@ export class Versions {
     const fates = Object.groupBy(deliveries, () => (happens(0.08) ? 'park' : happens(0.05) ? 'retry' : 'done'));
     const { done = [], retry = [], park = [] } = fates;
     for (const { item, freshness } of done)
-      if (name === SKIPPING || freshness !== 'outdated') copy.written.set(item.content.object, item.content.version);
+      if (name !== MARKING || freshness !== 'outdated') copy.written.set(item.content.object, item.content.version);
     // A crash, or a confirmation after the end of the lease.
     if (happens(0.02)) return;
     if (happens(0.02)) await sleep(LEASE_SECONDS * 1_300);
@@ -146,9 +201,9 @@ export class Versions {
     }
   }
 
-  #toBoth<T>(path: string, body?: object): Promise<(T | null)[]> {
+  #toAll<T>(path: string, body?: object): Promise<(T | null)[]> {
     return Promise.all(
-      [MARKING, SKIPPING].map((name) => askService<T>(this.#url, `subscriptions/${name}${path}`, body)),
+      [...this.journal.copies.keys()].map((name) => askService<T>(this.#url, `subscriptions/${name}${path}`, body)),
     );
   }
 }

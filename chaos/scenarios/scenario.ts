@@ -49,6 +49,10 @@ export const reconnect: Sign = { what: 'a reconnect', seen: ({ reconnects }) => 
 export const held: Sign = fact('a held webhook');
 export const outdated: Sign = fact('an item that came as outdated');
 
+export const burst: Sign = fact('a version that was overtaken in a burst');
+
+export const timedPause: Sign = fact('a pause with an end');
+
 /** Commits that were not confirmed for this reason, as the instances name it. */
 export function reason(name: string): Sign {
   return { what: `an unconfirmed commit (${name})`, seen: ({ reasons }) => (reasons[name] ?? 0) > 0 };

@@ -1,13 +1,13 @@
 // Faults while consumers copy objects whose versions were saved in random order.
-import { failover, outdated, type Scenario, unconfirmed } from './scenario.ts';
+import { burst, failover, outdated, type Scenario, timedPause, unconfirmed } from './scenario.ts';
 
 export const VERSIONS: readonly Scenario[] = [
   {
     name: 'shuffled-versions',
-    what: 'instances and then the master kill -9, twice, while consumers copy shuffled versions',
+    what: 'instances and then the master kill -9, twice, while consumers copy shuffled bursts of versions',
     needs: ['sentinels'],
     shuffles: true,
-    mustSee: [failover, unconfirmed, outdated],
+    mustSee: [failover, unconfirmed, outdated, burst, timedPause],
     async run(chaos) {
       for (let i = 0; i < 2; i++) {
         const instance = chaos.dice.pick(chaos.instances);

@@ -25,7 +25,7 @@ import { Orders } from '../load/orders.ts';
 import { Reader } from '../load/reader.ts';
 import { Sender, type SenderStats } from '../load/sender.ts';
 import { Versions } from '../load/versions.ts';
-import { held, missingSigns, outdated, type Scenario } from '../scenarios/scenario.ts';
+import { burst, held, missingSigns, outdated, type Scenario, timedPause } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
@@ -195,6 +195,8 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     say(`${name}: ${copy.written.size} objects, ${copy.deliveries.length} deliveries, ${marked} marked as outdated`);
     if (marked > 0) chaos.fact(outdated.what);
   }
+  if (versions?.hasMergedBurst === true) chaos.fact(burst.what);
+  if (versions?.hasPaused === true) chaos.fact(timedPause.what);
   const { evidence } = witness;
   for (const sign of missingSigns(scenario, evidence)) worse('void', `not seen: ${sign}`);
   // An id begins with the time of its save.
