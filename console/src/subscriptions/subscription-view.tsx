@@ -7,6 +7,8 @@ import { useSession } from '../session.ts';
 import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
 import { useSetup } from '../setup/use-setup.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
+import { Help } from '../ui/help.tsx';
+import { sectionFor } from '../../../src/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Figure, Heading, Notice } from '../ui/parts.tsx';
@@ -110,8 +112,17 @@ function Notices(state: SubscriptionState) {
         </Notice>
       )}
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
+<<<<<<< ours
       {slow && <Notice tone="bad">{slow.text}</Notice>}
       {pausedUntil && !pausedAt && (
+=======
+      {slow && (
+        <Notice tone="bad">
+          {slow.text} <Help section={sectionFor(slow)} />
+        </Notice>
+      )}
+      {pausedUntil && (
+>>>>>>> theirs
         <Notice tone="warn">
           Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.
         </Notice>
