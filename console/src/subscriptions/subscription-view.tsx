@@ -112,17 +112,12 @@ function Notices(state: SubscriptionState) {
         </Notice>
       )}
       {problem !== null && <Notice tone="bad">{problem}</Notice>}
-<<<<<<< ours
-      {slow && <Notice tone="bad">{slow.text}</Notice>}
-      {pausedUntil && !pausedAt && (
-=======
       {slow && (
         <Notice tone="bad">
           {slow.text} <Help section={sectionFor(slow)} />
         </Notice>
       )}
-      {pausedUntil && (
->>>>>>> theirs
+      {pausedUntil && !pausedAt && (
         <Notice tone="warn">
           Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.
         </Notice>
