@@ -182,6 +182,7 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
   await expectWhole();
   const stats = await server.run('./items stats --json', { ITEMS_API_KEY: apiKey });
   expect(JSON.parse(stats)).toMatchObject({ stored: sender.acknowledged.size });
+  expect(await server.run('./items erase --now')).toMatch(/^Complete: /m);
   expect(await server.run('./items archive verify')).toContain('The archive is whole');
   expect(sender.turnedAway).toEqual([]);
 });
@@ -234,6 +235,7 @@ test('a Sentinel deployment is backed up, proved and restored', LONG, async () =
   expect(await server.follow('backup', 'Restore a lost server')).toContain(
     `Restored ${sender.acknowledged.size} items`,
   );
+  expect(await server.run('./items erase --now')).toMatch(/^Complete: /m);
   await server.run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2 && docker compose kill redis-1');
   await sender.send();
   await expectWhole();

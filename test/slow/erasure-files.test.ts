@@ -102,8 +102,10 @@ test('after a failover, a full copy brings the erased bytes from the memory of t
   expect(
     (await ask(successor, 'EVAL', "return redis.call('DUMP', KEYS[1])", '1', 'test-items:{0}')) as string,
   ).toContain(MARKER);
+  const copies = async () => Number(/^sync_full:(\d+)/m.exec(String(await ask(successor, 'INFO', 'stats')))?.[1]);
+  const before = await copies();
   await master.start();
-  await untilLogged(master, 'Full resync from');
+  await expect.poll(copies).toBeGreaterThan(before);
   await set.settled();
   await expect.poll(() => existsSync(join(master.dir, 'dump.rdb'))).toBe(false);
   await expectCleaned(successor, set.nodes, atMs);
