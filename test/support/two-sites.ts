@@ -21,11 +21,16 @@ export async function newHoldingPlace(): Promise<MemoryFiles> {
 }
 
 /** Adds a journal file without items. `notes` are those of its site. */
-export async function addJournal(files: FileStore, round: number, notes: readonly string[] = []): Promise<void> {
+export async function addJournal(
+  files: FileStore,
+  round: number,
+  notes: readonly string[] = [],
+  sweptMs = 0,
+): Promise<void> {
   const counts = { saved: 0, deleted: 0, duplicates: 0, replayed: 0, expired: 0 };
   const meta = { partitions: '1', ...Object.fromEntries(notes.map((note) => [note, '1'])) };
   const ids = { after: NO_ID, last: NO_ID, sealed: NO_ID, expired: NO_ID };
-  const parts = [{ partition: 0, round, ...ids, counts, meta, subscriptions: {} }];
+  const parts = [{ partition: 0, round, ...ids, counts, meta, subscriptions: {}, ...(sweptMs > 0 && { sweptMs }) }];
   await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
 }
 

@@ -121,6 +121,18 @@ describe('an archive that a takeover has replaced', () => {
   });
 });
 
+test('a standby reports the sweep that its copy has followed', async () => {
+  const { b, ofA, holding } = await twoSites();
+  const reported = async () => {
+    await vi.advanceTimersByTimeAsync(15_000);
+    return (await readReport(holding, reportName('b'))).copy?.sweptAt;
+  };
+  startJob(b);
+  expect(await reported()).toBeUndefined();
+  await addJournal(ofA, 2, [], Date.parse('2027-01-31T12:00:00Z'));
+  expect(await reported()).toBe('2027-01-31T12:00:00.000Z');
+});
+
 test('before the first takeover, a copy of another archive than that of the other site needs --accept-loss', async () => {
   const { b } = await twoSites();
   const places = { ...b, own: await newArchive('archive-b', 'bbbb') };
