@@ -22,6 +22,8 @@
 --   7 noteTtlMs
 --   8 newRecords  list  see keys.ts
 --   9 digests     set   the notes that the archiver has yet to list
+--   10 due    empty, unless its source's `forgetAfter` erases the item. Then JSON: `subscriptions` is the start of their keys,
+--             and `wantedBy` names those that would take the item if they read it
 --
 -- Returns one of:
 --   'erased'    the item is erased
@@ -30,7 +32,7 @@
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
-local note, noteText, noteTtlMs, newRecords, digests = ARGV[5], ARGV[6], ARGV[7], ARGV[8], ARGV[9]
+local note, noteText, noteTtlMs, newRecords, digests, due = ARGV[5], ARGV[6], ARGV[7], ARGV[8], ARGV[9], ARGV[10]
 
 -- See archive/common.lua for these fields.
 local function tellArchiver(wasInLog)
@@ -62,6 +64,24 @@ local function eraseNotes()
   redis.call('HINCRBY', state, 'deleted', 1)
 end
 
+-- Here, so that neither a delivery nor a crash can come between erasure and count. deliver/parts.lua describes the keys.
+local function countMissed(call)
+  local isWanted, place = {}, sortable(id)
+  for _, name in ipairs(call.wantedBy) do isWanted[name] = true end
+  for _, name in ipairs(redis.pcall('SMEMBERS', call.subscriptions)) do
+    local start = call.subscriptions .. name .. ':'
+    local pos, isMissed = redis.call('HGET', start .. 'state', 'pos'), false
+    if pos and not isAfter(id, pos) then
+      isMissed = redis.call('HGET', start .. 'keys', id) or redis.call('ZSCORE', start .. 'open', id)
+        or redis.call('ZRANGEBYLEX', start .. 'parked', '[' .. place .. ' ', '(' .. place .. '!')[1]
+    elseif pos and isAfter(id, redis.call('HGET', counts, 'expired')) then
+      redis.call('HINCRBY', start .. 'state', 'passed', 1)
+      isMissed = isWanted[name]
+    end
+    if isMissed then redis.call('HINCRBY', start .. 'state', 'missed', 1) end
+  end
+end
+
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 if redis.call('HGET', index, digest) ~= id then
   if #redis.call('XRANGE', items, id, id) == 0 then
@@ -80,4 +100,5 @@ if redis.call('HGET', counts, 'moving') then
 end
 redis.call('HINCRBY', counts, 'deleted', 1)
 eraseNotes()
+if due ~= '' then countMissed(cjson.decode(due)) end
 return 'erased'

@@ -21,6 +21,7 @@ import {
   partitionKeys,
   partitionLockKey,
   placeOf,
+  subscriptionsKey,
 } from '../data/keys.ts';
 import { readEntry, readExpiredOf, savedItem, sourceIn, type StreamEntry, tokenIn } from '../data/stream-entry.ts';
 import { isMarkedFor, spaceOf } from '../../items/space.ts';
@@ -55,6 +56,8 @@ type Erasable = {
   readonly identity: Identity;
   readonly webhook: { readonly token: string; readonly source: string } | null;
 };
+/** For an item that its source's `forgetAfter` erases. These subscriptions want it, in case they have not read it yet. */
+type Due = { readonly wantedBy: readonly string[] };
 /** What earlier attempts have found. `mayBeErased`: one got no confirmation, but may have erased the item. */
 type History = { mayBeErased: boolean; disagreements: number };
 
@@ -71,7 +74,7 @@ export class RedisItemErasure {
   }
 
   /** See `ItemErasure`. A foreign item takes as long as an absent one. */
-  async erase(position: ItemPosition, ofSpace: string | null = ''): Promise<Outcome> {
+  async erase(position: ItemPosition, ofSpace: string | null = '', due?: Due): Promise<Outcome> {
     if (position.partition >= this.#deps.shards.keyspace.partitions) return 'absent';
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
     const deadlineMs = performance.now() + this.#deps.deadlineMs;
@@ -80,7 +83,7 @@ export class RedisItemErasure {
     const attempt = (): Promise<Outcome> => {
       // It may have waited for its turn until now.
       if (performance.now() >= deadlineMs) throw lastFailure;
-      return this.#attempt(position, ofSpace, history);
+      return this.#attempt(position, ofSpace, history, due);
     };
     const isTemporary = (error: Error): boolean => {
       lastFailure = error;
@@ -91,7 +94,7 @@ export class RedisItemErasure {
   }
 
   /** Throws `ServiceFailure` if another attempt can succeed. */
-  async #attempt(position: ItemPosition, ofSpace: string | null, history: History): Promise<Outcome> {
+  async #attempt(position: ItemPosition, ofSpace: string | null, history: History, due?: Due): Promise<Outcome> {
     const { keyspace } = this.#deps.shards;
     const { partition } = position;
     const { at, found, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
@@ -110,11 +113,12 @@ export class RedisItemErasure {
       erasable?.identity.digest ?? '',
       archiveKeys(keyspace, partition).erased,
       evidenceKeyStart(keyspace, partition),
-      erasable?.webhook ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
+      erasable?.webhook && due === undefined ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
       `${Date.now()} ${idOf(position)} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
       String(NOTE_TTL_MS),
       newRecordsKey(keyspace, partition),
       archiveKeys(keyspace, partition).digests,
+      due === undefined ? '' : JSON.stringify({ ...due, subscriptions: subscriptionsKey(keyspace, partition) }),
     ];
     const result = await this.#script.run(at, { keys, args });
     if (result.kind !== 'confirmed') {
