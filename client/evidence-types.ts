@@ -187,6 +187,13 @@ export type SourceState = {
   /** The last accepted webhook, to within a few seconds. Null if none is known. */
   readonly lastEventAt: string | null;
   readonly expectEverySeconds: number | null;
+  /** How long its events are kept: by its own `forgetAfter`, and by the service. Null is forever. Releases up to 0.5.0 omit it. */
+  readonly retention?: {
+    readonly forgetAfterSeconds: number | null;
+    readonly contentSeconds: number | null;
+    /** When `forgetAfter` next erases events. */
+    readonly nextErasureAt: string | null;
+  };
   readonly lastHour: Readonly<Record<'saved' | 'duplicate' | 'rejected', number>>;
   /** Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate. */
   readonly savedLateLastHour: number;

@@ -237,6 +237,14 @@ const source = z
     checks: z.array(text('`hmac`, `public-key`, `basic`, `token` or `client-state`.')),
     lastEventAt: time.nullable().meta({ description: 'The last accepted webhook, to within a few seconds.' }),
     expectEverySeconds: z.number().nullable(),
+    retention: z
+      .strictObject({
+        forgetAfterSeconds: count('Its `forgetAfter`: older events are erased. Null without one.').nullable(),
+        contentSeconds: count('How long the service keeps the contents of all items. Null: forever.').nullable(),
+        nextErasureAt: time.nullable().meta({ description: 'When `forgetAfter` next erases events.' }),
+      })
+      .optional()
+      .meta({ description: 'How long its events are kept. Releases up to 0.5.0 omit it.' }),
     lastHour: z.strictObject(webhooks),
     savedLateLastHour: count(
       'Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate.',
@@ -261,6 +269,7 @@ const SOURCE = {
   checks: ['hmac'],
   lastEventAt: AT,
   expectEverySeconds: null,
+  retention: { forgetAfterSeconds: 7_776_000, contentSeconds: null, nextErasureAt: AT },
   lastHour: WEBHOOKS,
   savedLateLastHour: 0,
   differingLastDay: null,

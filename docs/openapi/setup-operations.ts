@@ -106,6 +106,9 @@ const operation = (operationId: string, summary: string, description: string): P
   requestParams: changeParams,
 });
 
+const FORGET_AFTER =
+  ' To set or shorten `forgetAfter`, an API key also needs the scope `items:delete`. A warning then says how many events it will erase.';
+
 function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPathsObject {
   const one = noun.toLowerCase();
   const changed = (description: string, outcome: string) =>
@@ -127,7 +130,8 @@ function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPat
         ...operation(
           `put${noun}Setup`,
           `Create or change a ${one}`,
-          'It is confirmed like an item, and in force everywhere within two seconds. Its secrets stay, unless a warning says otherwise.',
+          'It is confirmed like an item, and in force everywhere within two seconds. Its secrets stay, unless a warning says otherwise.' +
+            (kind === 'sources' ? FORGET_AFTER : ''),
         ),
         requestBody: { required: true, content: jsonOf(definition, { [one]: DEFINITIONS[kind] }) },
         responses: {

@@ -25,7 +25,7 @@ import type { SourceWatch } from '../sources/source-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
 import type { StatusAggregator } from '../status/aggregator.ts';
-import type { Snapshot } from '../status/report.ts';
+import type { Problem, Snapshot } from '../status/report.ts';
 import type { ProxyWatch } from './access/proxy-watch.ts';
 import type { BatchAdmission } from './save/batch-admission.ts';
 import type { ENDLESS_TIMES } from './limits/limits.ts';
@@ -72,6 +72,15 @@ export type SetupDeps = Pick<Surroundings, 'known' | 'inFile'> & {
   readonly reach: 'machine' | 'container' | 'network';
 };
 
+/** How long the events of sources are kept. */
+export type SourceRetention = {
+  /** Of all items. Null: forever. */
+  readonly contentRetentionMs: number | null;
+  /** Null without `forgetAfter`, and while that is suspended or not scheduled yet. */
+  readonly nextErasureMs: (source: Source) => number | null;
+  readonly problemsOf: (source: Source) => readonly Problem[];
+};
+
 export type AppDeps = OpsDeps &
   StatusDeps & {
     readonly metrics: Metrics;
@@ -106,6 +115,7 @@ export type AppDeps = OpsDeps &
     readonly subscriptions: SubscriptionDeps | null;
     readonly setup: SetupDeps;
     readonly sourceWatch: SourceWatch;
+    readonly retention: SourceRetention;
     readonly evidence: { readonly recorder: Recorder; readonly store: EvidenceStore };
     /** Rejected webhooks that can be accepted later. */
     readonly kept: { readonly queue: KeptQueue; readonly store: KeptStore };

@@ -102,6 +102,12 @@ function endingOfSource({ kind, sinceMs }: Gone, source: SourceSeen, seen: Seen)
         : closed(
             `Source ${name} has taken no new webhook for a duplicate in the last hour, or since a restart. Unless you have changed its "dedupKey", that can happen again.`,
           );
+    case 'source-erasure-announced':
+      return closed(`Source ${name}: the announced erasure has begun, unless its "forgetAfter" was changed.`);
+    case 'source-erasure-undelivered':
+      return closed(
+        `Source ${name} has no undelivered events that are about to be erased. Any that were erased count as missed in their subscription.`,
+      );
     default:
       return closed(`Source ${name} no longer shows this problem.`);
   }

@@ -8,6 +8,8 @@ type Entries<T> = ReadonlyMap<string, T>;
 export type BothOrigins<T> = OpenEntries<T> & {
   /** The entries of the file as they are written. */
   readonly written: () => Entries<Definition>;
+  /** Whether the file has changed, and its previous version stays in use. */
+  readonly isFileInvalid: () => boolean;
   readonly useStored: (stored: Entries<T>) => void;
 };
 
@@ -21,6 +23,7 @@ export function openBothOrigins<T>(
 ): BothOrigins<T> {
   let [inFile, stored, current]: [Entries<T>, Entries<T>, Entries<T>] = [new Map(), new Map(), new Map()];
   let written: Entries<Definition> = new Map();
+  let isFileInvalid = false;
   const join = (): void => void (current = replaced(new Map([...stored, ...inFile]), current));
   const readWritten = (file: string, readFile: ReadFile): Entries<T> => {
     const text = readFile(file);
@@ -29,19 +32,17 @@ export function openBothOrigins<T>(
     return entries;
   };
   const useFile = (next: Entries<T>): void => {
-    inFile = next;
+    [inFile, isFileInvalid] = [next, false];
     join();
   };
-  const { stop } = openEntries(
-    kind === 'sources' ? 'SOURCES_FILE' : 'SUBSCRIPTIONS_FILE',
-    path,
-    readWritten,
-    useFile,
-    reporting,
-  );
+  const { stop } = openEntries(kind === 'sources' ? 'SOURCES_FILE' : 'SUBSCRIPTIONS_FILE', path, readWritten, useFile, {
+    ...reporting,
+    rejected: () => void (isFileInvalid = true),
+  });
   return {
     entries: () => current,
     written: () => written,
+    isFileInvalid: () => isFileInvalid,
     useStored(next) {
       if (next.size === stored.size && next.entries().every(([name, one]) => stored.get(name) === one)) return;
       stored = next;

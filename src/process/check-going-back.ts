@@ -1,9 +1,12 @@
 // Process entry: `node src/process/check-going-back.ts VERSION`, with the settings of an instance. Ends with 1, and says why,
 // if that earlier release would expose or misread the stored data. `update.sh --back` runs it.
+import { existsSync } from 'node:fs';
+import { jsonIn, readTextFile } from '../access/json-file.ts';
 import { listHeld, reasonOf } from '../holding/holding-place.ts';
 import { LABEL, readLabel } from '../holding/label.ts';
 import { isBefore } from '../redis/data/going-back.ts';
 import type { RedisStore } from '../redis/store.ts';
+import type { Definition } from '../setup/stored-entry.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
 import { openCommandStore, readLayout } from './open-command-store.ts';
@@ -28,13 +31,25 @@ async function reasonsAgainst(config: Config): Promise<string[]> {
   try {
     await readLayout(store);
     const obstacles = await store.obstaclesFor({ version, layout: settings.keyspace });
-    return [...obstacles, ...(await heldWebhooksIn(config, store))];
+    return [...obstacles, ...forgetAfterIn(config), ...(await heldWebhooksIn(config, store))];
   } catch (error) {
     const causes = [(error as Error).message, ...store.checks.problems.map(({ text }) => text)];
     return [`The data could not be checked: ${causes.join('; ')}`];
   } finally {
     await store.close(0);
   }
+}
+
+/** Releases up to 0.5.0 reject the file. Throws `FileError`. */
+function forgetAfterIn({ SOURCES_FILE: path }: Config): string[] {
+  if (path === undefined || !existsSync(path) || isBefore('0.5.0', version)) return [];
+  const { sources } = (jsonIn(readTextFile(path)) ?? {}) as { sources?: Record<string, Definition | null> };
+  const names = Object.keys(sources ?? {}).filter((name) => sources?.[name]?.['forgetAfter'] !== undefined);
+  return names.length === 0
+    ? []
+    : [
+        `It would not start with "forgetAfter" in the sources file: ${names.join(', ')}. Remove that field; their events are then no longer erased.`,
+      ];
 }
 
 /** Releases up to 0.4.0 would never save them. */

@@ -18,6 +18,8 @@ export type FileReporting = {
   readonly logger: Logger;
   /** Called when a later version of a file is in use. */
   readonly changed?: () => void;
+  /** Called when a later version is invalid. */
+  readonly rejected?: () => void;
 };
 
 /**
@@ -28,7 +30,7 @@ export function openFile<T>(
   setting: Setting,
   load: (readFile: ReadFile) => T,
   use: (value: T) => void,
-  { metrics, logger, changed }: FileReporting,
+  { metrics, logger, changed, rejected }: FileReporting,
   pollIntervalMs = POLL_INTERVAL_MS,
 ): () => void {
   const versions = new Map<string, FileVersion>();
@@ -72,6 +74,7 @@ export function openFile<T>(
         { file: setting, reason: error.message },
         'a changed file is invalid; the previous version stays in use',
       );
+      rejected?.();
     }
   }, pollIntervalMs);
   return () => polls.close();

@@ -8,6 +8,7 @@ import { ServiceFailure } from '../items/errors.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { SetupEditor } from '../setup/editor.ts';
 import type { Surroundings } from '../setup/entry-rules.ts';
+import type { ForgetAfterDeps } from '../setup/forget-after.ts';
 import { KnownSetup } from '../setup/known-setup.ts';
 import type { Kind, SetupStore } from '../setup/stored-entry.ts';
 import type { Source } from '../sources/source.ts';
@@ -23,17 +24,18 @@ const INTERVAL_MS = 1_000;
 /** A place that hangs delays the start, or a change, no longer. */
 const COPY_WAIT_MS = 2_000;
 
-type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> & {
-  readonly store: SetupStore;
-  readonly sources: BothOrigins<Source>;
-  readonly subscriptions: BothOrigins<Consumer>;
-  /** The holding place. */
-  readonly files: FileStore | undefined;
-  /** Whether another site is the active one, and writes the copy. */
-  readonly isPassive?: () => boolean;
-  /** Emits `change` when other entries are in force, also because of a file. */
-  readonly changes?: EventEmitter;
-};
+type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> &
+  ForgetAfterDeps & {
+    readonly store: SetupStore;
+    readonly sources: BothOrigins<Source>;
+    readonly subscriptions: BothOrigins<Consumer>;
+    /** The holding place. */
+    readonly files: FileStore | undefined;
+    /** Whether another site is the active one, and writes the copy. */
+    readonly isPassive?: () => boolean;
+    /** Emits `change` when other entries are in force, also because of a file. */
+    readonly changes?: EventEmitter;
+  };
 type Settings = Pick<Config, 'SETUP_KEY_FILE' | 'PUSH_TARGETS' | 'SAVE_DEADLINE_MS' | 'PUBLISH' | 'HOST'>;
 
 const countHeld = (files: FileStore): Promise<number | null> =>

@@ -86,6 +86,7 @@ export async function start(
       started.store.feed.close();
       started.status.drain();
       started.notices.stop();
+      started.retention.stop();
       const steps = [
         ['close server', () => Promise.all([app.close(), streams?.close()])],
         ['finish saves', () => started.queue.close()],
@@ -105,6 +106,7 @@ function appDepsOf(
     subscriptions,
     senders,
     setup,
+    retention,
     kept,
     queue,
     saving,
@@ -146,6 +148,7 @@ function appDepsOf(
       pushMark: pushMarkOf(config.PUSH_KEY),
     },
     sourceWatch,
+    retention,
     notices,
     kept,
     snapshot: latestSnapshots(status),

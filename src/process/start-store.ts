@@ -22,6 +22,7 @@ import { openHolding } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
 import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
+import { openRetention } from './open-retention.ts';
 import { openSetup } from './open-setup.ts';
 import { type OpenSite, openSite } from './open-site.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
@@ -71,6 +72,22 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const subscriptions = openSubscriptions(config, store.deliveries, reporting);
   undo.defer(subscriptions.stop);
   const senders = (): string[] => [ANONYMOUS, ...keys.clients(), ...sourceNames()];
+  const { contentRetentionMs = null } = storeSettings(config);
+  const retention = openRetention({
+    store: store.retention,
+    deliveries: store.deliveries,
+    subscriptions: () => subscriptions.entries().values(),
+    sources,
+    // First called when the instance is ready.
+    refreshSetup: (): Promise<void> => setup.known.refresh(),
+    changes,
+    clients: keys.clients,
+    contentRetentionMs,
+    readiness,
+    auditLog: files.auditLog,
+    logger,
+  });
+  undo.defer(retention.stop);
   const setup = await openSetup(
     config,
     {
@@ -82,6 +99,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
       changes,
       senders,
       clients: keys.clients,
+      countDue: (rule) => retention.job.countFor(rule),
+      contentRetentionMs,
       isPassive: () => readiness.passiveBecause !== null,
     },
     reporting,
@@ -140,7 +159,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     startedAt: Date.now(),
   };
   const { PUBLIC_URL: publicUrl = null, MAX_CONTENT_BYTES: maxContentBytes } = config;
-  const sourceHealth = new SourceHealth({ evidence, kept, metrics, publicUrl, maxContentBytes });
+  const sourceHealth = new SourceHealth({ evidence, kept, metrics, publicUrl, maxContentBytes, retention });
   const status = new StatusAggregator({
     ...store.reports,
     measure: async () => ({
@@ -187,6 +206,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     subscriptions,
     senders,
     setup,
+    retention,
     kept,
     queue,
     saving,

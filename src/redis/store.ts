@@ -6,6 +6,7 @@ import type { EvidenceStore } from '../evidence/store.ts';
 import type { HoldingStore } from '../holding/ports.ts';
 import type { OpenStore, StoreProblem } from '../items/ports.ts';
 import type { NoticeStore } from '../notices/reporter.ts';
+import type { RetentionStore } from '../retention/ports.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { SetupStore } from '../setup/stored-entry.ts';
 import type { SiteStore } from '../site/site-watch.ts';
@@ -30,6 +31,7 @@ import { RedisKeptStore } from './evidence/kept.ts';
 import { openEvidence } from './evidence/open-evidence.ts';
 import { RedisHoldingStore } from './holding/holding-store.ts';
 import { RedisNoticeStore } from './notices/notices.ts';
+import { RedisRetentionStore } from './retention/retention-store.ts';
 import { siteStoreOf } from './site/site-store.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
@@ -83,6 +85,7 @@ export type RedisStore = OpenStore & {
   /** The stored sources and subscriptions. */
   readonly storedSetup: SetupStore;
   readonly notices: NoticeStore;
+  readonly retention: RetentionStore;
   readonly lastBackup: () => number;
   /** Throws `ServiceFailure`. */
   readonly erasureFacts: () => Promise<StoreFacts>;
@@ -162,6 +165,15 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     site: siteStoreOf(shards, 'service'),
     storedSetup: new RedisSetupStore(shards, observers),
     notices: new RedisNoticeStore(shards),
+    retention: new RedisRetentionStore({
+      shards,
+      observer: observers,
+      deadlineMs,
+      trimmedKeys,
+      items,
+      erasure,
+      deliveries,
+    }),
     erasure: {
       async erase(position, ofSpace) {
         const outcome = await erasure.erase(position, ofSpace);

@@ -7,6 +7,7 @@ import { clientName } from '../access/key-file.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import { retryUntil } from '../items/retry.ts';
 import { judge, type Surroundings } from './entry-rules.ts';
+import { type ForgetAfterDeps, formerEventsWarnings, judgeForgetAfter } from './forget-after.ts';
 import { type NewSecrets, type NextSecrets, secretsForEntry, secretsWith } from './next-secrets.ts';
 import { LOST_KEY, type OpenEntry, openEntry, readEntry } from './open-entry.ts';
 import { invalid, refusalFrom, SetupRefusal } from './refusal.ts';
@@ -14,6 +15,7 @@ import { isSealedWith, seal } from './sealing.ts';
 import {
   type Change,
   type Definition,
+  definitionOf,
   fieldOf,
   hasSecrets,
   type Kind,
@@ -21,25 +23,27 @@ import {
   NO_SECRETS,
   type SetupStore,
   stateOfSecrets,
+  storedDefinition,
   type StoredEntry,
 } from './stored-entry.ts';
 import { strandedWarnings } from './stranded-events.ts';
 import { type EntryView, etagOf, storedView } from './view.ts';
 import { sourceDeletionWarnings, subscriptionDeletionWarnings } from './warnings.ts';
 
-export type EditorDeps = Surroundings & {
-  readonly store: SetupStore;
-  /** Of all sources. Null if they cannot be counted now. */
-  readonly heldWebhooks: () => Promise<number | null>;
-  /** Why there is no key, and what to do. */
-  readonly whyNoKey: () => string;
-  /** How long to repeat a change that cannot be confirmed. */
-  readonly deadlineMs: number;
-  /** How long other instances need to notice a change. */
-  readonly spreadMs: number;
-  /** Called after each confirmed change. Never rejects. */
-  readonly stored: () => Promise<void>;
-};
+export type EditorDeps = Surroundings &
+  ForgetAfterDeps & {
+    readonly store: SetupStore;
+    /** Of all sources. Null if they cannot be counted now. */
+    readonly heldWebhooks: () => Promise<number | null>;
+    /** Why there is no key, and what to do. */
+    readonly whyNoKey: () => string;
+    /** How long to repeat a change that cannot be confirmed. */
+    readonly deadlineMs: number;
+    /** How long other instances need to notice a change. */
+    readonly spreadMs: number;
+    /** Called after each confirmed change. Never rejects. */
+    readonly stored: () => Promise<void>;
+  };
 
 export type Author = { readonly by: string; readonly keyId: string | null };
 export type ChangeRequest = Author & {
@@ -50,6 +54,8 @@ export type ChangeRequest = Author & {
   readonly isDryRun: boolean;
   /** Whether it may be stored although a file has its name, and wins. */
   readonly isBehindFile: boolean;
+  /** Whether its author may erase items. */
+  readonly mayErase: boolean;
   /** Whether the conditions of the request hold for this ETag; null if there is no entry. */
   readonly accepts: (etag: string | null) => boolean;
 };
@@ -83,12 +89,13 @@ export class SetupEditor {
     if (mistake !== undefined) throw invalid('', `the name ${mistake.message}`);
     return this.#changeOne(request, ['entry', entry], (present, stamp) => {
       if (present?.secrets === null && hasSecrets(present.record.secrets)) {
-        const isSame = isDeepStrictEqual(present.record.entry, entry);
+        const isSame = isDeepStrictEqual(definitionOf(present.record), entry);
         if (isSame) return { records: [], result: resultOf(present, 'unchanged', []) };
         throw new SetupRefusal('setup-key-missing', `The secrets of this entry cannot be decrypted. ${LOST_KEY}`);
       }
       const next = secretsForEntry({ kind, name, entry }, present?.record.entry, present?.secrets ?? NO_SECRETS);
-      return this.#plan({ kind, name, entry, ...stamp, action: present ? 'changed' : 'created' }, next);
+      const action = present ? 'changed' : 'created';
+      return this.#plan({ kind, name, ...storedDefinition(entry), ...stamp, action }, next, request);
     });
   }
 
@@ -97,7 +104,7 @@ export class SetupEditor {
       const { record, secrets } = existing(present, request);
       const next = secretsWith(given, record, secrets ?? NO_SECRETS);
       if (secrets === null) next.warnings.push(...lostWith(record, next));
-      return this.#plan({ ...record, ...stamp, action: 'secrets' }, next);
+      return this.#plan({ ...record, ...stamp, action: 'secrets' }, next, request);
     });
   }
 
@@ -112,6 +119,7 @@ export class SetupEditor {
       else if (source !== undefined && !inFile(kind).has(name))
         warnings = [
           ...sourceDeletionWarnings(source, [...consumers().values()]),
+          ...formerEventsWarnings(source),
           ...(await strandedWarnings(source, undefined, this.#deps)),
         ];
       const gone: StoredEntry = { ...record, ...stamp, action: 'deleted', sealed: '', isGenerated: false };
@@ -185,11 +193,12 @@ export class SetupEditor {
   async #plan(
     draft: Omit<StoredEntry, 'sealed' | 'secrets' | 'isGenerated'>,
     { secrets, isGenerated, warnings }: NextSecrets,
+    { mayErase }: ChangeRequest,
   ): Promise<Plan<ChangeResult>> {
     const { known, deliveries, sources } = this.#deps;
     const record = { ...draft, sealed: seal(this.#key, draft, secrets), secrets: stateOfSecrets(secrets), isGenerated };
     const [present, last] = [known.find(draft.kind, draft.name), known.lastRecord(draft.kind, draft.name)];
-    if (present && isDeepStrictEqual([present.record.entry, present.secrets], [draft.entry, secrets]))
+    if (present && isDeepStrictEqual([definitionOf(present.record), present.secrets], [definitionOf(draft), secrets]))
       return { records: [], result: resultOf(present, 'unchanged', []) };
     let next: OpenEntry;
     try {
@@ -202,6 +211,7 @@ export class SetupEditor {
     const all = [...warnings, ...(await judge(next, former, this.#deps))];
     if (present?.source && !this.#deps.inFile(draft.kind).has(draft.name))
       all.push(...(await strandedWarnings(present.source, next.source, this.#deps)));
+    if (next.source) all.unshift(...(await judgeForgetAfter(present?.source, next.source, mayErase, this.#deps)));
     return { records: [record], result: resultOf(next, present ? 'changed' : 'created', all) };
   }
 
@@ -248,10 +258,10 @@ function resultOf(
 }
 
 function changeOf(record: StoredEntry, before: StoredEntry | undefined, { by, keyId }: Author): Change {
-  const { kind, name, entry } = record;
+  const { kind, name } = record;
   const action = record.revision === before?.revision ? 'rekeyed' : record.action;
-  const after = action === 'deleted' ? null : entry;
-  return { atMs: Date.now(), by, keyId, kind, name, action, before: before?.entry ?? null, after };
+  const after = action === 'deleted' ? null : definitionOf(record);
+  return { atMs: Date.now(), by, keyId, kind, name, action, before: before ? definitionOf(before) : null, after };
 }
 
 /** What a locked entry had, and the new secrets do not replace. */

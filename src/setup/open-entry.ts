@@ -5,7 +5,7 @@ import type { Source } from '../sources/source.ts';
 import { type Consumer, NO_ORDER_IN_CLUSTER } from '../subscriptions/subscription-file.ts';
 import { addressOf, consumerOf, forbiddenMembers, sourceOf } from './definition.ts';
 import { unseal } from './sealing.ts';
-import { NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
+import { definitionOf, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
 
 export const ENTRY_PROBLEMS = [
   'secret-missing',
@@ -54,10 +54,12 @@ export function openEntry(record: StoredEntry, keys: SetupKeys, supportsOrderKey
 
 /** Throws `FileError`. */
 export function readEntry(
-  { kind, name, entry, secrets: state }: Pick<StoredEntry, 'kind' | 'name' | 'entry' | 'secrets'>,
+  record: Pick<StoredEntry, 'kind' | 'name' | 'entry' | 'forgetAfter' | 'secrets'>,
   secrets: Secrets | null,
   supportsOrderKeys: boolean,
 ): Pick<OpenEntry, 'source' | 'consumer' | 'problem'> {
+  const { kind, name, secrets: state } = record;
+  const entry = definitionOf(record);
   const forbidden = forbiddenMembers(kind, name, entry);
   if (forbidden.length > 0) throw new FileError(forbidden.join('\n'));
   if (kind === 'sources') {

@@ -6,7 +6,13 @@ export type Mistake = { readonly pointer: string; readonly detail: string };
 /** The code is also that of the problem response. No text contains a secret. */
 export class SetupRefusal extends Error {
   override readonly name = 'SetupRefusal';
-  readonly code: 'not-found' | 'validation-failed' | 'precondition-failed' | 'read-only-entry' | 'setup-key-missing';
+  readonly code:
+    | 'forbidden'
+    | 'not-found'
+    | 'validation-failed'
+    | 'precondition-failed'
+    | 'read-only-entry'
+    | 'setup-key-missing';
   readonly mistakes: readonly Mistake[];
 
   constructor(code: SetupRefusal['code'], message: string, mistakes: readonly Mistake[] = []) {

@@ -40,7 +40,10 @@ export type Action = (typeof ACTIONS)[number];
 export type StoredEntry = {
   readonly kind: Kind;
   readonly name: string;
+  /** See `definitionOf`. */
   readonly entry: Definition;
+  /** Beside the entry, because instances and push workers of 0.5.0 would reject the whole source during an update. */
+  readonly forgetAfter?: unknown;
   /** See `seal`. Empty for a deleted entry, which stays so that a new use of its name can be compared with it. */
   readonly sealed: string;
   readonly secrets: SecretsState;
@@ -54,6 +57,14 @@ export type StoredEntry = {
   /** The last change has made the newest secret. */
   readonly isGenerated: boolean;
 };
+
+export type StoredDefinition = Pick<StoredEntry, 'entry' | 'forgetAfter'>;
+
+/** The entry as its author has written it. */
+export const definitionOf = ({ entry, forgetAfter }: StoredDefinition): Definition =>
+  forgetAfter === undefined ? entry : { ...entry, forgetAfter };
+
+export const storedDefinition = ({ forgetAfter, ...entry }: Definition): StoredDefinition => ({ entry, forgetAfter });
 
 /** The deleted entries that are remembered. */
 export const MAX_DELETED = 500;

@@ -2,7 +2,7 @@
 import { shownAddress } from '../subscriptions/shown-setup.ts';
 import { addressOf, objectIn } from './definition.ts';
 import type { EntryProblem, OpenEntry } from './open-entry.ts';
-import type { Definition, Kind, SecretsState } from './stored-entry.ts';
+import { type Definition, definitionOf, type Kind, type SecretsState } from './stored-entry.ts';
 
 export type EntryView = {
   readonly kind: Kind;
@@ -24,7 +24,8 @@ const HIDDEN: EntryProblem = {
 export const etagOf = ({ revision }: OpenEntry['record']): string => `"${revision}"`;
 
 export function storedView({ record, problem }: Pick<OpenEntry, 'record' | 'problem'>, isHidden = false): EntryView {
-  const { kind, name, entry, atMs, by: changedBy, secrets } = record;
+  const { kind, name, atMs, by: changedBy, secrets } = record;
+  const entry = definitionOf(record);
   const changed = { etag: etagOf(record), changedAt: new Date(atMs).toISOString(), changedBy };
   return { kind, name, origin: 'stored', entry, ...changed, secrets, problem: isHidden ? HIDDEN : problem };
 }

@@ -17,6 +17,12 @@ const durationMs = (text: string): number | null => {
   const [, count, unit] = /^([1-9]\d{0,3})([smhd])$/.exec(text) ?? [];
   return unit === undefined ? null : Number(count) * UNITS[unit as keyof typeof UNITS];
 };
+/** Senders retry for days, and the retry of a forgotten event would be a new one. */
+const MIN_FORGET_AFTER_MS = 7 * UNITS.d;
+const forgetAfterMs = (text: string): number | null => {
+  const ms = durationMs(text);
+  return ms !== null && ms >= MIN_FORGET_AFTER_MS ? ms : null;
+};
 const secretFile = z
   .string()
   .min(1)
@@ -174,6 +180,11 @@ const source = z.strictObject({
   expectEvery: readBy(durationMs, 'a duration like 1h')
     .optional()
     .describe('If no webhook arrives for this long, such as `1h` or `1d`, you get a notice and an alert.'),
+  forgetAfter: readBy(forgetAfterMs, 'a number of days from 7d to 9999d, like 30d')
+    .optional()
+    .describe(
+      'Events that are older than this, such as `30d`, are erased for good, also undelivered ones. At least `7d`. Erasing begins a day after you set or shorten it, and a later duplicate is a new event; see docs/erasure.md#keep-the-events-of-one-source-for-a-shorter-time.',
+    ),
   echo: z
     .union([
       place.transform((from) => ({ from, to: undefined })),

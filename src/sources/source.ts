@@ -74,6 +74,8 @@ export type Source = Comparison & {
   readonly timeoutMs: number;
   /** The longest normal pause between webhooks; null if it is unknown. */
   readonly expectEveryMs: number | null;
+  /** Older events are erased, see `src/retention`. Null: never. */
+  readonly forgetAfterMs: number | null;
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
@@ -127,6 +129,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     checks: entry.checks ?? [],
     timeoutMs: entry.timeout ?? USUAL_TIMEOUT_MS,
     expectEveryMs: entry.expectEvery ?? null,
+    forgetAfterMs: entry.forgetAfter ?? null,
     echo: entry.echo ?? null,
     sender,
     senderName: entry.preset?.name ?? null,

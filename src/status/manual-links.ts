@@ -7,6 +7,7 @@ export const manualPath = (section: string): string => section.replace(/^docs\/(
 
 /** Lists every kind, also those that need no more explanation. */
 const ALL_KINDS = 'docs/monitoring.md#what-is-reported';
+const FORGET_AFTER = 'docs/erasure.md#keep-the-events-of-one-source-for-a-shorter-time';
 
 const SECTIONS: Readonly<Partial<Record<ProblemKind, string>>> = {
   'redis-away': 'docs/runbook.md#something-is-wrong',
@@ -29,6 +30,9 @@ const SECTIONS: Readonly<Partial<Record<ProblemKind, string>>> = {
   'source-quiet': 'docs/webhooks.md#fill-gaps',
   'source-loses-events': 'docs/webhooks.md#duplicates',
   'source-repeats': 'docs/webhooks.md#duplicates',
+  'source-erasure-announced': FORGET_AFTER,
+  'source-erasure-undelivered': FORGET_AFTER,
+  'source-erasure-late': FORGET_AFTER,
   'unknown-source': 'docs/monitoring.md#webhooks-to-an-unknown-name',
   'webhooks-kept': 'docs/webhooks.md#recover-rejected-webhooks',
   'subscription-stopped': 'docs/push.md#when-the-endpoint-keeps-failing',

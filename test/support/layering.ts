@@ -28,6 +28,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   erasure: { ours: ['evidence'], packages: [] },
   observability: { ours: [], packages: ['pino', 'prom-client', '@opentelemetry/*'] },
   status: { ours: [], packages: ['zod'] },
+  retention: { ours: ['items', 'status', 'subscriptions'], packages: [] },
   notices: { ours: ['items', 'status', 'subscriptions'], packages: [] },
   redis: {
     ours: [
@@ -38,6 +39,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'holding',
       'items',
       'notices',
+      'retention',
       'search',
       'setup',
       'site',
@@ -76,6 +78,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'notices',
       'observability',
       'redis',
+      'retention',
       'search',
       'setup',
       'site',
@@ -143,7 +146,7 @@ const ROOMS = [
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'checks'],
   ['read-through', 'holding', 'site', 'notices', 'stored-setup', 'erasure'],
-  ['archiver-store'],
+  ['archiver-store', 'retention'],
   ['topology'],
 ];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));

@@ -1,6 +1,6 @@
 // The set-up of a test application: no key, and nothing stored.
 import { EventEmitter } from 'node:events';
-import type { SetupDeps } from '../../src/http/app-deps.ts';
+import type { SetupDeps, SourceRetention } from '../../src/http/app-deps.ts';
 import { SetupEditor } from '../../src/setup/editor.ts';
 import { KnownSetup } from '../../src/setup/known-setup.ts';
 import type { SetupStore } from '../../src/setup/stored-entry.ts';
@@ -14,6 +14,13 @@ const store: SetupStore = {
 const known = new KnownSetup({ store, supportsOrderKeys: true, changed: () => {} });
 const shared = { known, store, inFile: () => new Map(), whyNoKey: () => 'This test has no key.' };
 
+export const NOTHING_DUE = { countDue: async () => ({ events: 0, isComplete: true }), contentRetentionMs: null };
+export const NO_RETENTION: SourceRetention = {
+  contentRetentionMs: null,
+  nextErasureMs: () => null,
+  problemsOf: () => [],
+};
+
 export const NO_SETUP: SetupDeps = {
   ...shared,
   editor: new SetupEditor({
@@ -25,6 +32,7 @@ export const NO_SETUP: SetupDeps = {
     deliveries: new MemoryDeliveries(),
     pushTargets: [],
     heldWebhooks: async () => 0,
+    ...NOTHING_DUE,
     deadlineMs: 0,
     spreadMs: 0,
     stored: async () => {},

@@ -221,10 +221,16 @@ export async function useFormat5(redis: Redis, store: TestStore): Promise<TestSt
 export const sameData = { isCheckedAt: () => true, problemAt: async () => null, mayCompress: () => true };
 
 /** Writes an item as the save script does, at a time in the past. In a partition, the oldest must be written first. */
-export async function saveAged(redis: Redis, keyspace: Keyspace, text: string, ageMs: number): Promise<ItemPosition> {
-  const { identity, token } = command(text);
+export async function saveAged(
+  redis: Redis,
+  keyspace: Keyspace,
+  text: string,
+  ageMs: number,
+  source = 'anonymous',
+): Promise<ItemPosition> {
+  const { identity, token } = command(text, { source });
   const { partition, bucket } = placeOf(keyspace, identity);
-  const meta = `s anonymous ${token}`;
+  const meta = `s ${source} ${token}`;
   const id = await redis.xadd(itemsKey(keyspace, partition), `${Date.now() - ageMs}-*`, 'c', text, 'm', meta);
   if (id === null) throw new Error('the log does not exist');
   await redis.hset(indexKey(keyspace, partition, bucket), identity.digest, id);

@@ -10,10 +10,12 @@ import { createMetrics } from '../../src/observability/metrics.ts';
 import { openSetup } from '../../src/process/open-setup.ts';
 import { openSources } from '../../src/process/open-sources.ts';
 import { openSubscriptions } from '../../src/process/open-subscriptions.ts';
+import type { ForgetAfterDeps } from '../../src/setup/forget-after.ts';
 import type { Change, Commit, SetupSnapshot, SetupStore } from '../../src/setup/stored-entry.ts';
 import { atEnd } from './ending.ts';
 import { load, SENTINELS } from './load-config.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
+import { NOTHING_DUE } from './no-setup.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 import { createTestApp } from './test-app.ts';
 
@@ -58,10 +60,18 @@ type Options = {
   readonly inFile?: object;
   /** The holding place. */
   readonly files?: FileStore;
+  readonly due?: Partial<ForgetAfterDeps>;
   readonly deps?: Partial<AppDeps>;
 };
 
-export async function openSetupApp({ env, store = new MemorySetupStore(), inFile = {}, files, deps }: Options = {}) {
+export async function openSetupApp({
+  env,
+  store = new MemorySetupStore(),
+  inFile = {},
+  files,
+  deps,
+  due,
+}: Options = {}) {
   const SOURCES_FILE = join(temporaryFolder('setup'), 'sources.json');
   writeFileSync(SOURCES_FILE, JSON.stringify({ sources: inFile }));
   const config = load({ ...SENTINELS, SOURCES_FILE, SETUP_KEY_FILE: newKeyFile(), ...env });
@@ -74,7 +84,7 @@ export async function openSetupApp({ env, store = new MemorySetupStore(), inFile
   const senders = (): string[] => [...sources.entries().keys()];
   const setup = await openSetup(
     config,
-    { store, deliveries, sources, subscriptions, files, senders, clients },
+    { store, deliveries, sources, subscriptions, files, senders, clients, ...NOTHING_DUE, ...due },
     reporting,
   );
   for (const { stop } of [sources, subscriptions, setup]) atEnd(stop);

@@ -28,7 +28,7 @@ import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
 import { NO_EVIDENCE } from './no-evidence.ts';
 import { NO_KEPT } from './no-kept.ts';
-import { NO_SETUP } from './no-setup.ts';
+import { NO_RETENTION, NO_SETUP } from './no-setup.ts';
 
 export const PARTITIONS = 16;
 export const SAVE_DEADLINE_MS = 12_000;
@@ -236,6 +236,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     admission: new BatchAdmission(MAX_PENDING_SAVES),
     hold: null,
     setup: NO_SETUP,
+    retention: NO_RETENTION,
     sourceWatch: watchSources(metrics, logger),
     evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
     kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },

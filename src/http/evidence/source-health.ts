@@ -29,7 +29,7 @@ const NOT_OF_SOURCE: ReadonlySet<string> = new Set([
 
 export const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
 
-type Deps = Pick<AppDeps, 'evidence' | 'kept' | 'maxContentBytes' | 'publicUrl' | 'metrics'>;
+type Deps = Pick<AppDeps, 'evidence' | 'kept' | 'maxContentBytes' | 'publicUrl' | 'metrics' | 'retention'>;
 
 export class SourceHealth {
   readonly #deps: Deps;
@@ -87,7 +87,7 @@ export class SourceHealth {
       differingLastDay: differingLastDay ?? 0,
       kept: { ...kept, oldestMs: kept.oldest && kept.oldest / 1_000 },
     };
-    const problems = problemsOfSource(facts, nowMs);
+    const problems = [...problemsOfSource(facts, nowMs), ...this.#deps.retention.problemsOf(source)];
     return { points, lastEventMs, lastHour, savedLateLastHour, differingLastDay, rejections, kept, facts, problems };
   }
 

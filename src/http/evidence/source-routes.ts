@@ -31,7 +31,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
     const names = [...new Set(deps.senders().map(nameIn))].toSorted();
     const sources = names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
     return sendFresh(reply, {
-      sources: await Promise.all(sources.map((source) => stateOf(health, source))),
+      sources: await Promise.all(sources.map((source) => stateOf(health, source, deps))),
     });
   });
 
@@ -53,7 +53,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   keptRoutes(app, deps);
 }
 
-async function stateOf(health: SourceHealth, source: Source) {
+async function stateOf(health: SourceHealth, source: Source, { retention }: AppDeps) {
   const { points, lastEventMs, rejections, kept, facts: _, ...figures } = await health.read(source);
   const [lastRejection] = rejections;
   return {
@@ -64,6 +64,11 @@ async function stateOf(health: SourceHealth, source: Source) {
     checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],
     lastEventAt: timeOf(lastEventMs),
     expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
+    retention: {
+      forgetAfterSeconds: source.forgetAfterMs && source.forgetAfterMs / 1_000,
+      contentSeconds: retention.contentRetentionMs && retention.contentRetentionMs / 1_000,
+      nextErasureAt: timeOf(source.forgetAfterMs && retention.nextErasureMs(source)),
+    },
     ...figures,
     savedPerMinute: ratesOf(points, Date.now()),
     lastRejection: lastRejection === undefined ? null : rejectionJson(lastRejection),

@@ -7,7 +7,7 @@ import { requestToken } from '../../items/request-token.ts';
 import { objectIn } from '../../setup/definition.ts';
 import { type Author, type ChangeRequest, type ChangeResult, noEntry } from '../../setup/editor.ts';
 import { newSecrets } from '../../setup/next-secrets.ts';
-import { invalid } from '../../setup/refusal.ts';
+import { invalid, SetupRefusal } from '../../setup/refusal.ts';
 import { type Definition, type Kind, KINDS } from '../../setup/stored-entry.ts';
 import { type EntryView, fileView, storedView } from '../../setup/view.ts';
 import { SENDER_NAMES } from '../../sources/known-entries.ts';
@@ -99,7 +99,9 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
         const subject = { [kind === 'sources' ? 'source' : 'subscription']: asked.name.slice(0, 64) };
         // Before the change, which can have an effect even if it fails.
         if (!asked.isDryRun) audit(deps.auditLog, request, { event: 'setup', outcome, ...subject });
-        const result = await change(asked, request.body);
+        const result = await change(asked, request.body).catch((error: unknown) => {
+          throw error instanceof SetupRefusal && error.code === 'forbidden' ? forbidden(error.message) : error;
+        });
         return sendEntry(reply.code(result.outcome === 'created' && !result.dryRun ? 201 : 200), result);
       };
 
@@ -176,6 +178,7 @@ function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }
     token: requestToken({ source: author.by, idempotencyKey: idempotencyKeyOf(headers), attemptId }).token,
     isDryRun: dryRun === 'true',
     isBehindFile: behindFile === 'true',
+    mayErase: request.caller?.scopes.has('items:delete') ?? true,
     accepts: (etag) =>
       (wanted === undefined || names(wanted, etag)) && (unwanted === undefined || !names(unwanted, etag)),
   };

@@ -54,6 +54,17 @@ const OBSTACLES: readonly Obstacle[] = [
     },
   },
   {
+    since: '0.5.1',
+    async find(shards) {
+      const fields = [...(await storedEntries(shards))].flatMap(([field, record]) =>
+        record?.forgetAfter === undefined ? [] : [field],
+      );
+      return fields.length === 0
+        ? null
+        : `It knows no "forgetAfter", and would keep the events of ${fields.join(', ')} forever without saying so. Remove that field first.`;
+    },
+  },
+  {
     since: '0.4.1',
     async find(shards) {
       const fields = [...(await storedEntries(shards)).keys()];

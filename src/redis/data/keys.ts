@@ -78,6 +78,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
  * - `forget-items.lua`: `forgotten`, and the other marks of FORGET_AFTER
  * - `erase-item.lua`: `moving` and `erasedMs`
  * - `notices.lua`: `own`
+ * - `retention-store.ts`: `retentionProgress`, and in partition 0 `retentionSchedule`
  * - `save-items.lua`: `clock`, only in partition 0
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;

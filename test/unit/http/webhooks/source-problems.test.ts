@@ -9,6 +9,7 @@ import { createMetrics } from '../../../../src/observability/metrics.ts';
 import { SourceWatch } from '../../../../src/sources/source-watch.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { NO_KEPT } from '../../../support/no-kept.ts';
+import { NO_RETENTION } from '../../../support/no-setup.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, MAX_CONTENT_BYTES, METRIC_LABELS } from '../../../support/test-app.ts';
 
@@ -46,7 +47,14 @@ async function start() {
   const service = await createTestApp({ sources, sourceWatch, evidence, kept });
   onTestFinished(async () => service[Symbol.asyncDispose]());
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
-  const health = new SourceHealth({ evidence, kept, metrics, publicUrl: null, maxContentBytes: MAX_CONTENT_BYTES });
+  const health = new SourceHealth({
+    evidence,
+    kept,
+    metrics,
+    publicUrl: null,
+    maxContentBytes: MAX_CONTENT_BYTES,
+    retention: NO_RETENTION,
+  });
   const problems = () => health.problemsOf(sources.values());
   return {
     service,
