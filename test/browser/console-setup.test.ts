@@ -278,6 +278,22 @@ test('a secret is rolled without a rejected webhook, and a source is deleted aft
   expect(seen.errors).toEqual([]);
 });
 
+test('a source shows how long its events are kept, and its form asks before it erases any', async () => {
+  await client.setup.put('sources', 'health', { verify: 'none' });
+  const { page, seen } = await openPage(`${url}/console/sources/health`, PHONE);
+  const kept = page.locator('.figure', { hasText: 'Events kept' });
+  await expectText(kept, 'forever');
+  await page.getByRole('link', { name: 'Change' }).click();
+  await fieldOf(page, 'Erase events after').fill('14 days');
+  await buttonOf(page, 'Save').click();
+  await expectText(dialogOf(page), /older than 14 days[^]*No saved event is that old[^]*as a new one/);
+  await buttonOf(dialogOf(page), 'Save anyway').click();
+  await expectText(kept, /14 days\s*next erasure in 24 h/);
+  await expectNoFlaws(page);
+  expect(seen.errors).toEqual([]);
+  await client.setup.delete('sources', 'health');
+});
+
 test('a change keeps the members that the form lacks, and does not overwrite that of another', async () => {
   const entry = { sources: ['demo'], leaseSeconds: 77, where: { '/a': [1, { prefix: 'x' }] } };
   await client.setup.put('subscriptions', 'crm', entry);

@@ -17,6 +17,7 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'source-rejections',
   'source-repeats',
   'source-quiet',
+  'source-erasure-announced',
   'unknown-source',
   'webhooks-kept',
   'subscription-paused',

@@ -31,6 +31,9 @@ export const needsSecret = (entry: EntryDefinition): boolean => !['none', API_KE
 export const withScheme = (entry: EntryDefinition, scheme: string): EntryDefinition =>
   withValue(entry, 'verify', Object.hasOwn(VERIFY, scheme) ? VERIFY[scheme] : { scheme });
 
+/** People also write `30` and `30 days`. */
+const daysIn = (text: string): string => text.trim().replace(/^(\d+) *(?:d|days?)?$/i, '$1d');
+
 type Props = DraftProps & { readonly senders: readonly string[] };
 
 export function SenderFields({ senders, ...draft }: Props) {
@@ -90,6 +93,13 @@ export const SourceFields = ({ senders, ...draft }: Props) => (
       path="expectEvery"
       label="Longest normal pause"
       hint="Such as 1h or 2d. After a longer silence, the source is reported as quiet."
+    />
+    <Member
+      {...draft}
+      path="forgetAfter"
+      read={daysIn}
+      label="Erase events after"
+      hint="Such as 90d, at least 7d. Older events are erased for good, and a later duplicate is a new event. Erasing begins a day after you save. If empty, this source erases nothing."
     />
   </>
 );

@@ -9,7 +9,7 @@ import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { minuteAgo } from '../events/filters.tsx';
-import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
+import { checkText, isQuiet, retentionOf, unsavedOf } from './source-texts.ts';
 
 export const addressOf = ({ path }: SourceState, access: Access): string => publicUrlOf(access) + path;
 
@@ -29,6 +29,7 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
     const { name, lastEventAt, lastHour, savedPerMinute } = source;
     const page = pathTo('sources', name);
     const last = lastEventAt === null ? 'none known' : <Ago at={lastEventAt} />;
+    const { period = 'forever' } = retentionOf(source) ?? {};
     return [
       name,
       <>
@@ -42,6 +43,7 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
             checkText(source)
           )}
         </p>
+        {period !== 'forever' && <p class="muted small">Events kept {period}</p>}
       </>,
       <Copyable key="address" text={addressOf(source, access)} what={`the address of ${name}`} />,
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>

@@ -1,6 +1,6 @@
 // What is said about a source: who may send to it, and why it rejects.
 import type { Rejection, SourceState } from '../../../client/index.ts';
-import { capitalised, counted, number } from '../format.ts';
+import { capitalised, counted, exactDuration, number } from '../format.ts';
 
 /** Those that are not spelt like their scheme with a capital. */
 const SENDERS: Readonly<Record<string, string>> = {
@@ -40,6 +40,14 @@ export function checkText({ sender, asksFor, checks }: SourceState): string {
   if (asksFor === 'nothing') return 'Accepts everybody';
   const proofs = [...new Set(checks.map((check) => PROOFS[check] ?? check))].join(' or ');
   return sender ? `${senderName(sender)}, checked by ${proofs}` : `Checks a ${proofs}`;
+}
+
+/** The shorter of its own period and that of the service. Null during an update, because an older instance omits it. */
+export function retentionOf({ retention }: SourceState): { readonly period: string; readonly isOwn: boolean } | null {
+  if (retention === undefined) return null;
+  const [own, ofService] = [retention.forgetAfterSeconds ?? Infinity, retention.contentSeconds ?? Infinity];
+  const seconds = Math.min(own, ofService);
+  return { period: seconds === Infinity ? 'forever' : exactDuration(seconds), isOwn: own < ofService };
 }
 
 export const reasonText = ({ reason }: Rejection): string =>

@@ -1,6 +1,7 @@
 // All sources, and one source.
 import type { SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
+import { toneOf } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, go, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
@@ -18,7 +19,7 @@ import { Checks } from './checks.tsx';
 import { hasKept, KeptCard } from './kept.tsx';
 import { RejectionRow } from './rejections.tsx';
 import { addressOf, lastHourPath, SourceTable } from './source-table.tsx';
-import { checkText, isQuiet, unsavedOf } from './source-texts.ts';
+import { checkText, isQuiet, retentionOf, unsavedOf } from './source-texts.ts';
 
 const CURVES = [
   ['saved', 'Saved', 'plot-main'],
@@ -147,6 +148,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
           ) : (
             <>
               {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Kept webhooks" />}
+              <ErasureNotices {...source} />
               <Figures {...source} />
               <EntryCard {...setup} />
               <TrafficCard
@@ -190,9 +192,29 @@ function Figures(source: SourceState) {
         note={`in the last hour${savedLateLastHour > 0 ? `; ${number(savedLateLastHour)} saved later` : ''}`}
         tone={unsavedOf(source) > 0 ? 'bad' : 'plain'}
       />
+      <Retention {...source} />
     </div>
   );
 }
+
+function Retention(source: SourceState) {
+  const kept = retentionOf(source);
+  if (kept === null) return null;
+  const { nextErasureAt = null, contentSeconds = null } = source.retention ?? {};
+  const next =
+    nextErasureAt === null ? 'no erasure is scheduled' : ['next erasure ', <Ago key="at" at={nextErasureAt} />];
+  const ofService = contentSeconds === null ? '' : 'as for all sources';
+  return <Figure label="Events kept" value={kept.period} note={kept.isOwn ? next : ofService} />;
+}
+
+const ErasureNotices = ({ problems = [] }: SourceState) =>
+  problems
+    .filter(({ kind }) => kind.startsWith('source-erasure-'))
+    .map((problem) => (
+      <Notice key={problem.text} tone={toneOf(problem)}>
+        {problem.text}
+      </Notice>
+    ));
 
 function Rejections({ name, title, limit }: { readonly name: string; readonly title: string; readonly limit: number }) {
   const { client } = useSession();

@@ -1,7 +1,7 @@
 // What the console says about a source.
 import { expect, test } from 'vitest';
 import type { SourceState } from '../../../client/index.ts';
-import { checkText } from '../../../console/src/sources/source-texts.ts';
+import { checkText, retentionOf } from '../../../console/src/sources/source-texts.ts';
 
 const rejected = (count: number) => ({ saved: 0, duplicate: 0, rejected: count });
 const kept = (count: number, valid: number | null) => ({ count, valid, expiresAt: null, notKept: [] });
@@ -28,3 +28,16 @@ test.each<[Partial<SourceState>, string]>([
 ])('%j is described as "%s"', (source, text) => {
   expect(checkText({ ...SHOP, ...source })).toBe(text);
 });
+
+test.each([
+  [null, null, 'forever', false],
+  [604_800, null, '7 days', true],
+  [604_800, 2_592_000, '7 days', true],
+  [604_800, 86_400, '1 day', false],
+])(
+  'with %j s of its own and %j s of the service, its events are kept %s',
+  (forgetAfterSeconds, contentSeconds, period, isOwn) => {
+    const retention = { forgetAfterSeconds, contentSeconds, nextErasureAt: null };
+    expect(retentionOf({ ...SHOP, retention })).toEqual({ period, isOwn });
+  },
+);
