@@ -527,6 +527,10 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
             problems: openProblems,
             consoleOrigin: text('Where links in notices lead.').nullable(),
             isPassive: z.literal(true).optional().meta({ description: 'Another site is the active one.' }),
+            mutedUntil: z
+              .record(z.string(), time)
+              .optional()
+              .meta({ description: 'The subscriptions of notices that are paused for a while, each with the end.' }),
           }),
           { problems: [], consoleOrigin: 'https://hooks.example.com' },
         ),

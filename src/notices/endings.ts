@@ -118,7 +118,8 @@ function endingOfSubscription({ kind, summary, sinceMs, goneMs }: Gone, subscrip
   if (counts === undefined) return null;
   const { name, problem, isPaused = false, unread, leased, waiting, parked, behindSeconds } = counts;
   const it = `Subscription ${name}`;
-  if (kind === 'subscription-paused') return resolved(`${it} was resumed.`);
+  if (kind === 'subscription-paused')
+    return resolved(isPaused ? `${it} is still paused, but will continue by itself.` : `${it} was resumed.`);
   const wasSkipped = (skippedMs ?? 0) > sinceMs;
   const delivers = (deliveredMs ?? 0) > Math.max(sinceMs, goneMs - ROUND_DELAY_MS);
   if (kind === 'items-parked') {

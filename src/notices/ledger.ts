@@ -77,6 +77,8 @@ export type Round = {
   readonly handedIn: { readonly webhooks: number; readonly sinceMs: number } | null;
   /** The subscriptions that get notices. */
   readonly listeners: readonly string[];
+  /** They are paused for a while. What begins and ends meanwhile is never reported, and the rest afterwards. */
+  readonly isMuted?: boolean;
   readonly nowMs: number;
 };
 
@@ -121,6 +123,7 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
     const same = present.get(key);
     const isTold = entry.toldDay !== undefined;
     if (same !== undefined) {
+      if (round.isMuted === true) continue;
       const day = Math.floor((nowMs - entry.sinceMs) / DAY_MS);
       // Only time ends it, so a reminder would ask for nothing.
       if (isTold && entry.kind === 'clock-ahead') continue;
@@ -128,7 +131,7 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
       const told = (open[key] = { ...entry, summary: same[0]?.summary ?? entry.summary, toldDay: day });
       const texts = same.slice(0, MAX_TEXTS).map(({ text }) => text);
       tell(told, isTold ? 'reminder' : 'open', texts.join(' '));
-    } else if (isTold || entry.handedIn !== undefined) {
+    } else if (isTold || (entry.handedIn !== undefined && round.isMuted !== true)) {
       const goneMs = Math.min(entry.goneMs ?? nowMs, nowMs);
       const returns = Math.min(CALM.maxReturns, (closed[key]?.returns ?? -1) + 1);
       open[key] = { ...entry, goneMs };

@@ -56,4 +56,6 @@ export type Outage = {
   readonly consoleOrigin: string | null;
   /** Another site is the active one, so this one does not use its Redis. */
   readonly isPassive?: true;
+  /** The subscriptions of notices that are paused for a while, each with the end as in RFC 3339. */
+  readonly mutedUntil?: Readonly<Record<string, string>>;
 };

@@ -23,6 +23,7 @@ const ROUND_LIMIT_MS = 25_000;
 /** So that the next round of the same instance finds the turn free. */
 const TURN_SHARE = 0.9;
 
+const isAhead = (endMs: number | null | undefined): boolean => (endMs ?? 0) > Date.now();
 const tooLate = () => new ServiceFailure('store-unavailable', 'Redis did not answer in time');
 
 /** All methods throw `ServiceFailure`. `names` are the subscriptions that keep the ledger. */
@@ -43,6 +44,8 @@ const NO_LOOK: Look = { problems: [], endingOf: async () => null };
 export type ReporterDeps = {
   readonly store: NoticeStore;
   readonly consumers: () => ReadonlyMap<string, Consumer>;
+  /** The subscriptions that a person has paused, each with the end in ms since 1970, if it has one. Needs no store. */
+  readonly pauses?: () => ReadonlyMap<string, number | null>;
   /** The problems of all instances, and how others have ended. Null during a shutdown. Throws unless Redis has answered. */
   readonly look: () => Promise<Look | null>;
   /** Those that this instance knows without Redis. Rejections count from this time. */
@@ -97,6 +100,14 @@ export class Reporter {
   }
 
   outage(): Outage {
+    const ends = this.#subscribedTo(NOTICES).flatMap(({ name }) => {
+      const endMs = this.#deps.pauses?.().get(name) ?? 0;
+      return endMs > Date.now() ? [[name, new Date(endMs).toISOString()] as const] : [];
+    });
+    return { ...this.#outage(), ...(ends.length > 0 && { mutedUntil: Object.fromEntries(ends) }) };
+  }
+
+  #outage(): Outage {
     const consoleOrigin = this.#consoleOrigin;
     if (this.#deps.isPassive?.() === true) return { problems: [], consoleOrigin, isPassive: true };
     if (this.#deps.canSave() && this.#failure === null) return { problems: [], consoleOrigin };
@@ -127,6 +138,12 @@ export class Reporter {
 
   #subscribedTo(source: string): Consumer[] {
     return [...this.#deps.consumers().values()].filter(({ sources }) => sources?.includes(source) === true);
+  }
+
+  /** Whether a pause with an end keeps all notices from everybody. One without an end only lets them wait. */
+  #isMuted(listeners: readonly string[]): boolean {
+    const ends = listeners.map((name) => this.#deps.pauses?.().get(name));
+    return ends.some(isAhead) && ends.every((endMs) => endMs === null || isAhead(endMs));
   }
 
   async #tick(): Promise<void> {
@@ -180,8 +197,8 @@ export class Reporter {
     const endings = new Map(await Promise.all(gone.map(async (one) => [keyOf(one), await endingOf(one)] as const)));
     const [handedIn, nowMs] = [this.#handedIn, Date.now()];
     const before = { ...this.#ledger, consoleOrigin: this.#consoleOrigin };
-    const next =
-      listeners.length === 0 ? before : nextLedger(before, { problems, endings, handedIn, listeners, nowMs });
+    const round = { problems, endings, handedIn, listeners, nowMs, isMuted: this.#isMuted(listeners) };
+    const next = listeners.length === 0 ? before : nextLedger(before, round);
     if (!(await write(monitors.length === 0 ? next : withHeartbeat(next, nowMs)))) return;
     this.#operatorOrigin = null;
     const left = (this.#handedIn?.webhooks ?? 0) - (handedIn?.webhooks ?? 0);

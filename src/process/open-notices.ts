@@ -33,6 +33,12 @@ export function openNotices(config: Config, needs: Needs): Reporter {
         .flatMap(problemsOfSubscription)
         .filter(({ kind }) => kind === 'items-parked'),
     ],
+    pauses: () =>
+      new Map(
+        counts()
+          .filter(({ isPaused }) => isPaused)
+          .map(({ name, pausedUntil }) => [name, pausedUntil === undefined ? null : Date.parse(pausedUntil)]),
+      ),
     publicUrl: PUBLIC_URL,
     consoleOrigin: host === undefined ? null : originAt(host, false),
     onFailure: ({ message }) => logger.warn({ reason: message }, 'notices cannot be saved now'),

@@ -28,6 +28,8 @@ const NO_INSTANCE = problem(
 );
 
 type Deps = {
+  /** Of the subscription. */
+  readonly name: string;
   /** Null if no instance answers. */
   readonly outage: () => Promise<Outage | null>;
   /** The filter of the subscription. */
@@ -47,6 +49,7 @@ export class DirectNotices {
   #episode: Episode | null = null;
   #last = { endMs: -Infinity, calmMs: 0 };
   #consoleOrigin: string | null = null;
+  #mutedUntilMs = 0;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -70,6 +73,9 @@ export class DirectNotices {
     const outage: Outage = (await this.#deps.outage()) ?? { problems: [NO_INSTANCE], consoleOrigin: null };
     const { problems, consoleOrigin, isPassive = false } = outage;
     this.#consoleOrigin = consoleOrigin ?? this.#consoleOrigin;
+    const mutedMs = Date.parse(outage.mutedUntil?.[this.#deps.name] ?? '') || 0;
+    // In an outage, an instance may not know of the pause.
+    this.#mutedUntilMs = problems.length === 0 ? mutedMs : Math.max(mutedMs, this.#mutedUntilMs);
     if (problems.length === 0) return this.#recovered(askedMs, isPassive);
     const episode = (this.#episode ??= { sinceMs: askedMs, told: new Map<string, number>(), goneMs: null });
     const { sinceMs, told } = episode;
@@ -103,7 +109,7 @@ export class DirectNotices {
   }
 
   async #post(subject: Subject, state: Notice['state']): Promise<boolean> {
-    if (this.#polls.isClosed) return false;
+    if (this.#polls.isClosed || Date.now() < this.#mutedUntilMs) return false;
     const notice = noticeOf(subject, state, this.#consoleOrigin);
     const item: Item = {
       ...itemOf(notice, `${notice.problem}:${state}`),

@@ -110,7 +110,7 @@ export class PushWorker {
     this.#missed = new MissedItems(receiver.retryAfterMs);
     const { noticeFilter: where } = receiver;
     const post = (item: PulledItem): Promise<boolean> => this.#postDirectly(item);
-    this.#direct = where && new DirectNotices({ outage, where, post });
+    this.#direct = where && new DirectNotices({ name, outage, where, post });
     deps.reports.set(name, '', false);
     this.#running = Promise.race([ready, once(this.#stop.signal, 'abort')]).then(() => this.#run());
   }

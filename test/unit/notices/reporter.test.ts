@@ -172,3 +172,28 @@ test.each([
 ])('the subscription %j is a mistake', (ops, message) => {
   expect(() => consumersOf({ ops })).toThrow(message);
 });
+
+test('a pause with an end mutes notices, and only what is still open is reported afterwards', async () => {
+  const { state, start, told } = world();
+  const endMs = Date.now() + 600_000;
+  const reporter = start({ pauses: () => new Map([['ops', endMs]]) });
+  state.problems = [PARKED, problem('redis-node', 'redis-1', '/console', 'It is down.')];
+  reporter.handedIn(3, Date.now());
+  await minutes(5);
+  state.problems = [PARKED];
+  await minutes(4);
+  expect([told(), reporter.outage().mutedUntil]).toEqual([[], { ops: new Date(endMs).toISOString() }]);
+  await minutes(5);
+  expect([told(), reporter.outage().mutedUntil]).toEqual([['items-parked open'], undefined]);
+});
+
+test.each([
+  ['another subscription of notices is not paused', { ...OPS, oncall: OPS.ops }, 600_000],
+  ['the pause has no end', OPS, null],
+])('notices are saved if %s', async (_why, subscriptions, forMs) => {
+  const { start, told } = world(subscriptions);
+  const pauses = new Map([['ops', forMs && Date.now() + forMs]]);
+  start({ pauses: () => pauses });
+  await minutes(2);
+  expect(told()).toEqual(['items-parked open']);
+});

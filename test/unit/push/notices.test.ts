@@ -98,6 +98,7 @@ function watching(first: Outage | null, filter: object = {}) {
   useFakeTime();
   const state = { outage: first, isChatUp: true, posted: [] as Notice[] };
   const direct = new DirectNotices({
+    name: 'ops',
     outage: async () => state.outage,
     where: where.parse(filter),
     async post({ json }) {
@@ -116,6 +117,17 @@ describe('without Redis', () => {
     state.outage = outageOf();
     await seconds(600);
     expect(told()).toEqual([]);
+  });
+
+  test('an outage in a pause is reported only if it outlasts that, also if no instance answers any more', async () => {
+    const { state, told } = watching(outageOf());
+    state.outage = { ...outageOf(), mutedUntil: { ops: new Date(Date.now() + 600_000).toISOString() } };
+    await seconds(20);
+    state.outage = null;
+    await seconds(570);
+    expect(told()).toEqual([]);
+    await seconds(30);
+    expect(told()).toEqual(['redis-away open']);
   });
 
   test('an outage is told within a minute, each further problem once, and then the recovery', async () => {
