@@ -121,10 +121,11 @@ describe('with an archive', () => {
     expect((await redis.hkeys(keys.counts)).filter((field) => /forg|unfiled|walk/.test(field))).toEqual([]);
   });
 
-  test('old items that only the journal has leave it, although it also has a young one', async () => {
-    const { archiver, save, age, filed } = await forgettingPartition(redis);
+  test('old items leave the journal, although their file also has a young one that is not sealed', async () => {
+    const { archiver, state, save, age, filed } = await forgettingPartition(redis);
     await save(3);
     await archiver.journal.write();
+    await archiver.sealer.seal({ ...(await state()), tail: '2-0' });
     await age(2);
     await archiver.sweeper.sweep();
     expect(await filed()).toEqual([3]);
