@@ -2,6 +2,8 @@
 import { describeResult, isFailure, type Result, Results, type Run } from '../release/results.ts';
 import { missingPrograms } from '../stack/local-launcher.ts';
 import { ROOT } from '../stack/root.ts';
+import { runForgetTrial } from './forgetting/forget-trial.ts';
+import { FORGETTING, INDEX_ONLY } from './forgetting/names.ts';
 import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
 import type { Scenario } from './scenarios/scenario.ts';
@@ -22,6 +24,9 @@ import { nameOfRun } from './suite/run-name.ts';
 import { type NotRun, select } from './suite/selection.ts';
 import type { TrialResult } from './suite/trial.ts';
 import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
+
+/** Of a scenario with a check of its own. */
+type OtherResult = Pick<SiteResult, 'name' | 'verdict' | 'summary'>;
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
@@ -63,26 +68,33 @@ async function main(): Promise<number> {
 }
 
 async function runSuite(flags: ChaosFlags): Promise<number> {
-  const { scenarios, ofSites, controls, notRun, decided, minutes } = select(flags, recorded);
+  const { scenarios, ofSites, forgets, controls, notRun, decided, minutes } = select(flags, recorded);
   const args = process.argv.slice(2).filter((arg) => arg !== '--again');
   say(
     `again: npm run chaos -- ${[...args, ...(args.includes('--seed') ? [] : ['--seed', flags.seed]), '--again'].join(' ')}`,
   );
   say(
-    `${scenarios.length + ofSites.length} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`,
+    `${scenarios.length + ofSites.length + Number(forgets)} scenarios and ${controls.length} controls take about ${flags.minutes ?? minutes} minutes`,
   );
   if (decided.length > 0 && !flags.again) say(`${decided.length} more have a verdict for this commit, and do not run`);
   await using campaign = new Campaign({ ...flags, say, signal: stop.signal });
   const controlResults: ControlResult[] = [];
-  const siteResults: SiteResult[] = [];
+  const otherResults: OtherResult[] = [];
   try {
     await runRounds(campaign, scenarios, flags);
     await campaign.stop();
     for (const scenario of ofSites) {
       await record(scenario.name, flags, async () => {
-        siteResults.push(...(await runOnSites(scenario, flags)));
-        const { verdict, summary } = siteResults.at(-1) as SiteResult;
+        otherResults.push(...(await runOnSites(scenario, flags)));
+        const { verdict, summary } = otherResults.at(-1) as OtherResult;
         return { verdict, detail: summary };
+      });
+    }
+    if (forgets) {
+      await record(FORGETTING.name, flags, async () => {
+        const result = await runForgetTrial({ ...flags, isControl: false, say, signal: stop.signal });
+        otherResults.push(result);
+        return { verdict: result.verdict, detail: result.summary };
       });
     }
     for (const control of controls) {
@@ -97,7 +109,7 @@ async function runSuite(flags: ChaosFlags): Promise<number> {
     if (!stop.signal.aborted) console.error(error);
     stop.abort();
   }
-  return summarize(campaign.results, siteResults, controlResults, { notRun, decided }, flags);
+  return summarize(campaign.results, otherResults, controlResults, { notRun, decided }, flags);
 }
 
 /** Writes the verdict into the results file. A run that a person has stopped has none, and one that throws is dead. */
@@ -149,6 +161,11 @@ async function runControl({ seed, rate, shards }: ChaosFlags, control: AnyContro
     const { lost = 0, unerased = 0 } = damage ?? {};
     return { control, seen: lost > 0 ? `${lost} acknowledged items lost, and ${unerased} erased ones kept` : null };
   }
+  if (control === INDEX_ONLY) {
+    const { damage } = await runForgetTrial({ seed, rate, isControl: true, say, signal: stop.signal });
+    const { lost = 0 } = damage ?? {};
+    return { control, seen: lost > 0 ? `${lost} acknowledged items lost in the rebuild` : null };
+  }
   const { scenario, red } = planOf(control);
   say(`control ${control}, seed ${seed}: ${scenario.name} must be red`);
   await using campaign = new Campaign({ seed, rate, shards, control, say, signal: stop.signal });
@@ -158,7 +175,7 @@ async function runControl({ seed, rate, shards }: ChaosFlags, control: AnyContro
 /** Prints the results, and returns the exit code: 2 if nothing could run here. */
 function summarize(
   results: readonly TrialResult[],
-  ofSites: readonly SiteResult[],
+  others: readonly OtherResult[],
   controls: readonly ControlResult[],
   { notRun, decided }: { readonly notRun: readonly NotRun[]; readonly decided: readonly Result[] },
   { seed }: ChaosFlags,
@@ -168,11 +185,11 @@ function summarize(
   const senders = renderSenders(results);
   if (senders.length > 0) console.log(`${senders.join('\n')}\n`);
   if (results.length > 0) console.log(`${renderTotals(results)}\n`);
-  for (const { name, verdict, summary } of ofSites) console.log(`${name}: ${verdict}; ${summary}`);
+  for (const { name, verdict, summary } of others) console.log(`${name}: ${verdict}; ${summary}`);
   for (const control of controls) console.log(renderControl(control));
   for (const result of decided) console.log(`Earlier, ${describeResult(result)}`);
 
-  const all = [...results.map(({ scenario: { name }, verdict }) => ({ name, verdict })), ...ofSites];
+  const all = [...results.map(({ scenario: { name }, verdict }) => ({ name, verdict })), ...others];
   const byScenario = [...Map.groupBy(all, ({ name }) => name)];
   const failed = [
     ...byScenario.filter(([, runs]) => !isGood(runs.map(({ verdict }) => verdict))).map(([name]) => name),
@@ -198,6 +215,7 @@ function list(): void {
     const needed = needs.length === 0 ? '' : ` (needs ${needs.join(', ')})`;
     console.log(`${name.padEnd(26)} ${what}${needed}`);
   }
+  console.log(`${FORGETTING.name.padEnd(26)} ${FORGETTING.what} (needs sentinels)`);
   for (const { name, what } of SITE_SCENARIOS) console.log(`${name.padEnd(26)} ${what} (needs sentinels, Garage)`);
 }
 

@@ -3,13 +3,14 @@ import { parseArgs } from 'node:util';
 import { RESULTS_FILE } from '../../release/results.ts';
 import { wholeNumber } from '../../stack/up-flags.ts';
 import { CONTROLS, type Control } from '../controls/controls.ts';
+import { FORGETTING, INDEX_ONLY } from '../forgetting/names.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import { NO_RECOVERY, SITE_SCENARIOS } from '../sites/site-scenarios.ts';
 import { DEFAULT_RATE } from './run-name.ts';
 
-/** That of two sites leaves out a command, and changes nothing in the service. */
-export type AnyControl = Control | typeof NO_RECOVERY.control;
-export const ALL_CONTROLS: readonly AnyControl[] = [...CONTROLS, NO_RECOVERY.control];
+/** The last two belong to scenarios with a check of their own. */
+export type AnyControl = Control | typeof NO_RECOVERY.control | typeof INDEX_ONLY;
+export const ALL_CONTROLS: readonly AnyControl[] = [...CONTROLS, NO_RECOVERY.control, INDEX_ONLY];
 
 export const CHAOS_HELP = `npm run chaos -- [options]
 
@@ -65,7 +66,7 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
     },
   });
   const only = values.only?.split(',').map((name) => name.trim()) ?? null;
-  const names = [...SCENARIOS, ...SITE_SCENARIOS].map(({ name }) => name);
+  const names = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING].map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`There is no scenario "${unknown}"; --list shows them.`);
   return {

@@ -1,6 +1,7 @@
 // Chooses the scenarios and controls of a command.
 import type { Result, Results } from '../../release/results.ts';
 import { IN_CLUSTER } from '../controls/controls.ts';
+import { FORGETTING, INDEX_ONLY } from '../forgetting/names.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
 import type { Need, Scenario } from '../scenarios/scenario.ts';
 import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from '../sites/site-scenarios.ts';
@@ -33,6 +34,8 @@ export type NotRun = { readonly name: string; readonly why: string };
 export type Selection = {
   readonly scenarios: readonly Scenario[];
   readonly ofSites: readonly SiteScenario[];
+  /** Whether the scenario of FORGET_AFTER runs. */
+  readonly forgets: boolean;
   readonly controls: readonly AnyControl[];
   /** Those that cannot run here, in whichever part. */
   readonly notRun: readonly NotRun[];
@@ -70,12 +73,21 @@ export function select(flags: ChaosFlags, results: Pick<Results, 'of'>): Selecti
     .filter(({ name }) => canRun(name, OF_SITES))
     .filter(isInPart)
     .filter(({ name }) => isOpen(name));
+  const forgets = wantedOf([FORGETTING])
+    .filter((scenario) => canRun(scenario.name, scenario))
+    .filter(isInPart)
+    .some(({ name }) => isOpen(name));
   const controls = wantedControls(flags)
-    .filter((control) => canRun(control, control === NO_RECOVERY.control ? OF_SITES : planOf(control).scenario))
+    .filter((control) => canRun(control, requirementsOf(control)))
     .filter(isInPart)
     .filter(isOpen);
-  const minutes = Math.ceil(((scenarios.length + ofSites.length + controls.length) * SECONDS_PER_RUN) / 60);
-  return { scenarios, ofSites, controls, notRun, decided, minutes };
+  const runs = scenarios.length + ofSites.length + Number(forgets) + controls.length;
+  return { scenarios, ofSites, forgets, controls, notRun, decided, minutes: Math.ceil((runs * SECONDS_PER_RUN) / 60) };
+}
+
+function requirementsOf(control: AnyControl): Requirements {
+  if (control === INDEX_ONLY) return FORGETTING;
+  return control === NO_RECOVERY.control ? OF_SITES : planOf(control).scenario;
 }
 
 function wantedControls({ controls, withControls, shards }: ChaosFlags): readonly AnyControl[] {

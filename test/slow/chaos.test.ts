@@ -41,6 +41,12 @@ test.skipIf(!HAS_GARAGE)('without the recovery, a takeover loses items, as it mu
   expect(code, output).toBe(0);
 });
 
+test('if forgotten items stay in the archive, a rebuild loses items, as it must', async () => {
+  const { code, output } = await chaos('--control', 'forget-index-only', '--seed', '1', '--rate', '30');
+  expect(output).toContain('RED, as it must be: with forget-index-only');
+  expect(code, output).toBe(0);
+});
+
 test('killing an instance and a master under load loses no acknowledged item', async () => {
   // Another slow file runs beside this one, and an instance without CPU time lets requests time out.
   const { code, output } = await chaos('--only', 'instance-kill,master-kill', '--seed', '1', '--rate', '100');

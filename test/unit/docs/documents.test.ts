@@ -2,6 +2,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
+import { FORGETTING } from '../../../chaos/forgetting/names.ts';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
 import { SITE_SCENARIOS } from '../../../chaos/sites/site-scenarios.ts';
 
@@ -54,7 +55,7 @@ test('no command lets npm fetch a foreign package that has the name of one of ou
 test('the table of faults names every scenario, and otherwise only existing test files', () => {
   const rows = read('docs/internals/fault-tests.md').match(/^\| .*(?=\|$)/gm) ?? [];
   const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/-]+(?=`)/g) ?? []);
-  const scenarios = [...SCENARIOS, ...SITE_SCENARIOS].map(({ name }) => name);
+  const scenarios = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING].map(({ name }) => name);
   expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
   const others = named.filter((name) => !scenarios.includes(name));
   expect(others.length).toBeGreaterThan(0);
