@@ -10,6 +10,7 @@ import { archive } from './scenarios/archive.ts';
 import { disk } from './scenarios/disk.ts';
 import { failover } from './scenarios/failover.ts';
 import { footprint } from './scenarios/footprint.ts';
+import { forget } from './scenarios/forget.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
 import { rewrite } from './scenarios/rewrite.ts';
@@ -32,6 +33,7 @@ const SCENARIOS: readonly Scenario[] = [
   stored,
   archive,
   rebuild,
+  forget,
   rewrite,
   takeover,
   failover,
