@@ -10,6 +10,9 @@ password=$(tr -d '\r\n' <"$SECRETS/password")
 # quoted TEXT: quotes a word for a configuration file.
 quoted() { printf '"%s"' "$(printf %s "$1" | sed 's/[\\"]/\\&/g')"; }
 
+# is_work_folder PATH: whether backup.sh or restore.sh has made it. Theirs end with a process id; "backup.tar" is a person's.
+is_work_folder() { [ -d "$1" ] && printf '%s\n' "${1##*/}" | grep -qxE '(backup|restore)\.[0-9]{1,7}'; }
+
 # listen_on PORT: the configuration lines for this port. Clients need a password, but no certificate.
 listen_on() {
   if [ -z "${TLS:-}" ]; then printf 'port %s\n' "$1"; return; fi

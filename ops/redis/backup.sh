@@ -46,7 +46,7 @@ began=$(date -u +%Y-%m-%dT%H:%M:%SZ)
 
 # Remove the links of a killed backup, which would use disk space forever.
 for old in "$dir"/backup.*; do
-  if [ -e "$old" ] && ! kill -0 "${old##*.}" 2>/dev/null; then rm -rf "$old"; fi
+  if is_work_folder "$old" && ! kill -0 "${old##*.}" 2>/dev/null; then rm -rf "$old"; fi
 done
 
 barred=

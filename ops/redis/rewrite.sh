@@ -171,6 +171,7 @@ replace_files() {
 # A backup has links to the former files, and a killed backup or restore leaves its folder. A running backup touches it.
 has_no_copies() {
   for copy; do
+    is_work_folder "$copy" || continue
     if [ -n "$(find "$copy" -prune -mmin -1 2>/dev/null)" ]; then why="the backup in $copy does not end" && return 1; fi
     rm -rf "$copy" || return 1
   done

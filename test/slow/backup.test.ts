@@ -145,7 +145,7 @@ test('refused at a replica of another master, while it copies from its master, a
   await rm(stale);
   expect(await backUp(replica, 'refused.tar', { SENTINELS: '127.0.0.1:1' })).toMatchObject(refused('no majority'));
   // The next backup removes the remains of a killed one.
-  await mkdir(join(replica.dir, 'backup.999999999'));
+  await mkdir(join(replica.dir, 'backup.9999999'));
   expect(await backUp(replica, 'again.tar')).toMatchObject({ code: 0 });
   expect((await readdir(replica.dir)).filter((name) => name.startsWith('backup.'))).toEqual([]);
 });

@@ -172,6 +172,22 @@ test('a node waits for its turn and for a running backup, and deletes what kille
   expect(filesWith(node.dir, MARKER)).toEqual([]);
 });
 
+test('neither a rewrite nor a backup deletes what a person has put into the folder of the node', async () => {
+  const { single, node, rewrite } = await withErasedItem();
+  for (const folder of ['backup.20270131', 'backup.old']) mkdirSync(join(node.dir, folder));
+  const own = ['backup.20270131', 'backup.old', 'backup.tar', 'restore.tar.gz'];
+  for (const name of own) {
+    if (!existsSync(join(node.dir, name))) writeFileSync(join(node.dir, name), 'mine');
+    utimesSync(join(node.dir, name), 1, 1);
+  }
+  const left = () => readdirSync(node.dir).filter((name) => /^(backup|restore)\./.test(name));
+  await rewrite();
+  expect(left().toSorted()).toEqual(own);
+  const env = { ...atNode(single, node), NOTE: 'no' };
+  expect(await runScript('backup.sh', [join(node.dir, 'items.tar')], { env })).toMatchObject({ code: 0 });
+  expect(left().toSorted()).toEqual(own);
+});
+
 test.each([
   ['with', false],
   ['without', true],
