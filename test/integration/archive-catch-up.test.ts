@@ -138,6 +138,16 @@ test('a backup gets the newer version of a segment in place of its own, and only
   ]);
 });
 
+test('a backup notes when it has erased an item again, because the files of Redis then have its bytes', async () => {
+  const [backup, empty] = [await restoredBackup(), await behind()];
+  await storeErased(empty.files, ['1-0-0']);
+  await empty.addJournal(0, 2);
+  const [seconds] = await redis.time();
+  for (const { run } of [backup, empty]) await run();
+  expect(Number(await redis.hget(backup.keys.counts, 'erasedAgainMs'))).toBeGreaterThanOrEqual(1_000 * Number(seconds));
+  expect(await redis.hget(empty.keys.counts, 'erasedAgainMs')).toBeNull();
+});
+
 test.each(
   ['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step] as const),
 )('catching up ends at once if its step %i fails, which is %s, and can be repeated', async (count, failing) => {

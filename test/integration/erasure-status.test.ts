@@ -22,6 +22,22 @@ test('the Sentinels say which nodes must report, and a removed node does not cou
   expect(await known()).toEqual([{ name: first?.name, cleanMs: 4711 }, ...others]);
 });
 
+test('a rewrite does not count if a restored backup still had erased items then', async () => {
+  const { erasureFacts, keyspace } = await openTestStore();
+  const name = await waitFor(async () => (await erasureFacts()).nodes?.[0]?.name ?? false, {
+    what: 'the nodes were not known',
+  });
+  await redis.hset(metaKey(keyspace, 0), `rewritten:${name}`, 10_000);
+  const expectAfter = async (erasedAgainMs: number, cleanMs: number): Promise<void> => {
+    await redis.hset(countsKey(keyspace, 2), { erasedAgainMs });
+    await expect.poll(async () => (await erasureFacts()).nodes).toContainEqual({ name, cleanMs });
+  };
+  await expectAfter(8_000, 10_000);
+  await expectAfter(8_001, 0);
+  // From a clock that was ahead.
+  await expectAfter(2 * Date.now(), 10_000);
+});
+
 test('the archive is as far as the partition that lags most, also for an instance without ARCHIVE_URL', async () => {
   const { erasureFacts, keyspace } = await openTestStore();
   const sweep = (partition: number) =>

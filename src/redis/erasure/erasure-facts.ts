@@ -1,5 +1,5 @@
 // Reads up to when the archive and each node have cleaned their files.
-import type { Reported, StoreFacts } from '../../erasure/status.ts';
+import { CLOCK_MARGIN_MS, type Reported, type StoreFacts } from '../../erasure/status.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SetReport } from '../../status/report.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
@@ -27,18 +27,23 @@ export async function readErasureFacts(deps: Deps): Promise<StoreFacts> {
     const [meta, counts] = await Promise.all([
       shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0)),
       readEach(shards, 'commands', allPartitions(keyspace), (redis, partition) =>
-        readKeptCounts(redis, keyspace, partition, 'sweptMs'),
+        readKeptCounts(redis, keyspace, partition, 'sweptMs', 'erasedAgainMs'),
       ),
     ]);
     // Last, so that no report is from after it.
     const times = await Promise.all(shards.all.map(({ commands }) => commands.time()));
-    const hasArchive = deps.hasArchive || counts.some(([, archive]) => archive !== null);
+    const hasArchive = deps.hasArchive || counts.some(([, , archive]) => archive !== null);
+    const nowMs = Math.max(
+      ...times.map(([seconds, micros]) => 1_000 * Number(seconds) + Math.floor(Number(micros) / 1_000)),
+    );
+    // A node can rewrite its files after a restore, and before the archiver has erased the items of the backup again.
+    // A time from a clock that was ahead would void every report.
+    const againMs = Math.max(0, ...counts.map(([, ms]) => Number(ms)).filter((ms) => ms <= nowMs + CLOCK_MARGIN_MS));
+    const counted = (ms: number): number => (againMs > 0 && ms < againMs + CLOCK_MARGIN_MS ? 0 : ms);
     return {
-      nowMs: Math.max(
-        ...times.map(([seconds, micros]) => 1_000 * Number(seconds) + Math.floor(Number(micros) / 1_000)),
-      ),
+      nowMs,
       sweptMs: hasArchive ? Math.min(...counts.map(([sweptMs]) => Number(sweptMs) || 0)) : null,
-      nodes: nodesIn(deps, (node) => Number(meta[`rewritten:${node}`]) || 0),
+      nodes: nodesIn(deps, (node) => counted(Number(meta[`rewritten:${node}`]) || 0)),
       noteMs: NOTE_TTL_MS,
     };
   } catch (error) {
