@@ -75,7 +75,7 @@ const delivery = z
         path: z
           .string()
           .optional()
-          .meta({ description: 'What followed the name of the source in the address, like `/orders/paid`.' }),
+          .meta({ description: 'What followed the name of the source in the URL, like `/orders/paid`.' }),
         query: z.string().meta({ description: 'Without the question mark.' }),
         headers: z.record(z.string(), z.string()).meta({ description: 'In lower case, and without credentials.' }),
         bodyBase64: z.string(),
@@ -83,7 +83,7 @@ const delivery = z
       .optional()
       .meta({
         description:
-          'The request that the item came with, if the pull asks for it. For an item of a client, its content in a POST. Further members tell `items listen` how to sign it; they contain no secret, and may change.',
+          'The request that the item came with, if the pull asks for it. For an item of a client, its content in a POST. Further fields tell `items listen` how to sign it; they contain no secret, and may change.',
       }),
   })
   .meta({ id: 'Delivery' });
@@ -150,9 +150,9 @@ const state = z
     pausedBy: z
       .string()
       .nullable()
-      .meta({ description: 'The client of the API key that paused it. Null without keys.' }),
+      .meta({ description: 'The client of the API key that paused it. Null without API keys.' }),
     warnings: z.array(z.string()).meta({
-      description: 'Probable mistakes in `sources`, `where`, `orderKey` and `outdated`, and a loss of versions.',
+      description: 'Probable errors in `sources`, `where`, `orderKey` and `outdated`, and a loss of versions.',
     }),
     problems: openProblems,
     oldestUnfinishedAt: time.nullable().meta({
@@ -232,7 +232,7 @@ const STATE = {
 };
 
 const answer = z.string().optional().meta({
-  description: 'The beginning of what the receiver answered, if that is kept and your API key has `items:read`.',
+  description: 'The beginning of what the endpoint answered, if that is kept and your API key has `items:read`.',
 });
 
 const parkedItem = z
@@ -491,12 +491,12 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
     put: {
       operationId: 'reportReceiver',
       tags: ['subscriptions'],
-      summary: 'Report a problem of the receiver',
+      summary: 'Report a problem of the endpoint',
       description: 'Only for the push workers of the service.',
       requestParams: inSubscription,
       requestBody: {
         required: true,
-        content: jsonOf(receiverBody, { down: { problem: 'The receiver is down.' } }),
+        content: jsonOf(receiverBody, { down: { problem: 'The endpoint is down.' } }),
       },
       responses: {
         204: { description: 'Noted.', headers: headersOf([]) },

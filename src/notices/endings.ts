@@ -157,7 +157,7 @@ function endingOfService({ kind, name, summary, goneMs }: Gone, seen: Seen): End
     return has(seen, 'holding')
       ? null
       : closed(
-          'The holding place has no webhooks any more, but no instance has reported saving them. If you have deleted its files or changed HOLD_URL, they are not saved.',
+          'No webhooks are held on disk any more, but no instance has reported saving them. If you have deleted their files or changed HOLD_URL, they are not saved.',
         );
   // All others are what the instances find while they run.
   if (!instances.some(({ startedAt }) => at - startedAt >= FOUND_AGAIN_MS) || has(seen, 'redis-away')) return null;

@@ -18,7 +18,7 @@ if (/^\d+\.\d+\.\d+$/.test(version)) {
   const config = readProcessConfig(loadConfig);
   const reasons = await reasonsAgainst(config);
   if (reasons.length === 0) console.log(`${version} can use the stored data.`);
-  else console.error([`Do not go back to ${version}:`, ...reasons].join('\n- '));
+  else console.error([`Do not roll back to ${version}:`, ...reasons].join('\n- '));
   process.exitCode = reasons.length === 0 ? 0 : 1;
 } else {
   console.error('Name the release to return to, such as 0.3.0.');

@@ -280,7 +280,7 @@ export class PushWorker {
     // Another worker may have found it down, and a failure is no sign that it is back.
     if (problem !== '' || outcome !== 'failed' || result.kind === 'rejected') reports.set(subscription, problem, true);
     if (problem === this.#problem) return;
-    if (problem === '') logger.info({ subscription }, 'the receiver is back');
+    if (problem === '') logger.info({ subscription }, 'the endpoint is back');
     else if (this.#problem === '' || result.kind === 'gone') logger.error({ subscription }, problem);
     this.#problem = problem;
   }
@@ -304,7 +304,7 @@ function remarksOn(request: Prepared, item: PulledItem, status: number | null): 
 function problemOf(result: Result, { isDown }: ReceiverHealth): string {
   if (result.kind === 'gone') return GONE;
   if (result.kind === 'delivered' || !isDown) return '';
-  const down = `The receiver is down (${result.reason}).`;
+  const down = `The endpoint is down (${result.reason}).`;
   if (result.kind === 'unreached') return `${down} One item is tried every second.`;
   const others = result.kind === 'unavailable' ? 'one of the others every second' : 'the others as "retryAfter" says';
   return `${down} Each new item is tried once, and ${others}.`;

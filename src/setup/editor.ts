@@ -91,7 +91,7 @@ export class SetupEditor {
       if (present?.secrets === null && hasSecrets(present.record.secrets)) {
         const isSame = isDeepStrictEqual(definitionOf(present.record), entry);
         if (isSame) return { records: [], result: resultOf(present, 'unchanged', []) };
-        throw new SetupRefusal('setup-key-missing', `The secrets of this entry cannot be decrypted. ${LOST_KEY}`);
+        throw new SetupRefusal('setup-key-missing', `The stored secrets cannot be decrypted. ${LOST_KEY}`);
       }
       const next = secretsForEntry({ kind, name, entry }, present?.record.entry, present?.secrets ?? NO_SECRETS);
       const action = present ? 'changed' : 'created';
@@ -238,7 +238,7 @@ export class SetupEditor {
                 .filter((field) => !(field in written)),
         changes: records.map((record) => changeOf(record, known.find(record.kind, record.name)?.record, author)),
       });
-      if (!isConfirmed) throw new ServiceFailure('overloaded', 'other changes of the set-up came first');
+      if (!isConfirmed) throw new ServiceFailure('overloaded', 'other changes of the configuration came first');
       await known.refresh();
       await stored();
       return result;
@@ -269,7 +269,7 @@ function lostWith({ secrets: had }: StoredEntry, { secrets }: NextSecrets): stri
   const has = stateOfSecrets(secrets);
   const lost = [
     ...(had.count > 0 && has.count === 0 ? ['the secret'] : []),
-    ...(had.urlOrigin !== null && has.urlOrigin === null ? ['the address'] : []),
+    ...(had.urlOrigin !== null && has.urlOrigin === null ? ['the URL'] : []),
     ...(had.hasAuthorization && !has.hasAuthorization ? ['the authorization'] : []),
     ...had.headerNames.filter((name) => !has.headerNames.includes(name)).map((name) => `the header ${name}`),
   ];
@@ -294,6 +294,6 @@ const outdated = (present: OpenEntry | undefined): SetupRefusal =>
   new SetupRefusal(
     'precondition-failed',
     present === undefined
-      ? 'this entry does not exist, or was deleted meanwhile'
-      : `this entry exists, and ${present.record.by} changed it at ${new Date(present.record.atMs).toISOString()}; read it again`,
+      ? 'this source or subscription does not exist, or was deleted meanwhile'
+      : `this name exists, and ${present.record.by} changed it at ${new Date(present.record.atMs).toISOString()}; read it again`,
   );

@@ -26,11 +26,11 @@ export type OpenEntry = {
   readonly problem: EntryProblem | null;
 };
 
-export const LOST_KEY = 'Restore the key in SETUP_KEY_FILE, or all secrets must be entered again.';
+export const LOST_KEY = 'Restore the encryption key in SETUP_KEY_FILE, or all secrets must be entered again.';
 
 const LOCKED: EntryProblem = {
   code: 'secrets-locked',
-  detail: `Its secrets cannot be decrypted, because the set-up key is missing or wrong. ${LOST_KEY}`,
+  detail: `Its secrets cannot be decrypted, because the encryption key is missing or wrong. ${LOST_KEY}`,
 };
 const NO_SECRET: EntryProblem = {
   code: 'secret-missing',
@@ -38,7 +38,7 @@ const NO_SECRET: EntryProblem = {
 };
 const NO_ADDRESS: EntryProblem = {
   code: 'address-missing',
-  detail: 'It has no address yet, so its items wait. Set push.url, or the url among its secrets.',
+  detail: 'It has no URL yet, so its items wait. Set push.url, or the url among its secrets.',
 };
 
 export function openEntry(record: StoredEntry, keys: SetupKeys, supportsOrderKeys = true): OpenEntry {

@@ -31,7 +31,7 @@ const MAX_MISTAKES = 20;
 const MAX_LINE_LENGTH = 1_000;
 /** The members of a file, and what the route of secrets calls them. */
 const SECRET_MEMBERS = /^\/(?:verify|push)\/(?:(secret)File|(url)File|(authorization)File|(header)Files)/;
-const IN_URL_FILE = /put such an address into a file, and name it in urlFile/;
+const IN_URL_FILE = /put such a URL into a file, and name it in urlFile/;
 const MEANT_FILE = /did you mean "(?:secretFile|authorizationFile|headerFiles)"\?/;
 
 /** From the lines of a `FileError`, which begin with `start`, like `sources.shop`. */
@@ -39,7 +39,7 @@ export function refusalFrom(lines: string, start: string, isAboutSecrets: boolea
   const shown = lines
     .split('\n')
     .slice(0, MAX_MISTAKES)
-    .map((line) => line.replace(IN_URL_FILE, 'leave url out, and set such an address among the secrets'))
+    .map((line) => line.replace(IN_URL_FILE, 'leave url out, and set such a URL among the secrets'))
     .map((line) => line.replace(MEANT_FILE, 'secrets are set apart, with PUT …/secrets'))
     .map((line) => line.slice(0, MAX_LINE_LENGTH).toWellFormed());
   const mistakes = shown.map((line): Mistake => {

@@ -18,7 +18,8 @@ export type EntryView = {
 
 const HIDDEN: EntryProblem = {
   code: 'hidden-by-file',
-  detail: 'A file has an entry with this name, and wins. This one is in force again when that one goes; or delete it.',
+  detail:
+    'A file has a source or subscription with this name, and wins. Remove it from the file to use this configuration, or delete this one.',
 };
 
 export const etagOf = ({ revision }: OpenEntry['record']): string => `"${revision}"`;

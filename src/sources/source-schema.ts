@@ -205,7 +205,7 @@ const source = z.strictObject({
     .describe(
       'How the service verifies that a webhook comes from the sender. `"none"` lets everybody post. Unset: the sender needs an API key with the scope `items:write`.',
     ),
-  preset: z.instanceof(Preset, { error: 'is not a member of a source' }).optional(),
+  preset: z.instanceof(Preset, { error: 'is not a field of a source' }).optional(),
 });
 export type SourceEntry = z.output<typeof source>;
 

@@ -100,7 +100,7 @@ export const redisAway = (isFull = false): Problem =>
         'redis-away',
         null,
         REDIS,
-        'Redis is away, so nothing is saved or delivered.',
+        'Redis is down, so nothing is saved or delivered.',
         'Start Redis, or read its log.',
       );
 
@@ -122,7 +122,7 @@ function problemsOfService({ instances, sets, holding, storage }: Figures): Prob
   for (const { address, state } of sets.flatMap(({ nodes }) => nodes)) {
     if (state === 'down' || state === 'absent')
       problems.push(
-        problem('redis-node', address, `${REDIS}?figure=node`, `The Redis node ${address} is away.`, restart),
+        problem('redis-node', address, `${REDIS}?figure=node`, `The Redis node ${address} is down.`, restart),
       );
   }
   const { answering = 0, all = 0 } = sets.find(({ voters }) => voters.kind === 'Sentinels')?.voters ?? {};
@@ -161,7 +161,7 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
   const add = (kind: ProblemKind, what: string, cure: string): void =>
     void problems.push(problem(kind, name, subscriptionPath(name), `Subscription ${name}: ${what}`, cure));
   const isFailing = waiting > 0 && hasFailed && pausedSeconds === undefined;
-  if (why !== null) add('subscription-stopped', why, 'Its items wait, and are delivered once you have corrected that.');
+  if (why !== null) add('subscription-stopped', why, 'Its events wait, and none is lost.');
   const { own = 0, ofProxy = 0 } = backlog.timeouts ?? {};
   if (own + ofProxy >= REPEATED_TIMEOUTS) {
     const [limit, raised] =
@@ -171,11 +171,11 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
     add(
       'subscription-slow',
       `its handler needs longer than ${limit}: ${counted(own + ofProxy, 'attempt')} timed out.`,
-      `It may have done its work all the same, and a retry repeats that. Raise ${raised}, or let the handler respond before it does the work.`,
+      `It may have done its work all the same, and a retry does it again. Raise ${raised}, or let the handler respond before it does the work.`,
     );
   }
   if (parked > 0)
-    add('items-parked', `${counted(parked, 'item is', 'items are')} parked.`, 'Read the errors, then retry or drop.');
+    add('items-parked', `${counted(parked, 'event is', 'events are')} parked.`, 'Read the errors, then retry or drop.');
   if (pausedSeconds !== undefined && pausedSeconds >= FORGOTTEN_PAUSE_SECONDS && backlog.pausedUntil === undefined)
     add(
       'subscription-paused',
@@ -183,13 +183,13 @@ export function problemsOfSubscription(backlog: Backlog): Problem[] {
       'Resume or delete it.',
     );
   if (backlog.isExample !== true && behindSeconds >= (isFailing ? FAILING_SECONDS : BEHIND_SECONDS)) {
-    const what = `its oldest unfinished item is ${durationText(1_000 * behindSeconds)} old.`;
+    const what = `its oldest unfinished event is ${durationText(1_000 * behindSeconds)} old.`;
     add('subscription-behind', what, 'Check that its handler runs, and read its errors.');
   } else if (isFailing) {
-    add('items-failing', `${counted(waiting, 'item waits', 'items wait')} for a retry.`, 'Read its errors.');
+    add('items-failing', `${counted(waiting, 'event waits', 'events wait')} for a retry.`, 'Read its errors.');
   }
   if (missed > 0)
-    add('items-missed', `it has missed ${counted(missed, 'item')}.`, 'Their contents expired or were lost.');
+    add('items-missed', `it has missed ${counted(missed, 'event')}.`, 'Their contents expired or were lost.');
   return problems;
 }
 

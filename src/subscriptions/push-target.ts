@@ -47,7 +47,7 @@ export const pushTarget = z
   .strictObject({
     url: readBy(
       addressWithoutSecret,
-      'an https:// address without user, password or token; put such an address into a file, and name it in urlFile',
+      'an https:// URL without user, password or token; put such a URL into a file, and name it in urlFile',
     )
       .optional()
       .describe(
@@ -129,7 +129,7 @@ export const pushTarget = z
         'The same limit per minute, in place of `perSecond`. With 12, there is one request every five seconds.',
       ),
     allow: z
-      .array(readBy(rangeIn, 'an address or a range like 10.2.0.0/16'))
+      .array(readBy(rangeIn, 'an IP address or a range like 10.2.0.0/16'))
       .max(16)
       .default([])
       .describe(

@@ -99,13 +99,13 @@ test('a wrong secret, a dead handler and a dead Redis are each told once', async
   await told(
     PROMISED,
     new RegExp(`^Problem: Source shop has rejected.*secret.*\n${url}/console/sources/shop$`),
-    new RegExp(`^Problem: Subscription erp: 3 items are parked.*\n${url}/console/subscriptions/erp$`),
+    new RegExp(`^Problem: Subscription erp: 3 events are parked.*\n${url}/console/subscriptions/erp$`),
   );
   expect(heartbeats()[0]).toMatch(/^Heartbeat: /);
 
   signal('redis', 'SIGSTOP');
   expect([await post('orders', TOKEN), await post('late', 'wrong')]).toEqual([200, 401]);
-  await told(PROMISED, /^Problem: Redis is away/, /^Problem: 1 webhook is held/, /^Problem: Source late has rejected/);
+  await told(PROMISED, /^Problem: Redis is down/, /^Problem: 1 webhook is held/, /^Problem: Source late has rejected/);
 
   signal('redis', 'SIGCONT');
   await expect.poll(() => post('late', TOKEN), PATIENT).toBe(201);
@@ -131,7 +131,7 @@ test('the small set-up tells a stored chat of a dead Redis, also if its process 
   signal('redis', 'SIGSTOP');
   expect(await post('orders', TOKEN)).toBe(200);
   signal('service', 'SIGKILL');
-  const away = [expect.stringContaining('Redis is away'), expect.stringContaining('1 webhook is held')];
+  const away = [expect.stringContaining('Redis is down'), expect.stringContaining('1 webhook is held')];
   await expect.poll(() => messages().slice(1), PROMISED).toEqual(away);
   signal('redis', 'SIGCONT');
   const back = [expect.stringContaining('are back'), expect.stringContaining('1 webhook was held')];

@@ -84,7 +84,7 @@ test('continues during a failover, and shows first no master, then the new one',
       factOf(page, 'Last failover'),
       new RegExp(`ago, from ${master.address} to ${next}, without a master for [\\d.]+ s$`),
     );
-    await expectText(cardOf(page, 'Problems'), `The Redis node ${master.address} is away`);
+    await expectText(cardOf(page, 'Problems'), `The Redis node ${master.address} is down`);
     await expectSaves(page);
     await expectText(cardOf(page, 'Instances'), '2 of 2 take traffic');
     expect(await plotOf(page)).toContain('Marked: ');

@@ -20,7 +20,7 @@ async function check({ url }: RedisServer, version: string, settings = {}) {
 test('items in a space keep the service from returning to 0.2.0, but not to 0.3.0', async () => {
   const redis = await startReleasedRedis('b8304e4');
   expect(await check(redis, '0.3.0')).toMatch(/^0 /);
-  expect(await check(redis, '0.2.0')).toMatch(/^1 Do not go back to 0\.2\.0:\n- It knows no spaces, .* space "\w+"/);
+  expect(await check(redis, '0.2.0')).toMatch(/^1 Do not roll back to 0\.2\.0:\n- It knows no spaces, .* space "\w+"/);
 });
 
 test('data of 0.2.0 can return to it, but not to 0.1.0', async () => {
@@ -44,7 +44,7 @@ test('data that this version has begun can go to 0.5.0, but not to 0.3.0', async
   const server = await RedisServer.started();
   await new ServiceProcess({ REDIS_URL: server.url }).ready();
   expect(await check(server, '0.5.0')).toMatch(/^0 /);
-  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 7/);
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not roll back[^]*format 7/);
 });
 
 test('a newer format in one partition is enough to refuse', async () => {
@@ -53,7 +53,7 @@ test('a newer format in one partition is enough to refuse', async () => {
   const redis = new Redis(server.url);
   onTestFinished(() => redis.disconnect());
   await redis.hset('meta:{7}', 'version', '6');
-  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*format 6/);
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not roll back[^]*format 6/);
 });
 
 test('data that cannot be checked is no reason to go back', async () => {
@@ -62,7 +62,7 @@ test('data that cannot be checked is no reason to go back', async () => {
   const redis = new Redis(server.url);
   onTestFinished(() => redis.disconnect());
   await redis.hset('meta:{0}', 'version', '99');
-  expect(await check(server, '0.3.0')).toMatch(/^1 Do not go back[^]*could not be checked: .*format 99/);
+  expect(await check(server, '0.3.0')).toMatch(/^1 Do not roll back[^]*could not be checked: .*format 99/);
 });
 
 test('the check removes no content, although CONTENT_RETENTION is over', async () => {

@@ -162,7 +162,7 @@ test('going back to 0.4.0 is refused while webhooks are held', async () => {
   };
   await setMaxMemory('1');
   expect(await sendEvent(url, 0)).toEqual(HELD);
-  expect(await check()).toMatch(/^1 Do not go back to 0\.4\.0:\n- It would never save the webhooks that are held/);
+  expect(await check()).toMatch(/^1 Do not roll back to 0\.4\.0:\n- It would never save the webhooks that are held/);
   renameSync(folder, `${folder}.away`);
   expect(await check()).toMatch(/^1 .*\n- Held webhooks could not be looked for: .* has no holding\.json/);
   rmSync(folder, { recursive: true, force: true });

@@ -409,7 +409,7 @@ test('an instance follows its sources file, and rolling back is refused until no
   await service.until(() => readFileSync(AUDIT_LOG, 'utf8').includes(old), 'it was not erased');
   expect(await own.xlen('items:{0}')).toBe(2);
 
-  expect(await rollBack()).toMatch(/^1 Do not go back[^]*events of sources\/payments [^]*sources file: health\./);
+  expect(await rollBack()).toMatch(/^1 Do not roll back[^]*events of sources\/payments [^]*sources file: health\./);
   write({ verify: 'none' });
   await client.setup.put('sources', 'payments', { verify: 'none' });
   expect(await rollBack()).toBe('0 ');

@@ -124,7 +124,7 @@ test('33 items with the same error are one group, and only they are sent again',
     { parked: 0, failing: 3, error: 'the database is down' },
   ]);
   expect(groups[0]?.items.map(({ id }) => id).toSorted()).toEqual(ids.slice(0, 33).toSorted());
-  const problem = { kind: 'parked', name: 'orders', text: 'Subscription orders: 30 items are parked.' };
+  const problem = { kind: 'parked', name: 'orders', text: 'Subscription orders: 30 events are parked.' };
   await expect.poll(async () => (await client.status()).problems).toContainEqual(problem);
 
   expect(await orders.resendGroup(groups[0]?.id ?? '')).toBe(33);

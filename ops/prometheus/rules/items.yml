@@ -133,7 +133,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: Far more items than yesterday are duplicates.
-          description: Log lines with status 409 name the client. Ask why it repeats saved items.
+          description: Log lines with status 409 name the client. Ask why it sends saved items again.
           runbook_url: docs/runbook.md#duplicatesjump
       - alert: ConsumerBehind
         expr: max by (subscription) (last_over_time(subscription_behind_seconds{job="items"}[20s])) > 3600
@@ -189,7 +189,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A source gets no webhooks, although it usually does.
-          description: Ask the sender for errors. Check address, DNS and certificate from outside.
+          description: Ask the sender for errors. Check the URL, DNS and certificate from outside.
           runbook_url: docs/runbook.md#sourcequiet
       - alert: AuditLinesLost
         expr: increase(audit_lines_lost_total{job="items"}[10m]) > 0
@@ -246,7 +246,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Webhooks have waited on disk for over 10 minutes. Consumers do not get them.
-          description: Bring Redis back, or make room in it. If it works, the status page says why they wait.
+          description: Bring Redis back, or give it more memory. If it works, the status page says why they wait.
           runbook_url: docs/runbook.md#webhooksheld
       - alert: HoldingProblem
         expr: max(last_over_time(holding_problems{job="items"}[20s])) > 0
@@ -356,7 +356,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: nginx does not respond. Clients cannot connect.
-          description: Start it. Its first log line names a mistake in `nginx.conf`, `PORT` or `PUBLISH`.
+          description: Start it. Its first log line names an error in `nginx.conf`, `PORT` or `PUBLISH`.
           runbook_url: docs/runbook.md#nginxdown
 
   - name: keeper

@@ -133,7 +133,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
 async function newest(setup: SetupDeps): Promise<void> {
   const { known } = setup;
   if (!(await lookAgain(setup)) && known.storeStamp === null && known.snapshot.stamp === '')
-    throw new ProblemError('store-unavailable', 'this instance has not read the set-up yet; repeat the request');
+    throw new ProblemError('store-unavailable', 'this instance has not read the configuration yet; retry the request');
 }
 
 const sendEntry = (reply: FastifyReply, view: EntryView): FastifyReply =>

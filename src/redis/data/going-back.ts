@@ -105,7 +105,7 @@ const OBSTACLES: readonly Obstacle[] = [
     find: async ({ keyspace, isCluster }) =>
       keyspace.records === 'k' && !isCluster
         ? null
-        : 'It cannot use data that a later version has created or moved, and would save duplicates. Export the items, and import them into a new set.',
+        : 'It cannot use data that a later version has created or moved, and would save duplicates. Export the items, and import them into a new deployment.',
   },
   {
     since: '0.2.0',

@@ -130,7 +130,7 @@ test('while nothing can be saved, the push workers learn of it and of the proble
   expect(reporter.outage().problems).toEqual([]);
   state.fault = () => 'before';
   await minutes(1);
-  expect(reporter.outage().problems).toMatchObject([{ text: expect.stringContaining('Redis is away') }]);
+  expect(reporter.outage().problems).toMatchObject([{ text: expect.stringContaining('Redis is down') }]);
 });
 
 test('with PUBLIC_URL, links lead there, wherever an operator has been', async () => {

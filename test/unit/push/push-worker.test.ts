@@ -228,7 +228,7 @@ test('the log says once that a receiver is down, although its reason changes, an
   await vi.advanceTimersByTimeAsync(60_000);
   expect(problems).toEqual(['', expect.stringContaining('status 500'), expect.stringContaining('status 503'), '']);
   expect(errors.mock.calls).toEqual([[{ subscription: 'erp' }, problems[1]]]);
-  expect(infos.mock.calls).toEqual([[{ subscription: 'erp' }, 'the receiver is back']]);
+  expect(infos.mock.calls).toEqual([[{ subscription: 'erp' }, 'the endpoint is back']]);
 });
 
 test('the log says that a receiver wants no more items, also if it was down before', async () => {

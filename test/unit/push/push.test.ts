@@ -123,7 +123,7 @@ describe('a receiver', () => {
       count === 1 ? slow.resolve(response) : response.writeHead(status).end(),
     );
     await using _ = start({ url: to.url });
-    await expect.poll(problem).toMatch(/^The receiver is down \(status 500\)/);
+    await expect.poll(problem).toMatch(/^The endpoint is down \(status 500\)/);
     status = 200;
     (await slow.promise).end();
     await expect.poll(problem).toBe('');
@@ -182,7 +182,7 @@ describe('a receiver that is down', () => {
     using to = await startReceiver((response) => response.writeHead(status).end());
     await using _ = start({ url: to.url });
     await expect.poll(() => new Set(to.received.map(idOf)).size).toBe(ids.length);
-    await expect.poll(problem).toMatch(/^The receiver is down \(status 503\)/);
+    await expect.poll(problem).toMatch(/^The endpoint is down \(status 503\)/);
     // The clock of the store passes the pauses of all five attempts in less than a second.
     const [before, sinceMs] = [to.received.length, performance.now()];
     await expect.poll(() => to.received.length).toBeGreaterThan(before + 2);
@@ -209,7 +209,7 @@ describe('a receiver that is down', () => {
     saveAll(100, 'good');
     using to = await startReceiver();
     await using worker = start({ url: to.url, allow: [] });
-    await expect.poll(problem).toMatch(/^The receiver is down \(the IP address .*One item is tried/);
+    await expect.poll(problem).toMatch(/^The endpoint is down \(the IP address .*One item is tried/);
     const { failed = 0 } = await worker.attempts();
     await expect.poll(async () => (await worker.attempts())['failed']).toBeGreaterThan(failed);
     expect((await state())?.unread).toBeGreaterThan(50);

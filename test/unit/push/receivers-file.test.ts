@@ -108,7 +108,7 @@ describe('a mistake', () => {
       'a',
     ].map((text) => [{ url: text }, /^subscriptions\.a\.push\.url: must be an https.*urlFile/] as const),
     ...['10.2.0.0/33', 'fd00::/129', 'erp.example'].map(
-      (range) => [{ allow: ['fd00::/64', range] }, /^[^\n]*push\.allow\.1: must be an address[^\n]*$/] as const,
+      (range) => [{ allow: ['fd00::/64', range] }, /^[^\n]*push\.allow\.1: must be an IP address[^\n]*$/] as const,
     ),
     [{ headerFiles: Object.fromEntries(Array.from({ length: 17 }, (_, n) => [`x-${n}`, 'a'])) }, /at most 16/] as const,
     [{ url: undefined }, /needs either url or urlFile/] as const,

@@ -140,7 +140,7 @@ test.each([
   [{ verify: { ...HMAC, header: undefined, in: 'header:a b' } }, 'verify.in: must be like'],
   [{ verify: { ...HMAC, url: 'ftp://hooks.example' } }, 'verify.url: '],
   [{ verify: null }, 'verify: '],
-  [{ preset: {} }, 'preset: is not a member of a source'],
+  [{ preset: {} }, 'preset: is not a field of a source'],
 ])('%j is a mistake', (entry, mistake) => {
   expect(() => sourceWith(entry)).toThrow(`sources.one.${mistake}`);
 });

@@ -38,8 +38,8 @@ test('a subscription has the texts of version 0.4.0 for its problem and its park
   ];
   expect(listsOf({ subscriptions }).problems).toEqual([
     { kind: 'subscription', name: 'crm', text: 'Subscription crm: The receiver is down.' },
-    { kind: 'parked', name: 'crm', text: 'Subscription crm: 1 item is parked.' },
-    { kind: 'parked', name: 'erp', text: 'Subscription erp: 1,200 items are parked.' },
+    { kind: 'parked', name: 'crm', text: 'Subscription crm: 1 event is parked.' },
+    { kind: 'parked', name: 'erp', text: 'Subscription erp: 1,200 events are parked.' },
   ]);
 });
 
