@@ -101,8 +101,8 @@ function View({ place }: { readonly place: Route }) {
     return <Notice tone="bad">This view has failed. {messageOf(failure)} Load the page again.</Notice>;
   if (!access.may.read) {
     return (
-      <Nothing title="This key cannot read events">
-        It has the scopes {access.scopes.join(', ')}. Sign out, and use a key with <code>items:read</code>.
+      <Nothing title="This API key cannot read events">
+        It has the scopes {access.scopes.join(', ')}. Sign out, and use an API key with <code>items:read</code>.
       </Nothing>
     );
   }

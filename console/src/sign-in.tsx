@@ -7,10 +7,12 @@ import { Heading, Notice } from './ui/parts.tsx';
 type Props = { readonly wasRejected: boolean; readonly onSession: (session: Session) => void };
 
 const CREATE_KEY = './items key create support \\\n  --scopes items:read,subscriptions:manage';
-const WRONG = 'This key is not valid. It may be mistyped, expired or revoked.';
+const WRONG = 'This API key is not valid. It may be mistyped, expired or revoked.';
 
 export function SignIn({ wasRejected, onSession }: Props) {
-  const [problem, setProblem] = useState(wasRejected ? 'The service no longer accepts your key. Sign in again.' : null);
+  const [problem, setProblem] = useState(
+    wasRejected ? 'The service no longer accepts your API key. Sign in again.' : null,
+  );
   async function signIn(form: FormData): Promise<void> {
     const pasted = (form.get('key') as string).replaceAll(/\p{Cf}/gu, '').trim();
     // Without quotes, "Bearer" or a variable's name that were copied along.
@@ -55,7 +57,7 @@ export function SignIn({ wasRejected, onSession }: Props) {
         <input name="stay" type="checkbox" /> Stay signed in on this device
       </label>
       <button class="button primary">Sign in</button>
-      <p class="muted">No key yet? An operator creates one with:</p>
+      <p class="muted">No API key yet? An operator creates one with:</p>
       <pre class="command">{CREATE_KEY}</pre>
       <OtherKeyCommands />
     </form>

@@ -25,6 +25,6 @@ await page
   .filter({ hasText: /order_number: 4711.*parked/ })
   .getByRole('link')
   .click();
-for (const text of ['Repeated by the sender', 'Copy as curl']) await page.getByText(text).waitFor();
+for (const text of ['Sent again by the sender', 'Copy as curl']) await page.getByText(text).waitFor();
 await page.screenshot({ path: PICTURE });
 console.log(`Wrote ${PICTURE}`);

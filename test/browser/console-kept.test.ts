@@ -23,8 +23,11 @@ test('valid webhooks are offered on the first page, and the forged ones can be d
   await send({ source: 'code', body: '{}', headers: {} });
   const { page, seen } = await openPage(url, { viewport: { width: 375, height: 760 }, colorScheme: 'dark' });
   await page.getByRole('link', { name: /code has rejected/ }).click();
-  const card = cardOf(page, 'Kept webhooks');
-  await expectText(card, /4 rejected webhooks are kept, and none is valid[^]*1 request since .* had no signature/);
+  const card = cardOf(page, 'Recover rejected webhooks');
+  await expectText(
+    card,
+    /4 rejected webhooks are stored for recovery, but none is valid[^]*1 request since .* had no signature/,
+  );
   expect(await buttonOf(card, /Accept/).count()).toBe(0);
   expect(await page.content()).not.toContain('only in the body');
 
@@ -37,7 +40,7 @@ test('valid webhooks are offered on the first page, and the forged ones can be d
   await expectText(page.locator('.message'), 'Accepted 3 webhooks.');
   expect(await client.stats()).toMatchObject({ stored: 3 });
 
-  await expectText(card, '1 rejected webhook is kept');
+  await expectText(card, '1 rejected webhook is stored for recovery');
   await buttonOf(card, 'Discard…').click();
   await buttonOf(page.getByRole('dialog'), 'Discard').click();
   await card.waitFor({ state: 'detached' });

@@ -95,7 +95,7 @@ test('"stay signed in" also holds in a new tab, until the key is revoked', async
   await tab.goto(`${url}${EVENT}`);
   await expectText(tab.getByRole('main'), 'Jürgen');
   keyCommand('revoke', keys.leaver.slice(6, 18));
-  await expectText(tab.getByRole('alert'), 'no longer accepts your key');
+  await expectText(tab.getByRole('alert'), 'no longer accepts your API key');
   expect(await tab.getByRole('main').innerText()).not.toContain('Jürgen');
 });
 
@@ -134,7 +134,7 @@ test('a key of another space sees nothing of this one, nor of the whole service'
 test('a key without the scope setup is told how to get one', async () => {
   const { main } = await signedIn(keys.operator, '/console/sources');
   await main.getByRole('link', { name: 'Connect a sender', exact: true }).click();
-  await expectText(main, /cannot change the set-up[^]*--scopes setup/);
+  await expectText(main, /cannot change the configuration[^]*--scopes setup/);
 });
 
 test('a key that cannot read is told so', async () => {
@@ -143,7 +143,7 @@ test('a key that cannot read is told so', async () => {
 
 test('the overview notes that a set-up without a holding place turns webhooks away, and calls it no problem', async () => {
   const { main } = await signedIn(keys.operator, '/console/overview');
-  await expectText(main, 'This set-up turns webhooks away while Redis is down or full');
+  await expectText(main, 'This deployment rejects webhooks while Redis is down or full');
   expect(await cardOf(main.page(), 'Problems').allInnerTexts()).not.toContainEqual(expect.stringContaining('HOLD_URL'));
 });
 
@@ -165,7 +165,9 @@ test('instances that have never reached Redis show held webhooks, and the timeli
   expect(await closed.getByRole('link', { name: 'status page' }).getAttribute('href')).toBe('/status');
   const { page, main } = await signedIn(keys.operator, '/console/overview', at);
   await expectText(main, held);
-  expect(await main.innerText()).not.toMatch(/No problems|turns webhooks away/);
+  await expectText(cardOf(page, 'Redis'), 'down');
+  await expect.poll(() => main.locator('.notice').count()).toBe(1);
+  expect(await main.innerText()).not.toMatch(/No problems|rejects webhooks/);
   await page.getByRole('link', { name: 'Events', exact: true }).click();
   await expectText(page.getByRole('heading', { level: 1 }), 'Events');
   await expectText(main.locator('.notice'), new RegExp(`^Redis is not responding[^\\n]*${held}[^\\n]*$`));

@@ -94,11 +94,11 @@ test('an empty service leads from Stripe to an unchanged handler, with the keybo
   await fieldOf(page, 'Name').fill('payments');
   await expectNoFlaws(page);
   await page.keyboard.press('Enter');
-  await buttonOf(page, 'Copy the address').click();
+  await buttonOf(page, 'Copy the URL').click();
   await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/payments`);
-  await expectText(cardOf(page, 'Give it the address'), `stripe listen --forward-to ${url}/v1/sources/payments`);
+  await expectText(cardOf(page, 'Give it the URL'), `stripe listen --forward-to ${url}/v1/sources/payments`);
   await expectText(
-    cardOf(page, 'Give it the address'),
+    cardOf(page, 'Give it the URL'),
     /existing destination[^]*your handler needs its secret[^]*Create an API key/,
   );
   await fieldOf(page, 'Secret').fill('sk_test_the_key_of_an_account');
@@ -148,22 +148,22 @@ test('a form builds a filter, and shows which events it would take', async () =>
   await fieldOf(page, 'Name').fill('billing');
   await expectText(cardOf(page, 'Recent events'), 'It would take 2 of 2 recent events');
   await buttonOf(page, 'Add a condition').click();
-  await fieldOf(page, 'Place of condition 1').fill('/tpye');
+  await fieldOf(page, 'Field of condition 1').fill('/tpye');
   await fieldOf(page, 'Value of condition 1').fill('charge.succeeded');
   await expectText(cardOf(page, 'Recent events'), /take 0 of 2[^]*"\/tpye": none of the newest/);
-  await fieldOf(page, 'Place of condition 1').fill('type');
+  await fieldOf(page, 'Field of condition 1').fill('type');
   await expectText(cardOf(page, 'Recent events'), /1 of 2[^]*Taken\s+charge.succeeded[^]*Left out\s+item_integration/);
   await page.getByLabel('Pulled by my workers').check();
   await fieldOf(page, 'Begin with').selectOption('beginning');
-  await fieldOf(page, 'Keep the order for each').fill('data.object.id');
+  await fieldOf(page, 'Deliver in order by').fill('data.object.id');
   await page.getByLabel('If an event is older').selectOption('skip');
-  await fieldOf(page, 'Place of its version').fill('/created');
+  await fieldOf(page, 'Field with its version').fill('/created');
   await expectText(page.locator('form.stack'), 'would never be booked');
   await expectNoFlaws(page);
   await buttonOf(page, 'Create the subscription').click();
   await expectText(dialogOf(page), 'gets them a second time');
   await buttonOf(page, 'Save anyway').click();
-  await expectText(cardOf(page, 'Set-up'), '/type is "charge.succeeded"');
+  await expectText(cardOf(page, 'Configuration'), '/type is "charge.succeeded"');
   expect(await entryOf('billing')).toEqual({
     sources: ['payments'],
     where: { '/type': 'charge.succeeded' },
@@ -185,7 +185,7 @@ test('on a phone, a wrong secret and a wrong address are explained and corrected
   const arrival = cardOf(page, 'Receive the first event');
   await expectText(arrival, 'Waiting for the first event');
   await expect.poll(() => postAsGitHub('github', right)).toBe(401);
-  await expectText(arrival, /was rejected: Wrong signature[^]*It is kept/);
+  await expectText(arrival, /was rejected: Wrong signature[^]*It can be recovered/);
   await expectNoFlaws(page);
   await fieldOf(page, 'Correct secret').fill(right);
   await buttonOf(arrival, 'Save the secret').click();
@@ -246,7 +246,7 @@ test('a wrong secret is corrected beside the kept webhooks, and a pasted token i
   await fieldOf(page, 'Correct secret').fill(right);
   await buttonOf(page, 'Save the secret').click();
   await buttonOf(page, 'Accept 1 webhook').click();
-  await expectText(cardOf(page, 'Set-up'), 'One is stored');
+  await expectText(cardOf(page, 'Configuration'), 'One is stored');
 });
 
 test('a secret is rolled without a rejected webhook, and a source is deleted after a warning', async () => {
@@ -254,16 +254,16 @@ test('a secret is rolled without a rejected webhook, and a source is deleted aft
   await client.setup.put('sources', 'code', { verify: { scheme: 'github' } });
   await client.setup.setSecrets('sources', 'code', { secrets: [old] });
   const { page, seen } = await openPage(`${url}/console/sources/code`);
-  await buttonOf(page, 'Roll the secret…').click();
+  await buttonOf(page, 'Rotate the secret…').click();
   await fieldOf(page, 'New secret').fill(next);
   await expectNoFlaws(page);
   await buttonOf(page, 'Save the secret').click();
-  await expectText(cardOf(page, 'Set-up'), '2 are valid');
+  await expectText(cardOf(page, 'Configuration'), '2 are valid');
   await expectNoFlaws(page);
   expect([await postAsGitHub('code', old), await postAsGitHub('code', next)]).toEqual([201, 201]);
   await buttonOf(page, 'Remove the old secret…').click();
   await buttonOf(page, 'Remove it').click();
-  await expectText(cardOf(page, 'Set-up'), 'One is stored');
+  await expectText(cardOf(page, 'Configuration'), 'One is stored');
   expect([await postAsGitHub('code', old), await postAsGitHub('code', next)]).toEqual([401, 201]);
   expect(await tracesIn(page)).not.toContain(next);
 
@@ -311,19 +311,20 @@ test('a change keeps the members that the form lacks, and does not overwrite tha
   await page.getByText('Retries and limits').click();
   await fieldOf(page, 'Park a failing event after').fill('3');
   await buttonOf(page, 'JSON').click();
-  const json = await fieldOf(page, 'Entry').inputValue();
+  const json = await fieldOf(page, 'Configuration as JSON').inputValue();
   expect(JSON.parse(json)).toEqual({ ...entry, leaseSeconds: 88, parkAfter: 3 });
-  await fieldOf(page, 'Entry').fill(json.replace('leaseSeconds', 'leaseSecond'));
+  await fieldOf(page, 'Configuration as JSON').fill(json.replace('leaseSeconds', 'leaseSecond'));
   await buttonOf(page, 'Save').click();
   await expectText(page.getByRole('alert'), 'leaseSecond');
   await expectNoFlaws(page);
-  await fieldOf(page, 'Entry').fill(json.replace('"demo"', '"payments"'));
+  await fieldOf(page, 'Configuration as JSON').fill(json.replace('"demo"', '"payments"'));
   await buttonOf(page, 'Save').click();
   await expectText(dialogOf(page), 'The filter becomes narrower');
   await page.keyboard.press('Escape');
-  await fieldOf(page, 'Entry').fill(json);
+  await fieldOf(page, 'Configuration as JSON').fill(json);
   await buttonOf(page, 'Save').click();
-  await expectText(cardOf(page, 'History'), 'parkAfter: 3');
+  await page.getByRole('link', { name: 'History' }).click();
+  await expectText(cardOf(page, 'Changes'), 'parkAfter: 3');
   expect(await entryOf('crm')).toEqual({ ...entry, leaseSeconds: 88, parkAfter: 3 });
 });
 
@@ -351,22 +352,22 @@ test('a signing secret is shown once, and a paused push sends nothing until it i
 
 test('an entry of a file is read-only, but can be paused', async () => {
   const { page } = await openPage(`${url}/console/subscriptions/demo`);
-  await expectText(cardOf(page, 'Set-up'), 'read-only: it comes from the subscriptions file');
-  expect(await cardOf(page, 'Set-up').locator('a, button').count()).toBe(0);
+  await expectText(cardOf(page, 'Configuration'), 'read-only: it comes from the subscriptions file');
+  expect(await cardOf(page, 'Configuration').locator('a, button').count()).toBe(0);
   await buttonOf(page, 'Pause').click();
   await buttonOf(page, 'Resume').waitFor();
   expect(await client.subscription('demo').state()).toMatchObject({ state: 'paused', problem: null });
   await page.goto(`${url}/console/setup/subscriptions?name=demo`);
-  await page.getByText('This entry is read-only').waitFor();
+  await page.getByText('This configuration is read-only').waitFor();
 });
 
 test('the overview invites to notices, and the chat gets a test notice', async () => {
   const path = `/hooks/${randomBytes(16).toString('hex')}`;
   const { page, seen } = await openPage(`${url}/console/overview`, { colorScheme: 'dark' });
   await page.getByRole('link', { name: 'Send notices to your chat' }).click();
-  await fieldOf(page, 'Address').fill('https://discord.com/api/webhooks/1/x');
+  await fieldOf(page, 'Webhook URL').fill('https://discord.com/api/webhooks/1/x');
   expect(await fieldOf(page, 'Format').inputValue()).toBe('discord');
-  await fieldOf(page, 'Address').fill(`${receiverUrl}${path}`);
+  await fieldOf(page, 'Webhook URL').fill(`${receiverUrl}${path}`);
   await expectNoFlaws(page);
   await buttonOf(page, 'Save and test').click();
   await expectText(cardOf(page, 'Get a test notice'), /The chat has accepted the test notice[^]*thank you/);

@@ -57,13 +57,13 @@ test('all events with one error are retried together', async () => {
   const { page } = await openPage(`${url}/console/overview`);
   const { parked, done } = await client.subscription('billing').state();
   await cardOf(page, 'Problems')
-    .getByRole('link', { name: `billing: ${parked} items are parked` })
+    .getByRole('link', { name: `billing: ${parked} events are parked` })
     .click();
   const errors = cardOf(page, 'Errors');
   await buttonOf(errors, 'Show events').click();
   await expect.poll(() => rowsOf(page).count()).toBe(parked);
   await buttonOf(errors, `Retry these ${parked}`).click();
-  await expectText(errors, 'Nothing is failing or parked');
+  await errors.waitFor({ state: 'detached' });
   await expectText(page.getByRole('link', { name: /^Delivered/ }), `\n${done + parked}\n`);
   await expectText(cardOf(page, 'Attempts'), /Delivered [1-9][^]*Failed [1-9]/);
   await buttonOf(page, 'Day').click();
@@ -74,7 +74,7 @@ test('every figure of the overview leads to its events, or to its details and me
   const { page, seen } = await openPage();
   for (const path of ['/status', '/console/overview']) {
     await page.goto(`${url}${path}`);
-    for (const text of ['take traffic', 'Memory of Redis', 'Repeats']) await page.getByText(text).first().waitFor();
+    for (const text of ['take traffic', 'Memory of Redis', 'Duplicates']) await page.getByText(text).first().waitFor();
     expect(await unlinkedFiguresOf(page)).toEqual([]);
   }
   const meanings = [
@@ -98,7 +98,7 @@ test('every figure of the overview leads to its events, or to its details and me
 
 test('a plot leaves out the empty time before its data, says so, and loses no count', async () => {
   const { page } = await openPage(`${url}/console/sources/stripe?range=week`);
-  await expectText(cardOf(page, 'Webhooks'), /none in the last week before [^]*Saved 20\s+Repeats \d+\s+Rejected 1/);
+  await expectText(cardOf(page, 'Webhooks'), /none in the last week before [^]*Saved 20\s+Duplicates \d+\s+Rejected 1/);
 });
 
 test('a replay shows its count first', async () => {
@@ -123,15 +123,15 @@ test('a missing event leads to the true reason of its rejection', async () => {
   await page.getByRole('link', { name: 'stripe', exact: true }).click();
   await cardOf(page, 'Rejected requests').getByText('Signature too old').click();
   await expectText(cardOf(page, 'Rejected requests'), /HTTP 401[^]*Stripe\/1\.0/);
-  await buttonOf(page, 'Copy the address').click();
+  await buttonOf(page, 'Copy the URL').click();
   await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/stripe`);
 });
 
 test('a request that got a success without an event is shown as a check', async () => {
   expect((await fetch(`${url}/v1/sources/stripe?order=17`)).status).toBe(200);
   const { page } = await openPage(`${url}/console/sources/stripe`);
-  await cardOf(page, 'Checks of the address').getByText('Query not saved').click();
-  await expectText(cardOf(page, 'Checks of the address'), /GET from [^]*HTTP 200/);
+  await cardOf(page, 'Verification handshakes').getByText('Query not saved').click();
+  await expectText(cardOf(page, 'Verification handshakes'), /GET from [^]*HTTP 200/);
 });
 
 test('the first page names a source that rejects, and the sources name their senders', async () => {
@@ -147,7 +147,7 @@ test('a repeat that may be another event is among the problems, and marked in th
   // Stripe has an id for each event, so its repeats are the same event.
   expect(await problems.innerText()).not.toContain('stripe has sent');
   await problems.getByRole('link', { name: /^Source warehouse has sent/ }).click();
-  await expect.poll(() => rowsOf(page).allInnerTexts()).toEqual([expect.stringMatching(/Repeat differed[^]*4712/)]);
+  await expect.poll(() => rowsOf(page).allInnerTexts()).toEqual([expect.stringMatching(/Duplicate differed[^]*4712/)]);
 });
 
 test('a failing event can be parked, dropped, linked, copied and downloaded', async () => {
@@ -155,6 +155,10 @@ test('a failing event can be parked, dropped, linked, copied and downloaded', as
   const { page } = await openPage(`${url}/console/events/${id}`);
   const delivery = page.getByRole('group', { name: 'mine' });
   await expectText(delivery, /Failing[^]*in \d+ min[^]*no such customer/);
+  await mine.pause();
+  await expectText(delivery, 'mine is paused');
+  expect(await delivery.innerText()).not.toContain('is due');
+  await mine.resume();
   await buttonOf(delivery, 'Park').click();
   await expectText(delivery, /^mine\s+Parked/);
   await buttonOf(delivery, 'Drop').click();
@@ -382,13 +386,14 @@ test('characters that turn text round are named', async () => {
 
 test('the groups of errors follow the figures above them', async () => {
   const { page } = await openPage(`${url}/console/subscriptions/billing`);
-  await expectText(cardOf(page, 'Errors'), 'Nothing is failing or parked');
+  await cardOf(page, 'Attempts').waitFor();
+  await cardOf(page, 'Errors').waitFor({ state: 'detached' });
   await page.route('**/billing/errors', () => {});
   await page.route('**/v1/subscriptions/billing', async (route) => {
     await route.fulfill({ json: { ...(await client.subscription('billing').state()), parked: 22 } });
   });
   await expectText(page.getByRole('link', { name: /^Parked/ }), '22');
-  expect(await cardOf(page, 'Errors').innerText()).not.toContain('Nothing');
+  await cardOf(page, 'Errors').getByRole('status', { name: 'Loading' }).waitFor();
   await page.unrouteAll({ behavior: 'ignoreErrors' });
 });
 
@@ -410,10 +415,10 @@ test('a parked event keeps its reason when its history is gone, as after a rebui
 
 test('a subscription shows its address, filter and retries', async () => {
   const { page } = await openPage(`${url}/console/subscriptions/billing`);
-  await expectText(cardOf(page, 'Set-up'), /Address\s+http:\/\/127\.0\.0\.1:\d+\/billing\s/);
+  await expectText(cardOf(page, 'Configuration'), /Endpoint\s+http:\/\/127\.0\.0\.1:\d+\/billing\s/);
   await page.goto(`${url}/console/subscriptions/mine`);
   await expectText(
-    cardOf(page, 'Set-up'),
+    cardOf(page, 'Configuration'),
     /\/for is "mine"[^]*Every 1 h\. An event is parked after failing for 8 days/,
   );
 });
@@ -474,7 +479,7 @@ test('an outdated event is counted, links to the newer one, and warns before it 
   await copy.work(({ item }) => item.id === ids[2] && stop.abort(), { signal: stop.signal });
 
   const { page, seen } = await openPage(`${url}/console/subscriptions/copy`);
-  await expectText(cardOf(page, 'Set-up'), /An event is skipped if[^]*Compared by \/v\./);
+  await expectText(cardOf(page, 'Configuration'), /An event is skipped if[^]*Compared by \/v\./);
   await page.getByRole('link', { name: /^Outdated.*1 skipped, 0 marked/ }).click();
   await rowsOf(page).getByRole('link').click();
   const delivery = page.getByRole('group', { name: 'copy' });
@@ -540,7 +545,8 @@ test('an invalid file is among the problems, until it is mended', async () => {
   await page.getByRole('link', { name: 'SOURCES_FILE is invalid' }).click();
   await expectText(page.getByRole('alert'), /SOURCES_FILE is invalid[^]*Reported by/);
   await page.goto(url);
-  await page.getByRole('link', { name: /^The service has \d+ problems?$/ }).click();
+  await expectText(page.locator('.notice'), /^Needs attention[^]*SOURCES_FILE is invalid/);
+  await page.getByRole('link', { name: 'Overview', exact: true }).click();
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE');
   writeFileSync(files.sources, good);
   await expect.poll(() => cardOf(page, 'Problems').innerText()).not.toContain('SOURCES_FILE');

@@ -21,7 +21,7 @@ test('from opening it to the reason and a resent event', async () => {
   await expectText(cardOf(page, 'Content').locator('mark'), '4711');
   await expectText(
     cardOf(page, 'Timeline'),
-    /Repeated by the sender with another content[^]*\/pending_webhooks\s+saved\s+2\s+repeat\s+1/,
+    /Sent again by the sender with other content[^]*\/pending_webhooks\s+saved\s+2\s+duplicate\s+1/,
   );
   await buttonOf(billing, 'Send again').click();
   await expectText(billing, 'Delivered');

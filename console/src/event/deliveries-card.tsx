@@ -108,6 +108,7 @@ function Delivery({
   const needsHelp = status === 'parked' || status === 'failing';
   const holdUp =
     state === 'finished' || state === 'leased' || status === 'removed' || owner === undefined ? null : holdUpOf(owner);
+  const isPaused = holdUp !== null && Boolean(owner?.pausedAt);
   const last = timeline.entries.findLast(
     (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
   );
@@ -140,7 +141,9 @@ function Delivery({
             {status === 'pending' && holdUp !== null && 'It waits for the subscription.'}
             {status === 'pending' && holdUp === null && whyPending({ state, dueAt }, gathersBursts(owner?.setup))}
             {status !== 'pending' && lookOf(status).meaning}
-            {status === 'failing' && dueAt !== null && <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />}
+            {status === 'failing' && dueAt !== null && !isPaused && (
+              <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />
+            )}
           </p>
           {outdatedBy !== undefined && (
             <p class="muted">

@@ -28,8 +28,8 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
         <div class="card">
           <Empty icon="search" title="No event has this id">
             <p>
-              It may have been erased or lost, or belong to another space than your key. The search also finds keys and
-              order numbers.
+              It may have been erased or lost, or belong to another space than your API key. The search also finds
+              deduplication keys and order numbers.
             </p>
           </Empty>
         </div>
@@ -80,7 +80,7 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
               ) : (
                 <div class="card">
                   <Empty icon="clock" title="Its content has expired">
-                    <p>The service still recognises a repeat of this event.</p>
+                    <p>The service still recognises a duplicate of this event.</p>
                   </Empty>
                 </div>
               )

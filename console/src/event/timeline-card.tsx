@@ -109,7 +109,7 @@ function attemptStep(entry: AttemptEntry): Step {
 }
 
 function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry): Step {
-  const title = `Repeated by the sender${count === 1 ? '' : ` ${number(count)} times`}`;
+  const title = `Sent again by the sender${count === 1 ? '' : ` ${number(count)} times`}`;
   if (!differs) return { icon: 'repeat', tone: 'plain', title, note: 'with the same content, and not saved again' };
   const detail =
     changes === null ? (
@@ -122,7 +122,7 @@ function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry):
         {hasMoreChanges && <p class="muted">There were more differences.</p>}
       </div>
     );
-  return { icon: 'repeat', tone: 'warn', title, note: 'with another content, which was not saved', detail };
+  return { icon: 'repeat', tone: 'warn', title, note: 'with other content, which was not saved', detail };
 }
 
 function Difference({ in: part, path, offset, saved, repeated }: Change) {
@@ -130,13 +130,13 @@ function Difference({ in: part, path, offset, saved, repeated }: Change) {
     path === '' && offset !== undefined ? `from character ${number(offset + 1)}` : path || 'the whole content';
   return (
     <div class="change">
-      <code>{{ body: place, query: `query: ${place}`, path: 'the path of the address' }[part]}</code>
+      <code>{{ body: place, query: `query: ${place}`, path: 'the path of the URL' }[part]}</code>
       <p>
         <span class="muted">saved</span>
         {saved === null ? <i class="muted">missing</i> : <del>{saved}</del>}
       </p>
       <p>
-        <span class="muted">repeat</span>
+        <span class="muted">duplicate</span>
         {repeated === null ? <i class="muted">missing</i> : <ins>{repeated}</ins>}
       </p>
     </div>

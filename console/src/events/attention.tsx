@@ -1,6 +1,5 @@
 // What waits for somebody, above the list of events.
-import type { SourceState, SubscriptionState } from '../../../client/index.ts';
-import { counted } from '../format.ts';
+import type { OpenProblem, SourceState, SubscriptionState } from '../../../client/index.ts';
 import { rooted } from '../root.ts';
 import { pathTo } from '../router.ts';
 import { Notice } from '../ui/parts.tsx';
@@ -11,19 +10,18 @@ const MAX_LINES = 5;
 type Props = {
   readonly subscriptions: readonly SubscriptionState[];
   readonly sources: readonly SourceState[];
-  readonly serviceProblems: number;
+  readonly ofService: readonly OpenProblem[];
 };
 
-export function Attention({ subscriptions, sources, serviceProblems }: Props) {
+export function Attention({ subscriptions, sources, ofService }: Props) {
   const problems = byUrgency(
     subscriptions.toSorted((a, b) => b.parked - a.parked),
-    sources,
+    [...sources, { problems: ofService }],
   );
-  if (problems.length + serviceProblems === 0) return null;
+  if (problems.length === 0) return null;
   return (
     <Notice tone="warn">
       <b>Needs attention</b>
-      {serviceProblems > 0 && line(`The service has ${counted(serviceProblems, 'problem')}`, pathTo('overview'))}
       {problems.slice(0, MAX_LINES).map(({ summary, path }) => line(summary, rooted(path)))}
       {problems.length > MAX_LINES && line(`and ${problems.length - MAX_LINES} more`, pathTo('overview'))}
     </Notice>

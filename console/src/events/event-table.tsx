@@ -70,7 +70,7 @@ export function EventTable({ events, searched = '' }: Props) {
                 </a>
                 {event.hasDifferingRepeat && (
                   <Badge tone="warn" icon="repeat">
-                    Repeat differed
+                    Duplicate differed
                   </Badge>
                 )}
               </div>

@@ -1,6 +1,6 @@
 // Events: the live list, or the results of a search.
 import { useState } from 'preact/hooks';
-import { HeldNotice, isRedisDown, RedisDownNotice } from '../overview/holding.tsx';
+import { isRedisDown, OutageNotice, RedisDownNotice } from '../overview/holding.tsx';
 import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, type Route, SEARCH_AGAIN } from '../router.ts';
@@ -59,12 +59,12 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
           )}
         </Heading>
       )}
-      {lacksRedis ? <RedisDownNotice snapshot={status.value} /> : <HeldNotice snapshot={status.value} />}
+      {lacksRedis ? <RedisDownNotice snapshot={status.value} /> : <OutageNotice snapshot={status.value} />}
       {!lacksRedis && !isSearch && query.size === 0 && (
         <Attention
           subscriptions={subscriptions}
           sources={sources}
-          serviceProblems={status.value ? problemsOfService(status.value).length : 0}
+          ofService={problemsOfService(status.value ?? null)}
         />
       )}
 

@@ -11,8 +11,8 @@ const STATES = {
   parked: 'Parked',
   failing: 'Failing',
   done: 'Delivered',
-  unread: 'Unread',
-  leased: 'At a worker',
+  unread: 'Queued',
+  leased: 'Sending',
   waiting: 'Waiting',
   dropped: 'Dropped',
   skipped: 'Skipped',
@@ -85,7 +85,7 @@ export function Filters({ filter, searched, sources, subscriptions }: Props) {
         onClick={() => change({ repeat: filter.repeat ? undefined : 'differs' })}
       >
         <Icon name="repeat" />
-        Repeat differed
+        Duplicate differed
       </button>
       {isFiltered(filter) && <a href={eventsPath({}, searched)}>Clear filters</a>}
       {isChoosingTime && <TimeDialog filter={filter} onChange={change} onClose={() => setChoosingTime(false)} />}

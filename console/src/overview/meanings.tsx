@@ -23,25 +23,24 @@ const MEANINGS = {
       'Duplicates',
       <>
         Events that were saved before, and were not saved again. <a href={pathTo('sources')}>Sources</a> counts the
-        repeats of each sender, and the timeline of an event shows what differed.
+        duplicates of each sender, and the timeline of an event shows what differed.
       </>,
     ],
     replayed: [
       'Retried saves',
-      'A client repeated its own request, for example after a timeout, and got its saved event again. Nothing was saved twice.',
+      'A client retried its own request, for example after a timeout, and got its saved event again. Nothing was saved twice.',
     ],
     invalid: [
       'Invalid',
       <>
-        Rejected for a mistake that no retry would change. The response names{' '}
-        <a href={rooted('/problems')}>the error</a>. For webhooks, <a href={pathTo('sources')}>Sources</a> has the
-        reasons.
+        Rejected for an error that no retry would change. The response names <a href={rooted('/problems')}>the error</a>
+        . For webhooks, <a href={pathTo('sources')}>Sources</a> has the reasons.
       </>,
     ],
     failed: [
       'Failed saves',
       <>
-        Not acknowledged, for example because <a href={pathTo('overview', 'redis')}>Redis</a> was away or full. The
+        Not acknowledged, for example because <a href={pathTo('overview', 'redis')}>Redis</a> was down or full. The
         sender must try again, which is safe, unless its webhook was held on disk.
       </>,
     ],
@@ -54,7 +53,7 @@ const MEANINGS = {
   redis: {
     memory: [
       'Memory',
-      'What all masters use, and their limit (maxmemory). When Redis is full, it rejects new events, and webhooks are held on disk or turned away. The time until then is an estimate from the rate of the last two minutes.',
+      'What all masters use, and their limit (maxmemory). When Redis is full, it rejects new events, and webhooks are held on disk or rejected. The time until then is an estimate from the rate of the last two minutes.',
     ],
     backup: [
       'Last backup',

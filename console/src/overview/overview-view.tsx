@@ -17,7 +17,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Figure, Heading, Loading, Notice } from '../ui/parts.tsx';
 import { useNow } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { HeldNotice, NoHoldingNote } from './holding.tsx';
+import { isRedisDown, NoHoldingNote, OutageNotice, outageIn } from './holding.tsx';
 import { problemsOf, toneOf, type WithProblems } from './problems.ts';
 import {
   BackupFigure,
@@ -39,20 +39,23 @@ export function OverviewView() {
   const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
   const sources = useData('sources', (signal) => client.sources({ signal }), LIVE_MS);
   const error = subscriptions.error ?? sources.error ?? status.error;
+  const lacksRedis = isRedisDown(error);
   const snapshot = status.value ?? null;
   const backlogs = subscriptions.value?.map(backlogOf) ?? (error === null ? undefined : snapshot?.subscriptions);
   return (
     <>
-      <Heading title="Overview" />
-      <HeldNotice snapshot={snapshot} />
-      <NoticesInvitation />
-      <Loaded data={{ value: backlogs, error }}>
+      <Heading title="Overview">
+        <NoticesInvitation />
+      </Heading>
+      <OutageNotice snapshot={snapshot} lacksRedis={lacksRedis} />
+      <Loaded data={{ value: backlogs, error }} isExplained={lacksRedis}>
         {(loaded) => (
           <Overview
             snapshot={snapshot}
             backlogs={loaded}
             subscriptions={subscriptions.value ?? null}
             sources={sources.value ?? null}
+            lacksRedis={lacksRedis}
             isLoadingStatus={access.may.watch && status.value === undefined && status.error === null}
             isKnown={error === null && sources.value !== undefined && status.value !== undefined}
           />
@@ -78,7 +81,7 @@ export function StatusView() {
   return (
     <>
       <Heading title="Overview" badge={badge} />
-      <HeldNotice snapshot={last?.snapshot} />
+      <OutageNotice snapshot={last?.snapshot} />
       {last === null ? (
         <Loading />
       ) : (
@@ -94,7 +97,7 @@ export function HeldWithoutSession() {
   useEffect(() => watchStatus(setSnapshot), []);
   return (
     <>
-      <HeldNotice snapshot={snapshot} />
+      <OutageNotice snapshot={snapshot} />
       <p class="muted">
         The console opens when an instance can use Redis. The <a href={rooted('/status')}>status page</a> works without
         it.
@@ -131,9 +134,12 @@ type Props = {
   readonly isKnown: boolean;
   /** The first status takes a second or two, because the instance waits for the reports of the others. */
   readonly isLoadingStatus?: boolean;
+  readonly lacksRedis?: boolean;
 };
 
-function Overview({ snapshot, backlogs, subscriptions = null, sources, isKnown, isLoadingStatus = false }: Props) {
+function Overview(props: Props) {
+  const { snapshot, backlogs, subscriptions = null, sources, isKnown, isLoadingStatus, lacksRedis = false } = props;
+  const hasBanner = outageIn(snapshot) !== undefined || (snapshot?.holding?.webhooks ?? 0) > 0;
   const problems = problemsOf(snapshot, subscriptions, sources);
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
     const count = sum(backlogs.filter(isSetUp).map((backlog) => backlog[state]));
@@ -150,9 +156,9 @@ function Overview({ snapshot, backlogs, subscriptions = null, sources, isKnown, 
   return (
     <>
       {problems.length > 0 && <Problems problems={problems} />}
-      {problems.length === 0 && isKnown && !snapshot?.holding?.webhooks && <Notice tone="good">No problems.</Notice>}
+      {problems.length === 0 && isKnown && !hasBanner && <Notice tone="good">No problems.</Notice>}
       <div class="figures">
-        {total('parked', 'Parked', 'until you send them', 'bad')}
+        {total('parked', 'Parked', 'failed, and not retried', 'bad')}
         {total('waiting', 'Waiting', 'for a retry or their turn', 'warn')}
         {snapshot && <StorageFigures {...snapshot} />}
         {snapshot && <BackupFigure {...snapshot} />}
@@ -180,7 +186,7 @@ function Overview({ snapshot, backlogs, subscriptions = null, sources, isKnown, 
       )}
       {snapshot && (
         <div class="columns">
-          <RedisCard {...snapshot} />
+          <RedisCard {...snapshot} lacksRedis={lacksRedis} />
           <InstancesCard {...snapshot} />
         </div>
       )}

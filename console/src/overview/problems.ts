@@ -26,15 +26,23 @@ const WARNINGS: ReadonlySet<string> = new Set([
 ]);
 export const toneOf = ({ kind }: OpenProblem): 'bad' | 'warn' => (WARNINGS.has(kind) ? 'warn' : 'bad');
 
-/** Held webhooks have a notice of their own. */
+/** An outage of Redis and held webhooks have a banner of their own. */
 const listedIn = (snapshot: Snapshot | null): readonly OpenProblem[] =>
-  snapshot?.openProblems?.filter(({ kind }) => kind !== 'webhooks-held') ?? [];
+  snapshot?.openProblems?.filter(({ kind }) => kind !== 'webhooks-held' && kind !== 'redis-away') ?? [];
 
 export const problemsOfService = (snapshot: Snapshot | null): OpenProblem[] =>
   listedIn(snapshot).filter((one) => !isOfSubscription(one) && !isOfSource(one));
 
-export const problemsIn = (states: readonly WithProblems[]): OpenProblem[] =>
-  states.flatMap(({ problems = [] }) => problems).toSorted((a, b) => toneOf(a).localeCompare(toneOf(b)));
+/** What follows when a subscription is stopped. */
+const EFFECTS: ReadonlySet<string> = new Set(['items-failing', 'subscription-behind']);
+
+export function problemsIn(states: readonly WithProblems[]): OpenProblem[] {
+  const all = states.flatMap(({ problems = [] }) => problems);
+  const stopped = new Set(all.filter(({ kind }) => kind === 'subscription-stopped').map(({ name }) => name));
+  return all
+    .filter(({ kind, name }) => !EFFECTS.has(kind) || !stopped.has(name))
+    .toSorted((a, b) => toneOf(a).localeCompare(toneOf(b)));
+}
 
 /** The states of subscriptions and sources are newer than the status, and also come with keys that may not see that. */
 export function problemsOf(

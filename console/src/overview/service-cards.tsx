@@ -110,7 +110,7 @@ export function SourceCountsCard({ sources }: Snapshot) {
   });
   return (
     <Card title="Sources" note="webhooks since the instances started">
-      <Table titles={['Source', '#Saved', '#Repeats', '#Rejected', '#Failed']} rows={rows} />
+      <Table titles={['Source', '#Saved', '#Duplicates', '#Rejected', '#Failed']} rows={rows} />
     </Card>
   );
 }
@@ -139,13 +139,26 @@ function failoverText({ failover, at }: Snapshot): string {
   return `${duration(at - failover.at)} ago, from ${from} to ${to}, without a master for ${number(withoutMasterMs / 1_000)} s`;
 }
 
-export function RedisCard({ title = 'Redis', ...snapshot }: Snapshot & { readonly title?: string }) {
+type RedisProps = Snapshot & {
+  readonly title?: string;
+  /** A request has failed, which the instances may not have reported yet. */
+  readonly lacksRedis?: boolean;
+};
+
+export function RedisCard({ title = 'Redis', lacksRedis = false, ...snapshot }: RedisProps) {
   const { sets } = snapshot;
   const [first] = sets;
   if (first === undefined) {
+    const isDown = lacksRedis || snapshot.instances.every(({ state }) => state === 'store-unreachable');
+    const state = <Badge tone={isDown ? 'bad' : 'good'}>{isDown ? 'down' : 'up'}</Badge>;
     return (
       <Card title={title}>
-        <Facts facts={[['Master', linked(meaningPath('redis', 'master'), 'the node behind REDIS_URL')]]} />
+        <Facts
+          facts={[
+            ['State', linked(meaningPath('redis', 'master'), state)],
+            ['Connection', 'REDIS_URL, without Sentinels'],
+          ]}
+        />
       </Card>
     );
   }
@@ -197,9 +210,13 @@ export const InstanceName = ({ instance, atMs }: { readonly instance: Instance; 
   </>
 );
 
+const STATES: Readonly<Record<string, string>> = { 'store-unreachable': 'cannot reach Redis' };
+
 export const InstanceState = (instance: Instance) => (
   <Badge tone={takesTraffic(instance) ? 'good' : 'bad'}>
-    {instance.silentMs > SILENT_MS ? `silent for ${duration(instance.silentMs)}` : instance.state}
+    {instance.silentMs > SILENT_MS
+      ? `silent for ${duration(instance.silentMs)}`
+      : (STATES[instance.state] ?? instance.state)}
   </Badge>
 );
 

@@ -4,7 +4,7 @@ import { useSession } from '../session.ts';
 import { type Data, LIVE_MS, useData } from '../use-data.ts';
 
 export const ONLY_FOR_OPERATORS =
-  'Rates, Redis and instances are shown to keys that manage all subscriptions and have no space.';
+  'Rates, Redis and instances are shown to API keys that manage all subscriptions and have no space.';
 
 /** Its value is null for other keys. */
 export function useStatus(everyMs = LIVE_MS): Data<Snapshot | null> {

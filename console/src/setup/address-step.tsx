@@ -30,8 +30,8 @@ export function AddressStep({ source, sender, isConnected }: Props) {
       <div class="stack tight">
         <div class="address">
           <code>{address}</code>
-          <Action icon="copy" run={() => copy(address, 'the address')}>
-            Copy the address
+          <Action icon="copy" run={() => copy(address, 'the URL')}>
+            Copy the URL
           </Action>
         </div>
         {!isConnected && !(isLocal && isStripe) && <p class="hint">{guide.address}</p>}
@@ -102,7 +102,7 @@ const LocalAddress = ({ address, sender, isStripe }: LocalProps) => (
   <Notice tone="info">
     <div class="stack tight">
       <p>
-        <strong>{capitalised(sender)} cannot reach this address from the internet.</strong>{' '}
+        <strong>{capitalised(sender)} cannot reach this URL from the internet.</strong>{' '}
         {isStripe
           ? 'Let the Stripe CLI forward its events. It prints a secret of its own, for the field below and for your handler:'
           : `Start a tunnel, and give ${sender} the tunnel’s host in place of ${location.host}:`}

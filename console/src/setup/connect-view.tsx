@@ -22,7 +22,7 @@ import { Step } from './step.tsx';
 import { type Apply, ChangeForm, Failure, isConflict, useChange } from './use-change.tsx';
 import { connectPath, entryIn, isOwn, WithSetup } from './use-setup.tsx';
 
-const TITLES = ['Choose the sender', 'Give it the address', 'Receive the first event', 'Connect your handler'] as const;
+const TITLES = ['Choose the sender', 'Give it the URL', 'Receive the first event', 'Connect your handler'] as const;
 const OTHER = 'other';
 const SHOWN_EVENTS = 3;
 const SHOWN_UNFINISHED = 3;
@@ -103,7 +103,7 @@ function FirstStep({ list }: { readonly list: SetupList }) {
             onChange={choose}
           />
           {tile === OTHER && <SenderFields entry={entry} onChange={setEntry} senders={list.senders} />}
-          <NameField value={name} onChange={rename} hint="It is a part of the address, and cannot be changed later." />
+          <NameField value={name} onChange={rename} hint="It is a part of the URL, and cannot be changed later." />
         </ChangeForm>
       </Step>
       {TITLES.slice(1).map((title, index) => (

@@ -4,19 +4,18 @@ import type { SetupEntry, SetupKind, SetupList } from '../../../client/index.ts'
 import { sentence } from '../format.ts';
 import { go, pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
+import { sourceRows } from '../sources/source-rows.ts';
 import { announce, good } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Card, Notice } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
-import { formatted } from './draft.ts';
-import { HistoryCard } from './history.tsx';
+import { differences } from './draft.ts';
 import { unlessChanged } from './push-address.ts';
 import { Secrets } from './secrets.tsx';
 import { needsSecret } from './source-fields.tsx';
 import { type Apply, Failure, useChange } from './use-change.tsx';
 import { formPath } from './use-setup.tsx';
 
-const SHOWN_CHANGES = 5;
 const DELETED = {
   sources: 'Its secret is deleted with it.',
   subscriptions: 'Its secrets are deleted with it. The events stay saved.',
@@ -29,11 +28,17 @@ type Props = {
   readonly name: string;
   /** Null or undefined while it is not known. */
   readonly list: SetupList | null | undefined;
-  /** For people. Without them, it shows the JSON of the entry. */
+  /** Those of a subscription, from its state. */
   readonly rows?: Rows | undefined;
 };
 
 const entriesOf = ({ kind, name, list }: Props): SetupEntry[] => list?.[kind].filter((one) => one.name === name) ?? [];
+
+/** The state of a subscription lacks its rules while it is not in use, so its fields are only listed. */
+function rowsOf(used: SetupEntry | undefined): Rows {
+  if (used?.kind === 'sources') return sourceRows(used.entry);
+  return differences(undefined, used?.entry).map(({ path, after }) => [path, after]);
+}
 
 export function EntryCard(props: Props) {
   const { client } = useSession();
@@ -49,7 +54,7 @@ export function EntryCard(props: Props) {
     </button>
   );
   async function remove(apply: Apply, entry: SetupEntry): Promise<void> {
-    const text = entry === used ? DELETED[kind] : 'The entry of the file stays in use.';
+    const text = entry === used ? DELETED[kind] : 'The configuration in the file stays in use.';
     const question = { title: `Delete ${name}?`, verb: 'Delete', text };
     await apply((call) => client.setup.delete(kind, name, { ...call, ...unlessChanged(entry.etag) }), question);
     announce(good(`Deleted ${name}.`));
@@ -57,11 +62,14 @@ export function EntryCard(props: Props) {
   }
   const hasSecrets = stored && (kind === 'sources' ? needsSecret(stored.entry) : stored.entry['push'] !== undefined);
   const all: Rows = [
-    ...(rows ?? [['Entry', <pre key="entry">{formatted(used?.entry)}</pre>]]),
+    ...(rows ?? rowsOf(used)),
     ...(hasSecrets ? [['Secret', <Secrets key="secrets" stored={stored} />] as const] : []),
   ];
   const actions = stored && (
     <>
+      <a class="button" href={pathTo('setup', null, { kind, name })}>
+        History
+      </a>
       <a class="button" href={formPath(kind, name)}>
         <Icon name="edit" />
         Change
@@ -70,13 +78,13 @@ export function EntryCard(props: Props) {
     </>
   );
   return (
-    <Card title="Set-up" note={noteOf(used, list)} actions={actions}>
+    <Card title="Configuration" note={noteOf(used, list)} actions={actions}>
       <Failure error={change.error} />
       {hidden?.problem && (
         <Notice tone="warn">
           <div class="stack tight">
             <p>{sentence(hidden.problem.detail)}</p>
-            <div class="row">{deleting(hidden, 'Delete the stored entry')}</div>
+            <div class="row">{deleting(hidden, 'Delete the unused configuration')}</div>
           </div>
         </Notice>
       )}
@@ -94,7 +102,7 @@ export function EntryCard(props: Props) {
 }
 
 function noteOf(entry: SetupEntry | undefined, list: Props['list']): ComponentChildren {
-  if (list === null) return 'changing it needs a key with the scope setup';
+  if (list === null) return 'changing it needs an API key with the scope setup';
   if (entry?.origin === 'file') return `read-only: it comes from the ${entry.kind} file`;
   if (list?.unavailable) return `read-only: ${list.unavailable.detail}`;
   if (!entry?.changedAt) return null;
@@ -109,10 +117,4 @@ function noteOf(entry: SetupEntry | undefined, list: Props['list']): ComponentCh
 export function EntryProblem(props: Props) {
   const problem = entriesOf(props)[0]?.problem;
   return problem ? <Notice tone="bad">{sentence(problem.detail)}</Notice> : null;
-}
-
-export function EntryHistory(props: Props) {
-  const { kind, name } = props;
-  if (!entriesOf(props).some(({ origin }) => origin === 'stored')) return null;
-  return <HistoryCard title="History" filter={{ kind, name, limit: SHOWN_CHANGES }} />;
 }

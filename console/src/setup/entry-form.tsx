@@ -91,7 +91,7 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
   }
   const draft = { entry, onChange: setEntry };
   const form = (
-    <Card title="Set-up" actions={<Choice label="View" options={VIEWS} value={view} onChange={show} />}>
+    <Card title="Configuration" actions={<Choice label="View" options={VIEWS} value={view} onChange={show} />}>
       <div class="padded">
         <ChangeForm
           change={change}
@@ -136,7 +136,10 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
 
 const NotStored = ({ isOfFile }: { readonly isOfFile: boolean }) => (
   <div class="card">
-    <Empty icon="search" title={isOfFile ? 'This entry is read-only' : 'No entry has this name'}>
+    <Empty
+      icon="search"
+      title={isOfFile ? 'This configuration is read-only' : 'No source or subscription has this name'}
+    >
       <p>{isOfFile ? 'It comes from a file of the service. Change it there.' : 'It may have been deleted.'}</p>
     </Empty>
   </div>
@@ -155,7 +158,10 @@ function JsonField({ entry, onChange, kind }: DraftProps & { readonly kind: Setu
     }
   }
   return (
-    <Field label="Entry" hint={`All members of ${kind}.json, except those that name a file. Secrets are set apart.`}>
+    <Field
+      label="Configuration as JSON"
+      hint={`All fields of ${kind}.json, except those that name a file. You enter secrets separately.`}
+    >
       {(ids) => (
         <textarea {...VERBATIM} {...ids} rows={14} value={text} onInput={(event) => type(event.currentTarget)} />
       )}

@@ -58,7 +58,9 @@ export function EventStep({ source, since, events, state }: Props) {
               A request came at <Clock at={rejection.at} />, and was rejected: {reasonText(rejection)}.
             </strong>
             <p>{isOfOldSecret ? 'It does not fit the present secret either.' : sentence(rejection.detail)}</p>
-            {needsOtherSecret && kept > 0 && <p>It is kept. Correct the secret, and you can accept it here.</p>}
+            {needsOtherSecret && kept > 0 && (
+              <p>It can be recovered. Correct the secret, and you can accept it here.</p>
+            )}
           </Notice>
         )}
         {valid !== null && valid > 0 && (
@@ -79,7 +81,7 @@ export function EventStep({ source, since, events, state }: Props) {
                   </Action>
                 </div>
               ) : (
-                <p>Accepting needs a key with the scope subscriptions:manage.</p>
+                <p>Accepting needs an API key with the scope subscriptions:manage.</p>
               )}
             </div>
           </Notice>

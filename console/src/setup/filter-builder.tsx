@@ -60,7 +60,7 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
               {...VERBATIM}
               id={`${id}-${index}`}
               ref={(field) => field?.setCustomValidity(mistakes[index] ?? '')}
-              aria-label={label('Place')}
+              aria-label={label('Field')}
               placeholder="data.object.status"
               list={places}
               value={row.place}

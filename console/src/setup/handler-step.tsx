@@ -34,9 +34,9 @@ const addressOf = ({ entry, secrets }: SetupEntry): string =>
   textOf(valueAt(entry, 'push.url')) || (secrets?.urlOrigin ? `${secrets.urlOrigin}/…` : '');
 
 function adviceFor(status: number | null, isOriginal: boolean): string {
-  if (status === null) return 'Check that it runs, and that the service can reach its address.';
-  if (status === 404 || status === 405) return 'Check the path of its address.';
-  if (status < 400) return 'Redirects are not followed, so enter the final address.';
+  if (status === null) return 'Check that it runs, and that the service can reach its URL.';
+  if (status === 404 || status === 405) return 'Check the path of its URL.';
+  if (status < 400) return 'Redirects are not followed, so enter the final URL.';
   if (![400, 401, 403].includes(status)) return 'Its log should say why.';
   return isOriginal
     ? 'Check that it verifies with the secret of step 2. A new webhook at the sender usually has a new secret.'

@@ -14,26 +14,26 @@ const VERBS: Readonly<Record<string, string>> = {
   rekeyed: 'changed the encryption key of',
 };
 
-export const authorText = (by: string): string => (by === 'anonymous' ? 'Somebody without a key' : by);
+export const authorText = (by: string): string => (by === 'anonymous' ? 'A local user' : by);
 
 export function HistoryView({ query }: { readonly query: URLSearchParams }) {
   const filter = Object.fromEntries([...query].filter(([name]) => ['kind', 'name', 'before'].includes(name)));
   return (
     <>
-      <Heading title="History" about="Changes of stored sources and subscriptions. Those in files are not listed." />
-      <WithSetup>{() => <HistoryCard title="Changes" filter={filter} />}</WithSetup>
+      <Heading title="History" about="Changes that were made in the console or API. Changes of files are not listed." />
+      <WithSetup>{() => <HistoryCard filter={filter} />}</WithSetup>
     </>
   );
 }
 
-type Props = { readonly title: string; readonly filter: Omit<SetupHistoryCall, 'signal'> };
+type Props = { readonly filter: Omit<SetupHistoryCall, 'signal'> };
 
-export function HistoryCard({ title, filter }: Props) {
+function HistoryCard({ filter }: Props) {
   const { client } = useSession();
   const data = useData(JSON.stringify(filter), (signal) => client.setup.history({ ...filter, signal }), SLOW_MS);
   const { kind, name } = filter;
   return (
-    <Card title={title} note="newest first">
+    <Card title="Changes" note="newest first">
       <Loaded data={data}>
         {({ changes, next }) => (
           <>

@@ -5,7 +5,7 @@ import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Field, SelectField, VERBATIM } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
-import { Heading, Notice } from '../ui/parts.tsx';
+import { Heading } from '../ui/parts.tsx';
 import { CHAT_FORMATS, chatFormatOf } from './chat-address.ts';
 import { freeName, listIn, textOf, valueAt, withValue } from './draft.ts';
 import { saveSubscription, withProtocol } from './push-address.ts';
@@ -30,12 +30,12 @@ export function NoticesInvitation() {
   const isSetUp = list.subscriptions.some((one) => takesNotices(one) && one.problem === null);
   if (isSetUp) return null;
   return (
-    <Notice tone="info">
-      <div class="row wide">
-        Nobody is told when something goes wrong.
-        <a href={NOTICES_PATH}>Send notices to your chat</a>
-      </div>
-    </Notice>
+    <>
+      <span class="muted">Nobody is notified of problems.</span>
+      <a class="button" href={NOTICES_PATH}>
+        Send notices to your chat
+      </a>
+    </>
   );
 }
 
@@ -63,9 +63,9 @@ async function sendTest(client: ItemsClient): Promise<string> {
 }
 
 function adviceFor(status: number | null): string {
-  if (status === null) return 'Check the address, and that the service can reach it.';
+  if (status === null) return 'Check the URL, and that the service can reach it.';
   if (status === 400 || status === 415) return 'Check the format.';
-  return status < 500 ? 'Check that the address is complete, and still valid.' : 'The chat has a problem.';
+  return status < 500 ? 'Check that the URL is complete, and still valid.' : 'The chat has a problem.';
 }
 
 function Steps({ list }: { readonly list: SetupList }) {
@@ -80,7 +80,7 @@ function Steps({ list }: { readonly list: SetupList }) {
   const test = (): void => testing.run(async () => setId(await sendTest(client)));
   return (
     <>
-      <Step number={1} title="Paste the address of your chat" isDone={isReady}>
+      <Step number={1} title="Paste the URL of your chat" isDone={isReady}>
         {isReady ? (
           <div class="row">
             <p class="wraps">
@@ -116,7 +116,7 @@ function Steps({ list }: { readonly list: SetupList }) {
               {attempt?.result === 'delivered' && (
                 <p>
                   Look into the channel: if the notice is there, you are done. If not, change the format. To hear of a
-                  silent sender too, give <a href={pathTo('sources')}>its source</a> a longest normal pause.
+                  silent sender too, set “Warn me after a silence of” in <a href={pathTo('sources')}>its source</a>.
                 </p>
               )}
             </div>
@@ -165,7 +165,7 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
       others={hasAddress && <Cancel onClick={() => onEditing(false)} />}
     >
       <Field
-        label="Address"
+        label="Webhook URL"
         hint={
           hasAddress
             ? 'Leave it empty to keep the present one. Notices that wait go to a new one.'

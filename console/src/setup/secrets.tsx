@@ -93,7 +93,7 @@ function SourceSecretDialog({ stored, onClose }: DialogProps) {
   const { secret: hint, isOwnSecret } = guideFor(stored);
   return (
     <Dialog
-      title={`${hasSecret ? 'Roll' : 'Enter'} the secret of ${stored.name}`}
+      title={`${hasSecret ? 'Rotate' : 'Enter'} the secret of ${stored.name}`}
       help="docs/setup.md#secrets"
       onClose={onClose}
     >
@@ -127,7 +127,7 @@ const AuthorizationDialog = ({ stored, onClose }: DialogProps) => (
     <SecretForm
       stored={stored}
       label="Text of the header"
-      hint="Such as Bearer and a token. It is sent with each push, and discarded if the address gets another host."
+      hint="Such as Bearer and a token. It is sent with each push, and discarded if the URL gets another host."
       verb="Save the header"
       secretsOf={(authorization) => ({ authorization })}
       others={<Cancel onClick={onClose} />}
@@ -152,7 +152,7 @@ const ROLL = {
 const UNLOCK = {
   title: 'Give up the stored secrets?',
   verb: 'Give them up',
-  text: 'Do this only if the set-up key is lost. Check the address first: an entry that was changed in Redis looks the same.',
+  text: 'Do this only if the encryption key is lost. Check the URL first: a subscription that was changed in Redis looks the same.',
 };
 const REMOVE_HEADER = { title: 'Remove the header?', verb: 'Remove it', text: 'Pushes are then sent without it.' };
 
@@ -195,8 +195,8 @@ export function Secrets({ stored }: Entry) {
       </p>
       <div class="row">
         {isSource &&
-          button(count === 0 || stored.problem ? 'Enter the secret' : 'Roll the secret', () => setEdited(stored))}
-        {signsItself && asking('Roll the secret', { generate: true, keep: 1 }, ROLL)}
+          button(count === 0 || stored.problem ? 'Enter the secret' : 'Rotate the secret', () => setEdited(stored))}
+        {signsItself && asking('Rotate the secret', { generate: true, keep: 1 }, ROLL)}
         {count > 1 && asking('Remove the old secret', { keep: 1 }, REMOVE_OLD)}
         {!isSource && button('Set Authorization', () => setEdited(stored))}
         {hasAuthorization && asking('Remove Authorization', { authorization: null }, REMOVE_HEADER)}

@@ -71,9 +71,14 @@ export function SenderFields({ senders, ...draft }: Props) {
         </div>
       )}
       {scheme === 'token' && (
-        <Member {...draft} path="verify.in" label="Place of the token" hint="Such as query:token or header:x-token" />
+        <Member
+          {...draft}
+          path="verify.in"
+          label="Location of the token"
+          hint="Such as query:token or header:x-token"
+        />
       )}
-      {scheme === 'none' && <Notice tone="warn">Everybody who knows the address can then post events.</Notice>}
+      {scheme === 'none' && <Notice tone="warn">Everybody who knows the URL can then post events.</Notice>}
     </>
   );
 }
@@ -85,14 +90,14 @@ export const SourceFields = ({ senders, ...draft }: Props) => (
       {...draft}
       path="dedupKey"
       read={(text) => oneOrListIn(listIn(text).map(keyPlaceOf).join())}
-      label="Recognise repeats by"
+      label="Recognise duplicates by"
       hint="Such as body:/id or header:x-request-id. If empty, the id of a listed sender decides, or else the content."
     />
     <Member
       {...draft}
       path="expectEvery"
-      label="Longest normal pause"
-      hint="Such as 1h or 2d. After a longer silence, the source is reported as quiet."
+      label="Warn me after a silence of"
+      hint="Such as 1h or 2d. If no webhook arrives for this long, you get a notice."
     />
     <Member
       {...draft}

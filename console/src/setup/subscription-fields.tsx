@@ -20,7 +20,7 @@ const RESIGNED = 'Re-signed with the secret of the source. A handler that has th
 export const waysFor = (sender: string, original = RESIGNED): Options => [
   ['original', sender === 'the sender' ? 'Pushed as they came' : `Pushed as ${sender} sent them`, original],
   ['item', 'Pushed as JSON', 'One form for all sources, signed by this service with a new secret.'],
-  [PULL, 'Pulled by my workers', 'Your program asks for events, and needs no address.'],
+  [PULL, 'Pulled by my workers', 'Your program asks for events, and needs no URL.'],
 ];
 
 const OWN_BODY = ['body', 'Pushed with my own body', 'A chat message, or what another API expects.'] as const;
@@ -91,7 +91,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
             }
           />
           <Checkbox
-            label="The address has a secret in it: encrypt it, and never show it again"
+            label="The URL has a secret in it: encrypt it, and never show it again"
             value={isSecretAddress}
             onChange={onSecretAddress}
           />
@@ -214,9 +214,9 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
         {...draft}
         path="orderKey"
         read={placeOf}
-        label="Keep the order for each"
+        label="Deliver in order by"
         list={places}
-        hint="A place such as /data/object/id. Events with the same value there come one after the other. If empty, none waits for another."
+        hint="The order key: a field such as /data/object/id. Events with the same value there come one after the other. If empty, none waits for another."
       />
       {(entry['orderKey'] !== undefined || then !== '') && (
         <div class="halves">
@@ -231,7 +231,7 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
               {...draft}
               path="outdated.version"
               read={(text) => oneOrListIn(listIn(text).map(placeOf).join())}
-              label="Place of its version"
+              label="Field with its version"
               list={places}
               required={valueAt(entry, 'outdated.steps') === undefined}
               hint="A whole number or a time, such as /created for Stripe."

@@ -65,16 +65,16 @@ export function WithSetup({ children }: { readonly children: (list: SetupList) =
 function Unavailable({ list }: { readonly list: SetupList | null }) {
   if (list !== null) {
     return (
-      <Empty icon="alert" title="The set-up cannot be changed from here">
+      <Empty icon="alert" title="The configuration cannot be changed from here">
         <p>{sentence(list.unavailable?.detail ?? '')}</p>
         <Help section="docs/setup.md#permissions" />
       </Empty>
     );
   }
   return (
-    <Empty icon="alert" title="This key cannot change the set-up">
+    <Empty icon="alert" title="This API key cannot change the configuration">
       <p>
-        That needs a key with the scope <code>setup</code>, and without a space. An operator creates one with the
+        That needs an API key with the scope <code>setup</code>, and without a space. An operator creates one with the
         command below. Then sign out, and sign in with it.
       </p>
       <pre class="command">{CREATE_KEY}</pre>

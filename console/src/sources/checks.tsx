@@ -17,12 +17,12 @@ const REASONS: Readonly<Record<string, string>> = {
 export function Checks({ name }: { readonly name: string }) {
   const { client } = useSession();
   const data = useData(name, (signal) => client.source(name).checks({ signal }), 2 * LIVE_MS);
+  if (!data.value?.length) return null;
   return (
-    <Card title="Checks of the address" note="newest first; they had no event, and were not saved">
+    <Card title="Verification handshakes" note="requests without an event, which were not saved; newest first">
       <Loaded data={data}>
         {(checks) => (
           <>
-            {checks.length === 0 && <p class="card-foot muted">None lately.</p>}
             {checks.map((check) => (
               <details class="rejection" key={`${check.at} ${check.requestId}`}>
                 <summary>
@@ -31,7 +31,7 @@ export function Checks({ name }: { readonly name: string }) {
                     <Clock at={check.at} />
                   </span>
                   <Badge tone={check.reason === 'query-ignored' ? 'warn' : 'plain'}>
-                    {REASONS[check.reason] ?? 'Check'}
+                    {REASONS[check.reason] ?? 'Handshake'}
                     {check.count > 1 && ` × ${number(check.count)}`}
                   </Badge>
                   <span>{sentence(check.detail)}</span>

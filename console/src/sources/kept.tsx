@@ -47,7 +47,7 @@ export function KeptCard({ name, kept, title }: Props & { readonly title: string
       {count > 0 && valid === 0 && <SecretCorrection name={name} />}
       {notKept.length > 0 && (
         <Notice tone={notKept.every(({ reason }) => reason === 'no-signature') ? 'plain' : 'warn'}>
-          <strong>Not kept. Only their sender can send them again:</strong>
+          <strong>These cannot be recovered. Only their sender can send them again:</strong>
           {notKept.map(({ reason, count: lost, firstAt }) => (
             <p key={reason}>
               {counted(lost, 'request')} since <Clock at={firstAt} /> {notKeptText(reason)}.
@@ -97,10 +97,11 @@ function Verdict({ count, valid, mayAccept }: KeptWebhooks & { readonly mayAccep
     return (
       <Notice tone="plain">
         <strong>
-          {all} {count === 1 ? 'is kept, and is not' : 'are kept, and none is'} valid with the present secret.
+          {all} {count === 1 ? 'is stored for recovery, but is not' : 'are stored for recovery, but none is'} valid with
+          the present secret.
         </strong>
         <p>
-          If the secret is wrong, correct it. If a second endpoint of the sender posts here, add its secret with “Roll
+          If the secret is wrong, correct it. If a second endpoint of the sender posts here, add its secret with “Rotate
           the secret”, and keep both. You can then accept them here. Otherwise they are not the sender's.
         </p>
       </Notice>
@@ -124,7 +125,7 @@ export function messageFor({ valid, saved, duplicate, erased, checks }: Acceptan
     [saved, 'saved'],
     [duplicate, 'saved before'],
     [erased, 'erased meanwhile'],
-    [checks, 'only checked the address'],
+    [checks, 'only verified the URL'],
   ] as const;
   const texts = details.filter(([count]) => count > 0).map(([count, text]) => `${number(count)} ${text}`);
   return good(`Accepted ${counted(valid, 'webhook')}${saved === valid ? '' : `: ${texts.join(', ')}`}.`);
@@ -144,7 +145,7 @@ function DiscardDialog({ name, kept: { count, valid }, onClose }: Props & { read
     >
       <p>
         {count > 0 && 'They are deleted for good, and cannot be accepted afterwards. '}
-        The counts of those that were not kept start again.
+        The counts of those that cannot be recovered start again.
       </p>
       {valid !== null && valid > 0 && <Notice tone="warn">{validText(valid, count)}, and would be lost.</Notice>}
       <div class="row end">

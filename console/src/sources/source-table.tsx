@@ -28,7 +28,7 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
   const rows = sources.map((source) => {
     const { name, lastEventAt, lastHour, savedPerMinute } = source;
     const page = pathTo('sources', name);
-    const last = lastEventAt === null ? 'none known' : <Ago at={lastEventAt} />;
+    const last = lastEventAt === null ? 'None recorded' : <Ago at={lastEventAt} />;
     const { period = 'forever' } = retentionOf(source) ?? {};
     return [
       name,
@@ -45,7 +45,7 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
         </p>
         {period !== 'forever' && <p class="muted small">Events kept {period}</p>}
       </>,
-      <Copyable key="address" text={addressOf(source, access)} what={`the address of ${name}`} />,
+      <Copyable key="address" text={addressOf(source, access)} what={`the URL of ${name}`} />,
       <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
         {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
       </a>,
@@ -62,6 +62,6 @@ export function SourceTable({ sources }: { readonly sources: readonly SourceStat
     ] as const;
   });
   return (
-    <Table titles={['Source', 'Address', 'Last event', '#Rate now', '#Saved', '#Repeats', '#Rejected']} rows={rows} />
+    <Table titles={['Source', 'URL', 'Last event', '#Rate now', '#Saved', '#Duplicates', '#Rejected']} rows={rows} />
   );
 }

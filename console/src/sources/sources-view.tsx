@@ -1,11 +1,12 @@
 // All sources, and one source.
+import { useState } from 'preact/hooks';
 import type { SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
 import { toneOf } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, go, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
-import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
+import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
 import { TestEventButton } from '../setup/test-event.tsx';
 import { connectPath, entryIn, formPath, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
@@ -23,11 +24,12 @@ import { checkText, isQuiet, retentionOf, unsavedOf } from './source-texts.ts';
 
 const CURVES = [
   ['saved', 'Saved', 'plot-main'],
-  ['duplicate', 'Repeats', 'plot-quiet'],
+  ['duplicate', 'Duplicates', 'plot-quiet'],
   ['rejected', 'Rejected', 'plot-bad'],
 ] as const;
 /** Each asks for its rejected requests. The others show them on their own pages. */
 const MAX_WITH_REJECTIONS = 4;
+const SHOWN_REJECTIONS = 5;
 
 function useSources() {
   const { client } = useSession();
@@ -43,7 +45,7 @@ export function SourcesView() {
       <Heading
         title="Sources"
         help="docs/webhooks.md"
-        about="Each one is an address for the webhooks of a sender. The counts are of the last hour."
+        about="Each one is a URL for the webhooks of a sender. The counts are of the last hour."
       >
         {access.space === null && (
           <>
@@ -60,15 +62,17 @@ export function SourcesView() {
       <UnknownNames />
       <Loaded data={data}>
         {(sources) => (
-          <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
+          <>
+            <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
+            {sources.filter(hasKept).map(({ name, kept }) => (
+              <KeptCard key={name} name={name} kept={kept} title={`Recover rejected webhooks of ${name}`} />
+            ))}
+            {rejecting.map(({ name }) => (
+              <Rejections key={name} name={name} title={`Rejected by ${name}`} />
+            ))}
+          </>
         )}
       </Loaded>
-      {data.value?.filter(hasKept).map(({ name, kept }) => (
-        <KeptCard key={name} name={name} kept={kept} title={`Kept by ${name}`} />
-      ))}
-      {rejecting.map(({ name }) => (
-        <Rejections key={name} name={name} title={`Rejected by ${name}`} limit={5} />
-      ))}
     </>
   );
 }
@@ -89,7 +93,7 @@ function UnknownNames() {
 const NoSources = () => (
   <Empty title="No sources yet">
     <p>
-      To receive webhooks, <a href={connectPath()}>connect a sender</a>. Its address then appears here.
+      To receive webhooks, <a href={connectPath()}>connect a sender</a>. Its URL then appears here.
     </p>
   </Empty>
 );
@@ -102,12 +106,12 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
   const isTaken = list?.subscriptions
     .filter(isOwn)
     .some(({ entry }) => entry['space'] === undefined && [entry['sources'] ?? name].flat().includes(name));
-  const { origin, entry: definition } = entryIn(list, 'sources', name) ?? {};
-  const isUnfinished = origin === 'stored' && definition?.['space'] === undefined && !isTaken;
+  const { origin, problem, entry: definition } = entryIn(list, 'sources', name) ?? {};
+  const isUnfinished = origin === 'stored' && problem === null && definition?.['space'] === undefined && !isTaken;
   const source = data.value?.find((one) => one.name === name);
   const about = source && (
     <span class="row wide">
-      <Copyable text={addressOf(source, access)} what="the address" />
+      <Copyable text={addressOf(source, access)} what="the URL" />
       {checkText(source)}
     </span>
   );
@@ -141,25 +145,28 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
             ) : (
               <div class="card">
                 <Empty icon="search" title="No source has this name">
-                  <p>It may have been removed, or belong to another space than your key.</p>
+                  <p>It may have been removed, or belong to another space than your API key.</p>
                 </Empty>
               </div>
             )
           ) : (
             <>
-              {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Kept webhooks" />}
+              {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Recover rejected webhooks" />}
               <ErasureNotices {...source} />
               <Figures {...source} />
+              <Rejections name={name} title="Rejected requests" />
               <EntryCard {...setup} />
-              <TrafficCard
-                title="Webhooks"
-                query={place.query}
-                curves={CURVES}
-                load={(range, signal) => client.source(name).traffic(range, { signal })}
-              />
-              <Rejections name={name} title="Rejected requests" limit={Infinity} />
+              {source.lastEventAt === null && source.lastRejection === null ? (
+                <p class="muted">If a webhook is missing, check that its sender has exactly the URL above.</p>
+              ) : (
+                <TrafficCard
+                  title="Webhooks"
+                  query={place.query}
+                  curves={CURVES}
+                  load={(range, signal) => client.source(name).traffic(range, { signal })}
+                />
+              )}
               <Checks name={name} />
-              <EntryHistory {...setup} />
             </>
           )
         }
@@ -174,7 +181,7 @@ function Figures(source: SourceState) {
     <div class="figures">
       <Figure
         label="Last event"
-        value={lastEventAt === null ? 'none known' : <Ago at={lastEventAt} />}
+        value={lastEventAt === null ? 'None recorded' : <Ago at={lastEventAt} />}
         note={expectEverySeconds === null ? '' : `expected every ${duration(expectEverySeconds * 1_000)}`}
         tone={isQuiet(source) ? 'warn' : 'plain'}
         href={eventsPath({ source: name })}
@@ -185,7 +192,7 @@ function Figures(source: SourceState) {
         note={`in the last hour${savedPerMinute?.peak > 0 ? `, up to ${rate(savedPerMinute.peak)}` : ''}`}
         href={lastHourPath(source)}
       />
-      <Figure label="Repeats" value={number(lastHour.duplicate)} note="recognised, not saved again" />
+      <Figure label="Duplicates" value={number(lastHour.duplicate)} note="recognised, not saved again" />
       <Figure
         label="Rejected"
         value={number(lastHour.rejected)}
@@ -216,25 +223,24 @@ const ErasureNotices = ({ problems = [] }: SourceState) =>
       </Notice>
     ));
 
-function Rejections({ name, title, limit }: { readonly name: string; readonly title: string; readonly limit: number }) {
+function Rejections({ name, title }: { readonly name: string; readonly title: string }) {
   const { client } = useSession();
   const data = useData(name, (signal) => client.source(name).rejections({ signal }), 2 * LIVE_MS);
+  const [limit, setLimit] = useState(SHOWN_REJECTIONS);
+  if (!data.value?.length) return null;
   return (
     <Card title={title} note="newest first">
       <Loaded data={data}>
         {(rejections) => (
           <>
-            {rejections.length === 0 && (
-              <Empty icon="check" title="No request was rejected lately">
-                <p>If a webhook is missing, check that its sender has exactly this address.</p>
-              </Empty>
-            )}
             {rejections.slice(0, limit).map((rejection) => (
               <RejectionRow key={`${rejection.at} ${rejection.requestId}`} rejection={rejection} />
             ))}
             {rejections.length > limit && (
               <p class="card-foot">
-                <a href={pathTo('sources', name)}>All {rejections.length} recent ones</a>
+                <button class="button" onClick={() => setLimit(Infinity)}>
+                  Show all {rejections.length}
+                </button>
               </p>
             )}
           </>

@@ -5,7 +5,7 @@ import { capitalised, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
 
-export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed'> &
+export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed' | 'pausedUntil'> &
   Pick<SubscriptionState, 'unread' | 'missed'> &
   Partial<Pick<SubscriptionState, 'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'lastFailure'>>;
 
@@ -78,6 +78,6 @@ export function BacklogTable({ backlogs }: { readonly backlogs: readonly Backlog
       count('done', countText(backlog, 'done')),
     ] as const;
   });
-  const titles = ['Subscription', 'State', '#Behind', '#Unread', '#At workers', '#Waiting', '#Parked'];
+  const titles = ['Subscription', 'State', '#Lag', '#Queued', '#Sending', '#Waiting', '#Parked'];
   return <Table titles={hasDone ? [...titles, '#Delivered'] : titles} rows={rows} />;
 }

@@ -8,7 +8,7 @@ import { useSession } from '../session.ts';
 import { Action, bad, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Badge, Card, Empty, Loading } from '../ui/parts.tsx';
+import { Badge, Card, Loading } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { isSetUp } from './backlog.tsx';
@@ -22,13 +22,13 @@ export function ErrorGroupsCard({ state, title }: { readonly state: Subscription
   const hint = `${parked > 0} ${waiting > 0}`;
   const mayRetry = access.may.manage && isSetUp(state);
   const data = useData(name, (signal) => client.subscription(name).errors({ signal }), 3 * LIVE_MS, hint);
+  if (!data.value?.groups.length && parked === 0) return null;
   return (
     <Card title={title} note="failing and parked events, by their last error">
       <Loaded data={data}>
         {({ groups, isComplete }) => (
           <>
-            {groups.length === 0 &&
-              (parked > 0 ? <Loading /> : <Empty icon="check" title="Nothing is failing or parked" />)}
+            {groups.length === 0 && <Loading />}
             {groups.map((group) => (
               <Group key={group.id} name={name} group={group} mayRetry={mayRetry} />
             ))}

@@ -18,7 +18,7 @@ export function setupRows(setup: SubscriptionSetup): Rows {
     `. Later ones ${whenParked === 'wait' ? 'wait for' : 'pass'} a parked one.`,
   ];
   return [
-    ['Address', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
+    ['Endpoint', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
     ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
     ...(delaySeconds === undefined ? [] : [['Delay', delayText(delaySeconds, gathersBursts(setup))] as const]),
     ['Retries', retryText(setup)],
@@ -45,7 +45,7 @@ const Address = ({ address, as, hasBody }: Push) => (
     {address === null ? 'It is a secret, and not shown.' : <code>{address}</code>}
     <p class="muted">
       It gets {hasBody ? 'a body of its own, with values of the event' : (FORMS[as] ?? 'each notice as a message')}.
-      {address?.includes('…') && ' The rest of the address could be a secret, and is not shown.'}
+      {address?.includes('…') && ' The rest of the URL could be a secret, and is not shown.'}
     </p>
   </>
 );
@@ -89,5 +89,5 @@ function retryText({ retryAfterSeconds, parkAfter }: SubscriptionSetup): string 
 
 function limitsText({ concurrency, perSecond, timeoutSeconds }: Push): string {
   const rate = perSecond === null ? '' : `, and ${rateText(perSecond)}`;
-  return `${counted(concurrency, 'request')} at a time${rate}. The receiver has ${exactDuration(timeoutSeconds)} to answer.`;
+  return `${counted(concurrency, 'request')} at a time${rate}. The handler has ${exactDuration(timeoutSeconds)} to answer.`;
 }

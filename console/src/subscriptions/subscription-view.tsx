@@ -1,17 +1,18 @@
 // One subscription: how far it is, its errors, and its deliveries over time.
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { SubscriptionState } from '../../../client/index.ts';
-import { counted, number } from '../format.ts';
+import { counted, number, sentence } from '../format.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
-import { EntryCard, EntryHistory, EntryProblem } from '../setup/entry-card.tsx';
-import { useSetup } from '../setup/use-setup.tsx';
+import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
+import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Help } from '../ui/help.tsx';
 import { sectionFor } from '../../../src/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Figure, Heading, Notice } from '../ui/parts.tsx';
+import { Figure, Heading, Notice, type Tone } from '../ui/parts.tsx';
 import { Ago, Clock } from '../ui/time.tsx';
 import { TrafficCard } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
@@ -26,6 +27,15 @@ const CURVES = [
   ['delivered', 'Delivered', 'plot-good'],
   ['failed', 'Failed', 'plot-bad'],
 ] as const;
+
+const LIMITS: Readonly<Record<string, string>> = {
+  'waiting-items': 'too many retries',
+  'parked-items': 'too many parked events',
+  'order-queue': 'an order key',
+  pause: 'a pause',
+  concurrency: 'the limit of parallel requests',
+  rate: 'the rate limit',
+};
 
 export function SubscriptionView({ name, place }: { readonly name: string; readonly place: Route }) {
   const { client, access } = useSession();
@@ -62,21 +72,26 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
           </button>
         )}
       </Heading>
-      <EntryProblem {...entry} />
+      {(state === undefined || !isSetUp(state)) && <EntryProblem {...entry} />}
       <Loaded data={data}>
         {(loaded) => (
           <>
-            {isSetUp(loaded) ? <Notices {...loaded} /> : <RemovedNotice {...loaded} />}
+            {isSetUp(loaded) ? (
+              <Notices {...loaded} cause={entryIn(entry.list, 'subscriptions', name)?.problem?.detail} />
+            ) : (
+              <RemovedNotice {...loaded} />
+            )}
             <Figures {...loaded} />
             <ErrorGroupsCard state={loaded} title="Errors" />
             <EntryCard {...entry} rows={loaded.setup ? setupRows(loaded.setup) : undefined} />
-            <TrafficCard
-              title="Attempts"
-              query={place.query}
-              curves={CURVES}
-              load={(range, signal) => subscription.traffic(range, { signal })}
-            />
-            <EntryHistory {...entry} />
+            {(loaded.done !== 0 || loaded.lastFailure !== null) && (
+              <TrafficCard
+                title="Attempts"
+                query={place.query}
+                curves={CURVES}
+                load={(range, signal) => subscription.traffic(range, { signal })}
+              />
+            )}
             {isPausing && <PauseDialog state={loaded} onClose={() => setPausing(false)} />}
             {isReplaying && <ReplayDialog state={loaded} onClose={() => setReplaying(false)} />}
           </>
@@ -100,7 +115,21 @@ function PauseButton({ name, pausedAt }: SubscriptionState) {
   );
 }
 
-function Notices(state: SubscriptionState) {
+const banner = (tone: Tone, texts: readonly ComponentChildren[]) => {
+  const shown = texts.filter(Boolean);
+  return (
+    shown.length > 0 && (
+      <Notice tone={tone}>
+        {shown.map((text, index) => (
+          <p key={index}>{text}</p>
+        ))}
+      </Notice>
+    )
+  );
+};
+
+/** `cause` is an error in its configuration. The push workers report the same one as its problem. */
+function Notices({ cause, ...state }: SubscriptionState & { readonly cause: string | undefined }) {
   const { problem, warnings = [], pausedAt, pausedBy, pausedUntil, missed, outdated } = state;
   const slow = state.problems?.find(({ kind }) => kind === 'subscription-slow');
   return (
@@ -111,38 +140,28 @@ function Notices(state: SubscriptionState) {
           {pausedUntil ? ['continues by itself at ', <Clock key="end" at={pausedUntil} />] : 'is resumed'}.
         </Notice>
       )}
-      {problem !== null && <Notice tone="bad">{problem}</Notice>}
-      {slow && (
-        <Notice tone="bad">
-          {slow.text} <Help section={sectionFor(slow)} />
-        </Notice>
-      )}
-      {pausedUntil && !pausedAt && (
-        <Notice tone="warn">
-          Its consumer has asked for a pause. It goes on <Ago at={pausedUntil} />.
-        </Notice>
-      )}
-      {missed !== null && missed > 0 && (
-        <Notice tone="warn">
-          It has missed {counted(missed, 'event')}, because their contents expired or were lost.
-        </Notice>
-      )}
-      {outdated && outdated.unversioned > 0 && (
-        <Notice tone="warn">
-          It has delivered {counted(outdated.unversioned, 'event')} without a version that it could compare.
-        </Notice>
-      )}
-      {outdated && outdated.forgottenEarly > 0 && (
-        <Notice tone="warn">
-          It has forgotten the versions of {counted(outdated.forgottenEarly, 'object')} early, because there were too
-          many.
-        </Notice>
-      )}
-      {warnings.map((warning) => (
-        <Notice key={warning} tone="warn">
-          {warning}
-        </Notice>
-      ))}
+      {banner('bad', [
+        cause === undefined ? problem : sentence(cause),
+        slow && (
+          <>
+            {slow.text} <Help section={sectionFor(slow)} />
+          </>
+        ),
+      ])}
+      {banner('warn', [
+        pausedUntil &&
+          !pausedAt && ['Its consumer has asked for a pause. It goes on ', <Ago key="end" at={pausedUntil} />, '.'],
+        missed !== null &&
+          missed > 0 &&
+          `It has missed ${counted(missed, 'event')}, because their contents expired or were lost.`,
+        outdated &&
+          outdated.unversioned > 0 &&
+          `It has delivered ${counted(outdated.unversioned, 'event')} without a version that it could compare.`,
+        outdated &&
+          outdated.forgottenEarly > 0 &&
+          `It has forgotten the versions of ${counted(outdated.forgottenEarly, 'object')} early, because there were too many.`,
+        ...warnings,
+      ])}
     </>
   );
 }
@@ -155,7 +174,8 @@ function Figures(state: SubscriptionState) {
   return (
     <div class="figures">
       <Figure
-        label="Behind"
+        label="Lag"
+        apiName="behindSeconds"
         value={behindText(backlog)}
         note={
           !isSetUp(state)
@@ -169,12 +189,13 @@ function Figures(state: SubscriptionState) {
         href={eventsPath({ subscription: name, since: oldest })}
       />
       <Figure
-        label="Unread"
+        label="Queued"
+        apiName="unread"
         value={countText(backlog, 'unread')}
-        note={limit ? `held back by ${limit}` : 'not taken yet'}
+        note={limit ? `held back by ${LIMITS[limit] ?? limit}` : 'not tried yet'}
         href={pathOf('unread')}
       />
-      <Figure label="At workers" value={number(leased)} note="being handled" href={pathOf('leased')} />
+      <Figure label="Sending" apiName="leased" value={number(leased)} note="being handled" href={pathOf('leased')} />
       <Figure
         label="Waiting"
         value={number(waiting)}
@@ -185,7 +206,7 @@ function Figures(state: SubscriptionState) {
       <Figure
         label="Parked"
         value={number(parked)}
-        note="until you send them"
+        note="failed, and not retried"
         tone={parked > 0 && isSetUp(state) ? 'bad' : 'plain'}
         href={pathOf('parked')}
       />

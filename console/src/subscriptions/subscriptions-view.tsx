@@ -42,14 +42,16 @@ export function SubscriptionsView() {
       </Heading>
       <Loaded data={data}>
         {(states) => (
-          <div class="card">
-            {states.length === 0 ? <NoSubscriptions /> : <BacklogTable backlogs={states.map(backlogOf)} />}
-          </div>
+          <>
+            <div class="card">
+              {states.length === 0 ? <NoSubscriptions /> : <BacklogTable backlogs={states.map(backlogOf)} />}
+            </div>
+            {failing.map((state) => (
+              <ErrorGroupsCard key={state.name} state={state} title={`Errors in ${state.name}`} />
+            ))}
+          </>
         )}
       </Loaded>
-      {failing.map((state) => (
-        <ErrorGroupsCard key={state.name} state={state} title={`Errors in ${state.name}`} />
-      ))}
     </>
   );
 }

@@ -109,13 +109,17 @@ type FigureProps = {
   readonly note?: ComponentChildren;
   readonly tone?: Tone | undefined;
   readonly href?: string | undefined;
+  /** If the API has another word than the label. */
+  readonly apiName?: string;
 };
 
 /** A large number, as a link to what it counts. */
-export function Figure({ label, value, note, tone = 'plain', href }: FigureProps) {
+export function Figure({ label, value, note, tone = 'plain', href, apiName }: FigureProps) {
   const content = (
     <>
-      <span class="muted">{label}</span>
+      <span class="muted" title={apiName && `In the API: ${apiName}`}>
+        {label}
+      </span>
       <b class={tone}>{value}</b>
       <small class="muted">{note}</small>
     </>

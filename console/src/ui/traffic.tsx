@@ -35,6 +35,7 @@ export function TrafficCard<Count extends string>({ title, query, load, curves }
   const stepMs = (data.value?.stepSeconds ?? 0) * 1_000;
   const step = stepMs === 60_000 ? 'minute' : duration(stepMs);
   const start = points.length < all.length ? `; none in the last ${range} before ${minuteText(fromMs)}` : '';
+  if (data.value === undefined && data.error !== null) return <Loaded data={data}>{() => null}</Loaded>;
   return (
     <Card
       title={title}

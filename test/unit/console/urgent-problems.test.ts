@@ -3,17 +3,27 @@ import { expect, test } from 'vitest';
 import type { OpenProblem } from '../../../client/index.ts';
 import { byUrgency } from '../../../console/src/events/urgent-problems.ts';
 
-const having = (...kinds: string[]) => kinds.map((kind) => ({ problems: [{ kind } as OpenProblem] }));
+const having = (...kinds: string[]) => kinds.map((kind) => ({ problems: [{ kind, name: kind } as OpenProblem] }));
+const of = (name: string, ...kinds: string[]) => ({ problems: kinds.map((kind) => ({ kind, name }) as OpenProblem) });
 
 test('a handler that is down comes first, and rejected requests last', () => {
   const subscriptions = having('items-parked', 'items-missed', 'items-failing', 'subscription-stopped');
-  const sources = having('source-rejections', 'source-quiet', 'source-rejected', 'source-repeats');
+  const sources = having('source-rejections', 'unknown-source', 'source-quiet', 'source-rejected', 'source-repeats');
   expect(byUrgency(subscriptions, sources).map(({ kind }) => kind)).toEqual([
     'subscription-stopped',
     'items-parked',
     'items-failing',
     'source-rejected',
     'source-quiet',
+    'unknown-source',
     'source-rejections',
+  ]);
+});
+
+test('a stopped subscription is named once, and not again for the events that wait', () => {
+  const subscriptions = [of('erp', 'subscription-stopped', 'subscription-behind'), of('crm', 'items-failing')];
+  expect(byUrgency(subscriptions, [])).toEqual([
+    { kind: 'subscription-stopped', name: 'erp' },
+    { kind: 'items-failing', name: 'crm' },
   ]);
 });
