@@ -5,8 +5,9 @@ import type { ChatFormat } from '../subscriptions/push-target.ts';
 import { type Destination, type Prepared, requestFor } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
 
-/** With every character escaped, and with a link, it fits into the 2,000 characters of Discord and the 4,096 bytes of ntfy. */
+/** With every character escaped, and with its links, it fits into the 2,000 characters of Discord and the 4,096 bytes of ntfy. */
 const MAX_TEXT_LENGTH = 750;
+/** Of both links together. */
 const MAX_URL_LENGTH = 450;
 /** The flag SUPPRESS_EMBEDS of Discord. */
 const NO_PREVIEW = 4;
@@ -18,33 +19,46 @@ const TITLES: Readonly<Record<Notice['state'], string>> = {
   closed: 'Closed',
 };
 
-/** `link` is null while the address of the console is unknown. The text then names the path. */
-type Message = { readonly title: string; readonly text: string; readonly link: string | null };
+/** Both links are null while the URL of the console is unknown. The text then names the path. */
+type Message = {
+  readonly title: string;
+  readonly text: string;
+  readonly link: string | null;
+  readonly manual: string | null;
+};
 type Written = { readonly body: string; readonly headers?: Readonly<Record<string, string>> };
 
 const linesOf = (...lines: readonly (string | null)[]): string => lines.filter((line) => line !== null).join('\n');
+/** The link to the console is always the last line. */
+const withLinks = (text: string, { link, manual }: Message): string =>
+  linesOf(text, manual && `Manual: ${manual}`, link);
 
 /** Mattermost takes the format of Slack, but ignores `mrkdwn`: it always reads Markdown and mentions. */
 const MATTERMOST_PATH = /\/hooks\/[a-z\d]{26}$/;
 const withoutMarkdown = (text: string): string =>
   text.replaceAll(/[\\*_~`[\]$]/g, String.raw`\$&`).replaceAll('@', '@\u200b');
 
-const textFor = (chat: ChatFormat, { title, text, link }: Message, url: URL): string => {
+const textFor = (chat: ChatFormat, message: Message, url: URL): string => {
   const escape = escapeAfter('', 'text', syntaxOf(chat, 'text', {}, url));
-  return linesOf(escape(`${title}: ${text}`), link && escape(link));
+  return withLinks(`${message.title}: ${message.text}`, message)
+    .split('\n')
+    .map((line) => escape(line))
+    .join('\n');
 };
 
 const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Written>> = {
-  slack({ title, text, link }, url) {
+  slack(message, url) {
+    const { title, text } = message;
     const plain = MATTERMOST_PATH.test(url.pathname) ? withoutMarkdown(text) : text;
-    const escaped = escapeForSlack(linesOf(`${title}: ${plain}`, link));
+    const escaped = escapeForSlack(withLinks(`${title}: ${plain}`, message));
     return { body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
   },
-  discord({ title, text, link }) {
-    const content = linesOf(`**${title}:** ${text.replaceAll(/[\\*_~`|<>[\]@]/g, String.raw`\$&`)}`, link);
+  discord(message) {
+    const { title, text } = message;
+    const content = withLinks(`**${title}:** ${text.replaceAll(/[\\*_~`|<>[\]@]/g, String.raw`\$&`)}`, message);
     return { body: JSON.stringify({ content, allowed_mentions: { parse: [] }, flags: NO_PREVIEW }) };
   },
-  teams({ title, text, link }) {
+  teams({ title, text, link, manual }) {
     // A TextBlock reads Markdown, and a TextRun does not. Both replace {{DATE(…)}}.
     const run = { type: 'TextRun', text: text.replaceAll(/\{(?=\{)/g, '{ ') };
     const content = {
@@ -55,7 +69,9 @@ const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Writt
         { type: 'TextBlock', text: title, weight: 'Bolder', wrap: true },
         { type: 'RichTextBlock', inlines: [run] },
       ],
-      actions: link === null ? [] : [{ type: 'Action.OpenUrl', title: 'Open the console', url: link }],
+      actions: Object.entries({ 'Open the console': link, 'Read the manual': manual }).flatMap(([label, url]) =>
+        url === null ? [] : [{ type: 'Action.OpenUrl', title: label, url }],
+      ),
     };
     const attachments = [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }];
     return { body: JSON.stringify({ type: 'message', attachments }) };
@@ -65,16 +81,17 @@ const WRITERS: Readonly<Record<ChatFormat, (message: Message, url: URL) => Writt
     body: JSON.stringify({ text: textFor('telegram', message, url), link_preview_options: { is_disabled: true } }),
   }),
   'google-chat': (message, url) => ({ body: JSON.stringify({ text: textFor('google-chat', message, url) }) }),
-  gotify({ title, text, link }) {
+  gotify(message) {
+    const { title, text, link } = message;
     const extras = link === null ? {} : { extras: { 'client::notification': { click: { url: link } } } };
-    return { body: JSON.stringify({ title, message: linesOf(text, link), ...extras }) };
+    return { body: JSON.stringify({ title, message: withLinks(text, message), ...extras }) };
   },
-  text: ({ title, text, link }) => ({
-    body: linesOf(`${title}: ${text}`, link),
+  text: (message) => ({
+    body: withLinks(`${message.title}: ${message.text}`, message),
     headers: {
       'content-type': 'text/plain; charset=utf-8',
       title: 'Item integration',
-      ...(link !== null && { click: link }),
+      ...(message.link !== null && { click: message.link }),
     },
   }),
 };
@@ -110,7 +127,7 @@ export function chatRequestFor(format: ChatFormat, item: PulledItem, to: Destina
   );
 }
 
-function messageOf({ kind, state, text, url }: Notice): Message {
+function messageOf({ kind, state, text, url, manualUrl = '' }: Notice): Message {
   const href = url.length > MAX_URL_LENGTH ? undefined : URL.parse(url)?.href;
   const line = text.replaceAll(/[\p{Cc}\u2028\u2029]+/gu, ' ');
   const whole = url.startsWith('/') ? `${line} See ${url}` : line;
@@ -118,5 +135,6 @@ function messageOf({ kind, state, text, url }: Notice): Message {
     title: kind === 'test' ? 'Test' : kind === 'heartbeat' ? 'Heartbeat' : TITLES[state],
     text: whole.length > MAX_TEXT_LENGTH ? `${whole.slice(0, MAX_TEXT_LENGTH - 1).toWellFormed()}…` : whole,
     link: href ?? null,
+    manual: url.length + manualUrl.length > MAX_URL_LENGTH ? null : (URL.parse(manualUrl)?.href ?? null),
   };
 }

@@ -98,8 +98,8 @@ test('a wrong secret, a dead handler and a dead Redis are each told once', async
   for (const _ of [1, 2, 3]) expect(await post('orders', TOKEN)).toBe(201);
   await told(
     PROMISED,
-    new RegExp(`^Problem: Source shop has rejected.*secret.*\n${url}/console/sources/shop$`),
-    new RegExp(`^Problem: Subscription erp: 3 events are parked.*\n${url}/console/subscriptions/erp$`),
+    new RegExp(`^Problem: Source shop has rejected.*secret.*\nManual: .*\n${url}/console/sources/shop$`),
+    new RegExp(`^Problem: Subscription erp: 3 events are parked.*\nManual: .*\n${url}/console/subscriptions/erp$`),
   );
   expect(heartbeats()[0]).toMatch(/^Heartbeat: /);
 

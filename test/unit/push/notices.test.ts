@@ -11,6 +11,8 @@ import { useFakeTime } from '../../support/fake-time.ts';
 
 const ORIGIN = 'https://hooks.example';
 const LINK = `${ORIGIN}/console/sources/my_shop`;
+const MANUAL = `${ORIGIN}/manual/items#find-a-problem`;
+const LINKS = `Manual: ${MANUAL}\n${LINK}`;
 const MARKUP = '<!channel> @everyone *a* [b](c) & {{DATE(x)}}\n# ü';
 
 function requestIn(format: ChatFormat, text: string, origin: string | null = ORIGIN, path = '/hook?thread_id=7') {
@@ -24,19 +26,19 @@ function requestIn(format: ChatFormat, text: string, origin: string | null = ORI
 
 test('Slack gets its three signs escaped, and no markup', () => {
   const { json, headers } = requestIn('slack', MARKUP);
-  const text = `Problem: &lt;!channel&gt; @everyone *a* [b](c) &amp; {{DATE(x)}} # ü\n${LINK}`;
+  const text = `Problem: &lt;!channel&gt; @everyone *a* [b](c) &amp; {{DATE(x)}} # ü\n${LINKS}`;
   expect(json()).toEqual({ text, mrkdwn: false, unfurl_links: false });
   expect(headers).toMatchObject({ 'content-type': 'application/json', authorization: 'Bearer t' });
 });
 
 test('Mattermost gets the format of Slack with escaped Markdown, and no mention', () => {
   const { text } = requestIn('slack', '@all my_*shop* [a](b)', ORIGIN, `/hooks/${'a1'.repeat(13)}`).json();
-  expect(text).toBe(`Problem: @\u200ball ${String.raw`my\_\*shop\* \[a\](b)`}\n${LINK}`);
+  expect(text).toBe(`Problem: @\u200ball ${String.raw`my\_\*shop\* \[a\](b)`}\n${LINKS}`);
 });
 
 test('Discord gets escaped Markdown and no mentions, and is asked to confirm', () => {
   const { json, url } = requestIn('discord', MARKUP);
-  const content = `${String.raw`**Problem:** \<!channel\> \@everyone \*a\* \[b\](c) & {{DATE(x)}} # ü`}\n${LINK}`;
+  const content = `${String.raw`**Problem:** \<!channel\> \@everyone \*a\* \[b\](c) & {{DATE(x)}} # ü`}\n${LINKS}`;
   expect(json()).toEqual({ content, allowed_mentions: { parse: [] }, flags: 4 });
   expect(url.search).toBe('?thread_id=7&wait=true');
 });
@@ -46,7 +48,10 @@ test('Teams gets an Adaptive Card with the text in a run, which has no Markdown'
   const content = {
     type: 'AdaptiveCard',
     body: [{ text: 'Problem' }, { type: 'RichTextBlock', inlines }],
-    actions: [{ type: 'Action.OpenUrl', url: LINK }],
+    actions: [
+      { type: 'Action.OpenUrl', url: LINK },
+      { type: 'Action.OpenUrl', url: MANUAL },
+    ],
   };
   const attachments = [{ contentType: 'application/vnd.microsoft.card.adaptive', content }];
   expect(requestIn('teams', MARKUP).json()).toMatchObject({ type: 'message', attachments });
@@ -54,22 +59,22 @@ test('Teams gets an Adaptive Card with the text in a run, which has no Markdown'
 
 test('Telegram gets plain text without a mention, and keeps the chat of its URL', () => {
   const { json, url } = requestIn('telegram', '@admin <b>', ORIGIN, '/bot1/sendMessage?chat_id=7');
-  expect(json()).toEqual({ text: `Problem: @\u200badmin <b>\n${LINK}`, link_preview_options: { is_disabled: true } });
+  expect(json()).toEqual({ text: `Problem: @\u200badmin <b>\n${LINKS}`, link_preview_options: { is_disabled: true } });
   expect(url.search).toBe('?chat_id=7');
 });
 
 test('Google Chat gets only a text, without mentions and markup', () => {
-  expect(requestIn('google-chat', '<users/all> *a*').json()).toEqual({ text: `Problem: ‹users/all› ∗a∗\n${LINK}` });
+  expect(requestIn('google-chat', '<users/all> *a*').json()).toEqual({ text: `Problem: ‹users/all› ∗a∗\n${LINKS}` });
 });
 
 test('Gotify gets a plain message, which opens the console', () => {
   const extras = { 'client::notification': { click: { url: LINK } } };
-  expect(requestIn('gotify', '*a*').json()).toEqual({ title: 'Problem', message: `*a*\n${LINK}`, extras });
+  expect(requestIn('gotify', '*a*').json()).toEqual({ title: 'Problem', message: `*a*\n${LINKS}`, extras });
 });
 
 test('text is sent as it is, with the headers of ntfy, and names the path if the console has no known address', () => {
   expect(requestIn('text', 'a < ü')).toMatchObject({
-    body: `Problem: a < ü\n${LINK}`,
+    body: `Problem: a < ü\n${LINKS}`,
     headers: { 'content-type': 'text/plain; charset=utf-8', title: 'Item integration', click: LINK },
   });
   const { body, headers } = requestIn('text', 'Wrong.', null);
