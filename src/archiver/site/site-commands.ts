@@ -37,7 +37,9 @@ export async function runRecover(
 ): Promise<number> {
   const { config, own, undo } = opened;
   if (config.REDIS_USERNAME === 'archiver')
-    throw new ConfigError('recover saves items, so run it with the settings of an instance: see docs/second-site.md#recover');
+    throw new ConfigError(
+      'recover saves items, so run it with the settings of an instance: see docs/second-site.md#recover',
+    );
   const connect: RecoverDeps['connect'] = async () => {
     const store = undo.adopt(openCommandStore({ ...storeSettings(config), archive: own }), (open) => open.close(250));
     await readLayout(store).catch((error: Error) => {
