@@ -25,7 +25,8 @@ const MAX_TEXTS = 20;
 const MAX_RECEIPT_BYTES = 1_048_576;
 /** More ids are not worth copying from a message. */
 const MAX_QUOTED_IDS = 20;
-const HURRY = ' An operator can clean the archive and Redis at once with "./items erase --now".';
+const HURRY =
+  ' An operator can clean the archive and Redis at once with "./items erase --now". Without Docker, add --data and the folder of the data.';
 const ITEM_ID = /^\d+-\d+-\d+$/;
 
 export const erasePerson: Command = {

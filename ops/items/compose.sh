@@ -8,7 +8,9 @@ setting() { value_in "$settings" "$1"; }
 in_home() { case $1 in /*) say "$1" ;; \~/*) say "$HOME/${1#??}" ;; *) say "$home/${1#./}" ;; esac; }
 running() { docker compose ps --services --status running; }
 is_running() { [ -n "$(docker compose ps --quiet api)" ]; }
-need_running() { is_running || fail 'The service does not run. "./items install" starts it, and "./items doctor" says what is wrong.'; }
+not_running='The service does not run in Docker. "./items install" starts it, and "./items doctor" says what is wrong.
+If you have started it with "npm run up -- --keep DIR", add --data DIR to this command.'
+need_running() { is_running || fail "$not_running"; }
 cron_command() { printf 'PATH=%s:/usr/bin:/bin %s' "$(quoted "$(dirname "$(command -v docker)")")" "$(quoted "$home/items")"; for word; do printf ' %s' "$(quoted "$word")"; done; }
 
 open_deployment() {
@@ -170,7 +172,7 @@ status_url() { port=$(setting STATUS_PORT) && say "http://127.0.0.1:${port:-8082
 
 verb_status() {
   case $* in '' | --json) ;; *) no_arguments "$@" ;; esac
-  is_running || { say 'The service does not run. "./items install" starts it, and "./items doctor" says what is wrong.' && exit 3; }
+  is_running || { say "$not_running" && exit 3; }
   need_image
   in_image --network host "$image" node "$STEPS" status "$(status_url)" "$@" </dev/null
 }

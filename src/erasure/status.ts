@@ -205,6 +205,6 @@ function notesIn(view: View): ErasureLocation {
   if (view.nowMs > endMs && isSwept && areRewritten(view, endMs))
     return located('notes', 'done', 'The digests of the erased webhooks have expired.');
   const detail =
-    'Digest, source and id of each erased webhook stay for eight days, so that no late copy brings it back.';
+    'Digest, source and id of each erased webhook stay for eight days, so that no late copy brings it back. They leave the files within one more day.';
   return located('notes', 'retained', detail, { dueMs: endMs + NODES_MS });
 }

@@ -44,7 +44,8 @@ export function ReceiptView({ made, onSearch, onClose }: Props) {
           <b>The events can no longer be read, and some locations are pending.</b>
           {canBeHurried(receipt) && (
             <p>
-              An operator can clean the archive and Redis at once with <code>./items erase --now</code>.
+              An operator can clean the archive and Redis at once with <code>./items erase --now</code>. Without Docker,
+              add <code>--data</code> and the folder of the data.
             </p>
           )}
         </Notice>
