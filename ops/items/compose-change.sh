@@ -55,7 +55,9 @@ warn_of_load() {
 
 # start [SERVICE…]
 start() {
-  compose up --detach --wait "$@" && return
+  start_said=$(compose up --detach --wait "$@" 2>&1) && start_status=0 || start_status=1
+  [ -z "$start_said" ] || { say "$start_said" && fix_for "$start_said"; } >&2
+  [ "$start_status" = 1 ] || return 0
   docker compose ps --all --format '{{.Service}} {{.State}} {{.Health}}' | awk '$1 != "secrets" && ($2 != "running" || $3 == "unhealthy") { print $1 }' |
     sort -u | while read -r stopped; do docker compose logs --tail 3 "$stopped" >&2; done
   fail 'The service did not start. Correct what the lines above name, and run this command again.'

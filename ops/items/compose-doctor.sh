@@ -13,7 +13,10 @@ examine() {
     'cp "$SHARDS_FILE" /dev/shm/shards; SHARDS_FILE=/dev/shm/shards sh /project/ops/compose/check-settings.sh /project' 2>&1 </dev/null) ||
     say "$(say "$said" | tail -n 1 | sed 's/^check-settings: //'). Correct .env."
   said=$(compose run --rm --no-deps -T nginx sh /ops/nginx/start.sh -t 2>&1 </dev/null) ||
-    say "nginx rejects its configuration: $(say "$said" | grep -v 'test failed' | tail -n 1). Correct that file."
+    case $said in
+      *'Error response from daemon'*) say "Docker cannot start a container: $(say "$said" | tail -n 1). $(fix_for "$said")" ;;
+      *) say "nginx rejects its configuration: $(say "$said" | grep -v 'test failed' | tail -n 1). Correct that file." ;;
+    esac
   need_image
   if is_running; then in_image --network host "$image" node "$STEPS" status "$(status_url)" --problems </dev/null || true; fi
   examine_pushes

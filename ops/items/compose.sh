@@ -11,6 +11,13 @@ is_running() { [ -n "$(docker compose ps --quiet api)" ]; }
 not_running='The service does not run in Docker. "./items install" starts it, and "./items doctor" says what is wrong.
 If you have started it with "npm run up -- --keep DIR", add --data DIR to this command.'
 need_running() { is_running || fail "$not_running"; }
+# fix_for OUTPUT: what to do if Docker has said that something else on this machine is in the way.
+fix_for() {
+  case $1 in
+    *'Pool overlaps'*) say 'Another network has this IP range. Choose a free one in .env, such as DATA_NETWORK=10.89.241.' ;;
+    *'port is already allocated'* | *'address already in use'*) say 'That port is taken. Choose a free PORT, TLS_PORT or STATUS_PORT in .env.' ;;
+  esac
+}
 cron_command() { printf 'PATH=%s:/usr/bin:/bin %s' "$(quoted "$(dirname "$(command -v docker)")")" "$(quoted "$home/items")"; for word; do printf ' %s' "$(quoted "$word")"; done; }
 
 open_deployment() {

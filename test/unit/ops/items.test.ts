@@ -15,6 +15,9 @@ case "$*" in
   'image inspect --format '*) echo items ;;
   *' secrets') ! grep -q MISSPELLED .env || { echo 'no compose file reads MISSPELLED'; exit 1; } ;;
   *'/access/main.ts create '*) : >keys/api-keys.json; echo the-key ;;
+  *' up '* | *' nginx sh '*) [ -z "$DOCKER_ERROR" ] || { echo "Error response from daemon: $DOCKER_ERROR" >&2; exit 1; } ;;
+esac
+case "$*" in
   'compose --progress quiet up '*) echo "$*" >>ups ;;
 esac`;
 
@@ -100,4 +103,16 @@ test('scale notes the number, and restarts no instance', () => {
   expect(items(['scale', '4'], { IS_RUNNING: '1' }).status).toBe(0);
   expect([read('.env'), read('ups')]).toEqual(['INSTANCES=4\n', expect.stringMatching(/--no-recreate api\n$/)]);
   expect(deployment('SMALL=1\n').items(['scale', '4']).output).toContain('Run "./items grow" first');
+});
+
+test.each([
+  ['Pool overlaps with other one on this address space', 'DATA_NETWORK=10.89.241'],
+  ['Bind for 127.0.0.1:8082 failed: port is already allocated', 'PORT, TLS_PORT or STATUS_PORT'],
+])('install and doctor name the setting for "%s"', (DOCKER_ERROR, setting) => {
+  const { items } = deployment();
+  for (const verb of ['install', 'doctor']) {
+    const { status, output } = items([verb], { DOCKER_ERROR });
+    expect([status, output.includes('nginx rejects')]).toEqual([1, false]);
+    expect(output).toContain(setting);
+  }
 });
