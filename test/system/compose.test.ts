@@ -125,11 +125,16 @@ test('the image runs as an ordinary user, with production dependencies only, on 
   expect(api).toBeDefined();
   expect(await stack.exec(api!, 'id', '-un')).toBe('node');
   expect((await stack.exec(api!, 'ls', '-A', '/app')).split('\n')).toEqual([
+    'CHANGELOG.md',
     'COMMIT',
+    'README.md',
+    'SECURITY.md',
     // Of the client, only what the push workers use.
     'client',
     'console',
     'docs',
+    // Only its page of the manual.
+    'examples',
     'node_modules',
     'package.json',
     'src',
