@@ -53,7 +53,7 @@ service_names() { docker compose ps --services --status running; }
 # --- steps of both directions ---
 
 check_settings() {
-  quietly 'the compose files or .env have a mistake; nothing was changed' docker compose config --quiet
+  quietly 'the compose files or .env have an error; nothing was changed' docker compose config --quiet
   quietly 'nothing was changed' docker compose run --rm --no-deps -T secrets
   show_warnings
 }

@@ -124,7 +124,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
 
 function placeIn(text: string): FileLocation {
   const place = parsePlace(text);
-  if (place === null) throw new ConfigError(`PLACE must be ${PLACE_FORMS}`);
+  if (place === null) throw new ConfigError(`The location must be ${PLACE_FORMS}`);
   return place;
 }
 

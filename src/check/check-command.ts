@@ -77,7 +77,7 @@ export function runCheckCommand(
     return { text: [...lines, `There is none of ${Object.values(paths).join(', ')}.`].join('\n'), exitCode: 2 };
   }
   const { mistakes, warnings } = findings;
-  const summary = `${counted(mistakes.length, 'mistake')} and ${counted(warnings.length, 'warning')} in ${checked.join(', ')}.`;
+  const summary = `${counted(mistakes.length, 'error')} and ${counted(warnings.length, 'warning')} in ${checked.join(', ')}.`;
   const fails = mistakes.length > 0 || (values.strict === true && warnings.length > 0);
   return { text: [...lines, summary].join('\n'), exitCode: fails ? 1 : 0 };
 }

@@ -83,7 +83,7 @@ export async function recover(deps: RecoverDeps): Promise<number> {
   if (abandoned.length > 0)
     say('What was not recovered is given up, and no longer a problem. If the old site returns, run this again.');
   for (const archive of due.filter((one) => one !== old?.from && !abandoned.includes(one)))
-    say(`The recovery of an earlier archive, with the id ${archive}, is still due: run "archive recover PLACE".`);
+    say(`The recovery of an earlier archive, with the id ${archive}, is still due: run "archive recover LOCATION".`);
   return isWhole || acceptsLoss ? 0 : 1;
 }
 
@@ -96,7 +96,7 @@ async function findOldArchive(
   into: string,
 ): Promise<OldArchive> {
   if (other === null)
-    throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover PLACE".');
+    throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover LOCATION".');
   const from = await readLabel(other).catch((error: Error) => {
     throw refusal(`The archive of the old site, ${other.place}, cannot be read (${explain(error)}). ${WHEN_BACK}`);
   });

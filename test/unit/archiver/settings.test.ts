@@ -21,6 +21,6 @@ const run = (env: Record<string, string>, ...args: string[]) => runArchiveComman
 test('the command says which place is missing or invalid', async () => {
   await expect(run({}, 'verify')).rejects.toThrow('ARCHIVE_URL is unset');
   await expect(run({ ARCHIVE_URL: temporaryFolder('archive') }, 'copy', 'gs://events')).rejects.toThrow(
-    'PLACE must be',
+    'The location must be',
   );
 });

@@ -51,7 +51,7 @@ test('all mistakes of all files are listed at once, with line and cure', () => {
     'sources.json:5: sources.shop.verify.secretFile: there is no file gone.secret; create or restore it',
     'subscriptions.json:2: subscriptions.billing.leaseSeconds: must be a number, without quotes',
     expect.stringMatching(/^subscriptions\.json:4: subscriptions\.crm\.push: short\.secret: .*openssl rand/),
-    '8 mistakes and 0 warnings in api-keys.json, sources.json, subscriptions.json.',
+    '8 errors and 0 warnings in api-keys.json, sources.json, subscriptions.json.',
   ]);
   expect(lines.join()).not.toContain('hunter2');
   expect(exitCode).toBe(1);
@@ -81,7 +81,7 @@ test('what is doubtful gets a warning, which fails only a strict check', () => {
       /^subscriptions\.json:4: warning: .*\/type: has a space at one end/,
       /^subscriptions\.json:4: warning: .*\/city: has a letter that is not UTF-8/,
       /^api-keys\.json\.txt: warning: this file is not read; the service reads api-keys\.json/,
-      /^0 mistakes and 7 warnings/,
+      /^0 errors and 7 warnings/,
     ].map((line): unknown => expect.stringMatching(line)),
   );
   expect([exitCode, check('--strict').exitCode]).toEqual([0, 1]);
@@ -95,7 +95,7 @@ test('the files can name each other, and their schemas', () => {
   runKeyCommand(['create', '--client', 'acme', '--subscriptions', 'billing'], new Date(), shell);
   expect(check('--schemas').lines).toContain('  sources.json        "$schema": "./sources.schema.json",');
   expect(JSON.parse(readFileSync(join(folder, 'sources.schema.json'), 'utf8'))).toHaveProperty('properties.sources');
-  expect(check('keys', '--strict')).toEqual({ lines: [expect.stringMatching(/^0 mistakes and 0 warn/)], exitCode: 0 });
+  expect(check('keys', '--strict')).toEqual({ lines: [expect.stringMatching(/^0 errors and 0 warn/)], exitCode: 0 });
   runKeyCommand(['create', '--client', 'old', '--expires-days', '1'], new Date(0), shell);
   runKeyCommand(['create', '--client', 'worker', '--subscriptions', 'biling'], new Date(), shell);
   expect(check().lines.join('\n')).toMatch(
@@ -116,7 +116,7 @@ test('a folder that does not exist is no success, and one with only a misnamed f
 test('a key gets no warning about its subscriptions while those cannot be read', () => {
   const { shell, check } = project({ 'subscriptions.json': '{' });
   runKeyCommand(['create', '--client', 'worker', '--subscriptions', 'billing'], new Date(), shell);
-  expect(check().lines.at(-1)).toMatch(/^1 mistake and 0 warnings/);
+  expect(check().lines.at(-1)).toMatch(/^1 error and 0 warnings/);
 });
 
 test.each([
@@ -335,7 +335,7 @@ test.each([
 );
 
 test.each([
-  ['original', /^0 mistakes and 0 warnings/],
+  ['original', /^0 errors and 0 warnings/],
   ['item', /billing\.push\.secretFile: is missing/],
 ])('a push as %s without a secret of its own gives %s', (as, line) => {
   expect(project(pushTo({ url: PUSH.url, as, secretFile: undefined })).check().lines[0]).toMatch(line);
