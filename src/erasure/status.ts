@@ -152,7 +152,7 @@ function nodesIn({ nodes, atMs, nowMs }: View): ErasureLocation[] {
   const detail =
     nowMs <= dueMs
       ? 'The bytes are on disk until the next daily rewrite of the files.'
-      : 'Overdue: a node is down, is from release 0.5.0, has REDIS_REWRITE=off, or lacks disk space. Its log says why.';
+      : 'Overdue: a node is down, is from release 0.5.0, has REDIS_REWRITE=off, or lacks disk space. Its log says why. After a restore, or when a partition moves, wait for the next rewrite.';
   return nodes.map((node) =>
     isRewritten(node, atMs)
       ? located('redis-node', 'done', 'The files were rewritten after the erasure.', node)

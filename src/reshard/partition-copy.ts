@@ -90,6 +90,7 @@ export class PartitionCopy {
     const erased = Object.entries(counts).filter(([field]) => field.startsWith(ERASED));
     const deletions = erased.map(([field]): Command => ['XDEL', this.#items, field.slice(ERASED.length)]);
     await sendImported(this.#target, deletions);
+    if (erased.length > 0) await noteLateErasure(this.#source, this.#counts);
     await this.#copyIndexEntries(erased.map(([, digest]) => new Identity(digest.toString('hex'))));
     // Whole, because takes change subscriptions all the time until the partition is locked.
     const names = subscriptionsKey(this.#keyspace, this.#partition);
@@ -210,6 +211,12 @@ export class PartitionCopy {
       ['XSETID', this.#items, valueOf('last-generated-id') as string],
     ]);
   }
+}
+
+/** The copy had erased items until now, so a node that has rewritten its files meanwhile is not clean. See erasure-facts.ts. */
+export async function noteLateErasure(source: Redis, counts: string): Promise<void> {
+  const [seconds] = await source.time();
+  await source.hset(counts, 'erasedAgainMs', 1_000 * (Number(seconds) + 1));
 }
 
 /**

@@ -8,7 +8,7 @@ import { awaitConfirmation, everyReplicaRule } from '../redis/confirm/acknowledg
 import { countsKey, feedMarkKey, type Keyspace, newRecordsKey, partitionLockKey } from '../redis/data/keys.ts';
 import type { WatchedShard } from '../redis/masters/watched-shard.ts';
 import { type Command, connectToOne, sendAll } from './node-connection.ts';
-import { ERASED, MOVING, PartitionCopy } from './partition-copy.ts';
+import { ERASED, MOVING, noteLateErasure, PartitionCopy } from './partition-copy.ts';
 
 /** If the mover dies, the partition accepts saves again after this time. Longer than a failover. */
 const LOCK_MS = 10_000;
@@ -176,7 +176,8 @@ export async function unlock({ source, mover, keyspace, partition, lock, counts 
   if ((await source.get(lock)) === mover) await source.del(lock);
   if ((await source.hget(counts, MOVING)) !== mover) return false;
   await source.del(newRecordsKey(keyspace, partition));
-  const fields = await source.hkeys(counts);
-  await source.hdel(counts, MOVING, ...fields.filter((field) => field.startsWith(ERASED)));
+  const erased = (await source.hkeys(counts)).filter((field) => field.startsWith(ERASED));
+  if (erased.length > 0) await noteLateErasure(source, counts);
+  await source.hdel(counts, MOVING, ...erased);
   return true;
 }

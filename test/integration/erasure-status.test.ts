@@ -38,6 +38,18 @@ test('a rewrite does not count if a restored backup still had erased items then'
   await expectAfter(2 * Date.now(), 10_000);
 });
 
+test('no rewrite counts while a partition moves, because its copy can have erased items', async () => {
+  const { erasureFacts, keyspace } = await openTestStore();
+  const name = await waitFor(async () => (await erasureFacts()).nodes?.[0]?.name ?? false, {
+    what: 'the nodes were not known',
+  });
+  await redis.hset(metaKey(keyspace, 0), `rewritten:${name}`, 10_000);
+  await redis.hset(countsKey(keyspace, 1), 'moving', 'a mover');
+  await expect.poll(async () => (await erasureFacts()).nodes).toContainEqual({ name, cleanMs: 0 });
+  await redis.hdel(countsKey(keyspace, 1), 'moving');
+  await expect.poll(async () => (await erasureFacts()).nodes).toContainEqual({ name, cleanMs: 10_000 });
+});
+
 test('the archive is as far as the partition that lags most, also for an instance without ARCHIVE_URL', async () => {
   const { erasureFacts, keyspace } = await openTestStore();
   const sweep = (partition: number) =>

@@ -139,6 +139,11 @@ describe('the copy equals the source', () => {
       for (const position of erased) await erasure.erase(position);
       await save('comes back');
     });
+    // The target has it from the move, and the source from undoing it.
+    for (const node of [source, target]) {
+      expect(Number(await node.hget(COUNTS, 'erasedAgainMs'))).toBeGreaterThan(erased[1]!.ms);
+      await node.hdel(COUNTS, 'erasedAgainMs');
+    }
     await expectEqualData();
   });
 

@@ -20,7 +20,7 @@
 --   trimmed      the entries up to this id have left the log; archived: how many of them are still readable
 --   cleared      no segment has an expired content up to this id
 --   sweptMs      no file has an item that was erased before this time, or a content that had expired by then
---   erasedAgainMs  when a catch-up last erased an item that a restored backup had; see erasure-facts.ts
+--   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
 --   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
 --   raised       when the data version was raised, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts

@@ -27,19 +27,21 @@ export async function readErasureFacts(deps: Deps): Promise<StoreFacts> {
     const [meta, counts] = await Promise.all([
       shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0)),
       readEach(shards, 'commands', allPartitions(keyspace), (redis, partition) =>
-        readKeptCounts(redis, keyspace, partition, 'sweptMs', 'erasedAgainMs'),
+        readKeptCounts(redis, keyspace, partition, 'sweptMs', 'erasedAgainMs', 'moving'),
       ),
     ]);
     // Last, so that no report is from after it.
     const times = await Promise.all(shards.all.map(({ commands }) => commands.time()));
-    const hasArchive = deps.hasArchive || counts.some(([, , archive]) => archive !== null);
+    const hasArchive = deps.hasArchive || counts.some(([, , , archive]) => archive !== null);
     const nowMs = Math.max(
       ...times.map(([seconds, micros]) => 1_000 * Number(seconds) + Math.floor(Number(micros) / 1_000)),
     );
     // A node can rewrite its files after a restore, and before the archiver has erased the items of the backup again.
     // A time from a clock that was ahead would void every report.
     const againMs = Math.max(0, ...counts.map(([, ms]) => Number(ms)).filter((ms) => ms <= nowMs + CLOCK_MARGIN_MS));
-    const counted = (ms: number): number => (againMs > 0 && ms < againMs + CLOCK_MARGIN_MS ? 0 : ms);
+    // The copy of a partition that moves keeps erased items until the move ends.
+    const isMoving = counts.some(([, , mover]) => mover !== null);
+    const counted = (ms: number): number => (isMoving || (againMs > 0 && ms < againMs + CLOCK_MARGIN_MS) ? 0 : ms);
     return {
       nowMs,
       sweptMs: hasArchive ? Math.min(...counts.map(([sweptMs]) => Number(sweptMs) || 0)) : null,

@@ -20,6 +20,7 @@ const REPLIES: Record<string, unknown> = {
   GET: Buffer.from('digest'),
   PEXPIRETIME: 1,
   HGETALL: [`${ERASED}7-0`, Buffer.alloc(20)],
+  TIME: ['1', '0'],
   EXISTS: 1,
   XINFO: ['first-entry', ['7-0'], 'last-generated-id', '7-0'],
 };
