@@ -44,6 +44,14 @@ set_image() {
 
 # Its lines about new passwords are noise. The others are for the operator.
 check_env() {
+  # Compose notices that only when it replaces the container.
+  for port_name in PORT TLS_PORT STATUS_PORT PROMETHEUS_PORT ALERTMANAGER_PORT GRAFANA_PORT; do
+    case $(setting "$port_name") in
+      '' | [0-9] | [0-9][0-9] | [0-9][0-9][0-9] | [0-9][0-9][0-9][0-9] | [0-9]*-[0-9]*) ;;
+      [0-9][0-9][0-9][0-9][0-9]) [ "$(setting "$port_name")" -le 65535 ] ;;
+      *) false ;;
+    esac || fail "$port_name must be a port number up to 65535, not \"$(setting "$port_name")\". Nothing was changed."
+  done
   said=$(compose run --rm --no-deps -T secrets 2>&1 </dev/null) || { say "$said" >&2; fail 'Nothing was changed.'; }
   say "$said" | grep -vE '^$|^make-secrets: wrote|^install-setup-key: made' || true
 }

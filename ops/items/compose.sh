@@ -143,7 +143,10 @@ pass_on() {
   fi
   open_deployment
   case $verb in
-    archive) pass_to_archiver "$@" ;;
+    archive)
+      # The help needs no installation.
+      if [ -n "$wants_help" ]; then with_user_files --network none -- node /app/src/archiver/command.ts --help </dev/null; else pass_to_archiver "$@"; fi
+      ;;
     shards)
       [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/scaling.md#several-redis-masters.'
       compose run --rm -T shards "$@"
@@ -184,4 +187,16 @@ verb_status() {
   in_image --network host "$image" node "$STEPS" status "$(status_url)" "$@" </dev/null
 }
 
-verb_logs() { docker compose logs --tail 100 "$@"; }
+verb_logs() {
+  services=$(docker compose config --services | sort)
+  option=
+  for word; do
+    # Compose prints nothing for a service that it does not know.
+    case $option:$word in
+      --tail:* | -n:* | --since:* | --until:* | --index:* | *:-*) ;;
+      *) say "$services" | grep -qxF -e "$word" || misuse "There is no service \"$word\" here, only $(say "$services" | paste -sd ' ' -)." ;;
+    esac
+    option=$word
+  done
+  docker compose logs --tail 100 "$@"
+}

@@ -81,6 +81,7 @@ verb_logs() {
       --tail) is_number_next=yes && continue ;;
       api) if [ "$deployment" = small ]; then word=service; else word=instance; fi ;;
     esac
+    ls "$data/logs/$word"*.log >/dev/null 2>&1 || misuse "There is no log of \"$word\", only $(ls "$data/logs" | sed -n 's/\.log$//p' | paste -sd ' ' -)."
     set -- "$@" "$data/logs/$word"*.log
   done
   need_number --tail "$lines" 999999

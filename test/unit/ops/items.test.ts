@@ -11,6 +11,8 @@ case "$*" in
   'info '*) echo '[]' ;;
   'compose config --environment') cat .env 2>/dev/null; env ;;
   'compose config') echo 'name: test' ;;
+  'compose config --services') printf 'nginx\\napi\\n' ;;
+  'compose logs '* | *'/archiver/command.ts --help') echo "$*" ;;
   'compose ps --quiet api') [ -z "$IS_RUNNING" ] || echo a ;;
   'image inspect --format '*) echo items ;;
   *' secrets') ! grep -q MISSPELLED .env || { echo 'no compose file reads MISSPELLED'; exit 1; } ;;
@@ -60,6 +62,7 @@ test.each([
     ['erase', 'jo@example.com', '--now'],
     '"erase --now" takes nothing else. Run it after you have erased the items. See "./items erase --now --help"',
   ],
+  [['logs', 'api', 'ngnix'], 'There is no service "ngnix" here, only api nginx.'],
   [['status', '--data'], '--data needs a folder'],
 ])('%j is refused, and changes nothing', (args, text) => {
   const { items, read } = deployment();
@@ -95,6 +98,20 @@ test('install keeps what the operator has chosen, and takes back its changes if 
   expect([read('.env'), read('ups')]).toEqual([own, null]);
   expect(items(['install']).status).toBe(0);
   expect(read('.env')).toBe('# Mine.\nDURABILITY=memory\nCOMPOSE_PROFILES=replica,push\n');
+});
+
+test.each(['PORT=abc', 'STATUS_PORT=65536', 'TLS_PORT=443x'])('install and apply refuse %s', (line) => {
+  const refused = { status: 1, output: expect.stringContaining(`${line.split('=')[0]} must be a port number`) };
+  const [empty, installed] = [deployment(), deployment(`${line}\n`)];
+  expect([empty.items(['install', line]), installed.items(['apply'])]).toEqual([refused, refused]);
+  expect([empty.read('.env'), empty.read('ups'), installed.read('ups')]).toEqual([null, null, null]);
+  expect(empty.items(['install', 'PORT=65535', 'TLS_PORT=0']).status).toBe(0);
+});
+
+test('logs passes options on, and the help of archive needs no installation', () => {
+  const { items } = deployment();
+  expect(items(['logs', '--tail', '5', 'api', '-f']).output).toBe('compose logs --tail 100 --tail 5 api -f\n');
+  expect(items(['archive', 'verify', '--help']).output).toMatch(/^run .*--network none .*command.ts --help\n$/);
 });
 
 test('scale notes the number, and restarts no instance', () => {
