@@ -1,5 +1,5 @@
 // The memory and CPU time of a process with all its descendants, on Linux.
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { cpuSeconds } from './cpu.ts';
 
 /** Empty for a process that has just ended. */
@@ -32,6 +32,11 @@ const TICKS_PER_SECOND = 100;
 export function familyCpuSeconds(pid: number): number {
   const ticks = familyOf(pid).flatMap((member) => statOf(member).slice(13, 15));
   return cpuSeconds(pid) + ticks.reduce((sum, count) => sum + count, 0) / TICKS_PER_SECOND;
+}
+
+export function familyDescriptors(pid: number): number {
+  // A process can end meanwhile.
+  return familyOf(pid).reduce((sum, member) => sum + globSync(`/proc/${member}/fd/*`).length, 0);
 }
 
 const kibOf = (text: string, field: string): number =>
