@@ -106,7 +106,7 @@ If the Sentinels have lost their volumes, see start-as-master in start-redis.sh"
 all others are at replica-priority 0 it cannot: set it to 100 on the one that has the newest data"
   elif [ ! -e "$dir/start-as-master" ] && ! is_remembered "$me" "$dir/sentinels"; then
     wait_because "the Sentinels name this node but remember no replica and no failover, so its data may be old. Find \
-the node with the newest data. If it is not this one, start the Sentinels anew with it as INITIAL_MASTER. Then create \
+the node with the newest data. If it is not this one, start the Sentinels from scratch, with it as INITIAL_MASTER. Then create \
 the file start-as-master in its directory, here $dir"
   elif silent=$(first_of silent) && [ -n "$silent" ] && ! has_passed "$SILENT_SECONDS" "${silent_since:=$(date +%s)}"; then
     wait_because "this node was master, and $silent may have newer data, but does not answer"
