@@ -13,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
+import { CLOCK_MARGIN_MS } from '../../src/erasure/status.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -27,7 +28,7 @@ const WORKLOADS = ['statefulset/items-sentinel', 'statefulset/items-redis', 'dep
   'deployment/items-nginx',
 ]);
 const OPTIONS = ['--namespace=items-test', '--wait', '--timeout=10m', '--set=nginx.serviceType=NodePort'].concat(
-  '--set=clients.first.scopes={items:write,items:read,setup}',
+  '--set=clients.first.scopes={items:write,items:read,items:delete,setup}',
   values === undefined ? [] : `--values=${values}`,
 );
 
@@ -223,6 +224,26 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     }
     expect(saved.size).toBeGreaterThan(500);
     expect(stored).toEqual(new Map([...saved].map(([content, id]) => [content, [id]])));
+  });
+
+  test('an erased item leaves the files of all nodes after a request for a rewrite', async () => {
+    const client = new ItemsClient({ baseUrl, apiKey });
+    const text = 'erased@example.com';
+    const search = `grep -rlF ${text} /data || true`;
+    const filesWithText = () =>
+      Promise.all([0, 1, 2].map((n) => kubectl('exec', `items-redis-${n}`, '-c', 'redis', '--', 'sh', '-c', search)));
+    await client.delete((await client.save(text)).item.id);
+    expect(await filesWithText()).not.toContain('');
+    const { at } = await client.erasureStatus();
+    await expect
+      .poll(async () => Date.parse((await client.erasureStatus()).checkedAt))
+      .toBeGreaterThan(Date.parse(at) + CLOCK_MARGIN_MS);
+    await kubectl('exec', 'items-redis-0', '-c', 'redis', '--', 'sh', '/ops/redis/rewrite.sh', 'request');
+    await waitFor(async () => (await client.erasureStatus({ at })).isComplete, {
+      what: 'the receipt is not complete',
+      everyMs: 1_000,
+    });
+    expect(await filesWithText()).toEqual(['', '', '']);
   });
 
   test.skipIf(sharedClass === undefined)('without Redis, old and new pods hold webhooks', async () => {

@@ -45,6 +45,10 @@ describe.skipIf(!canMakeMachines())('three masters on three machines (needs root
     },
   );
 
+  test('all nine nodes rewrite their files on request, and report it', async () => {
+    expect(await set.rewriteFiles()).toHaveLength(9);
+  });
+
   test('every machine has every acknowledged item, once', async () => {
     expect(await set.findings()).toEqual([]);
   });

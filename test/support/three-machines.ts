@@ -1,8 +1,11 @@
 // The service on three machines (docs/production.md#three-machines), each with its own Docker engine.
 import { execFile, execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { check } from '../../chaos/check/checker.ts';
 import { type Copy, joinShards } from '../../chaos/check/copy.ts';
@@ -10,6 +13,7 @@ import { renderFindings } from '../../chaos/check/findings.ts';
 import { Journal } from '../../chaos/journal/journal.ts';
 import { type Load, startLoad } from '../../chaos/load/load.ts';
 import { readCopy } from '../../chaos/check/read-node.ts';
+import { CLOCK_MARGIN_MS, type ErasureStatus } from '../../src/erasure/status.ts';
 import { caOf, makeCertificates } from '../../stack/certificates.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { dockerAnswers } from './compose.ts';
@@ -111,6 +115,24 @@ INSTANCES=1
       const { longestGapMs } = load.stats();
       console.info(`${what}: no save for ${(longestGapMs / 1_000).toFixed(1)} s`);
       return longestGapMs;
+    },
+    /** Asks all nodes to rewrite their files. Returns the names of the nodes when each has reported that. */
+    async rewriteFiles(): Promise<string[]> {
+      const status = async (query = '') => {
+        const url = `https://${addresses[0]}:8443/v1/erasure${query}`;
+        const [response] = await once(get(url, { ca }), 'response');
+        return (await json(response)) as ErasureStatus;
+      };
+      const { at } = await status();
+      await waitFor(async () => Date.parse((await status()).checkedAt) > Date.parse(at) + CLOCK_MARGIN_MS, {
+        what: 'the margin for clocks did not pass',
+      });
+      await compose(1, 'exec', '-T', 'redis-1', 'sh', '/ops/redis/rewrite.sh', 'request');
+      const reported = async () => {
+        const nodes = (await status(`?at=${at}`)).locations.filter(({ kind }) => kind === 'redis-node');
+        return nodes.every(({ state }) => state === 'done') && nodes.map(({ name }) => String(name));
+      };
+      return waitFor(reported, { what: 'not all nodes have reported', everyMs: 1_000 });
     },
     /** The kinds of findings after a comparison of the data of all machines with the responses. */
     async findings(): Promise<string[]> {
