@@ -12,14 +12,22 @@ process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.c
  */
 const WAITS = { testTimeout: 300_000, hookTimeout: 900_000, expect: { poll: { timeout: 120_000 } } };
 
-/** These measure CPU time, expect no alert about latency, or start two sets or three Docker engines. */
+/**
+ * These measure CPU time, expect no alert about latency, or start two sets or three Docker engines. Or they use Chromium,
+ * which loses its requests whenever a container adds a network interface.
+ */
 const ALONE = [
   'compose-operations',
   'compose-runbook',
   'compose-second-set',
   'compose-shards',
   'compose-update*',
+  'console-pages',
+  'docs-page',
+  'packages',
+  'proxies',
   'save-cost',
+  'status-page',
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
 
@@ -111,7 +119,7 @@ export default defineConfig({
         test: {
           name: 'slow-alone',
           include: ALONE,
-          globalSetup: ['test/support/shared-redis.ts'],
+          globalSetup: [BUILD_CONSOLE, 'test/support/shared-redis.ts'],
           ...WAITS,
           fileParallelism: false,
           sequence: { groupOrder: 3 },

@@ -44,7 +44,7 @@ export const TESTS: readonly Part[] = [script('npm test'), script('npm run test:
 
 export const GATE: readonly Part[] = [
   ...TESTS,
-  slowTests('slow', ['test/slow/packages.test.ts']),
+  slowTests('slow-alone', ['test/slow/packages.test.ts']),
   chaos('--only', GATE_SCENARIOS),
   chaos('--only', ['master-kill'], 3),
   chaos('--control', GATE_CONTROLS),
