@@ -25,7 +25,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck disable=SC2034 # read by ask.sh
 role=replication
 if [ -z "${ANNOUNCE:-}" ]; then
-  started_with() { sed -n "s/^replica-announce-$1 //p" "${REDIS_DIR:-/data}/node.conf"; }
+  # After a failover, Redis has rewritten this file, and quoted the address.
+  started_with() { sed -n "s/^replica-announce-$1 //p" "${REDIS_DIR:-/data}/node.conf" | tr -d '"'; }
   ANNOUNCE=$(started_with ip) REDIS_BIND=$(started_with ip)
   # shellcheck disable=SC2034 # read by run-node.sh
   REDIS_PORT=$(started_with port)

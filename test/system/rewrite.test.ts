@@ -106,6 +106,13 @@ test('the preamble stays until a content expires, and then stays off, also after
   expect(await ask('XLEN', 'test-items:{0}')).toBe(1);
 });
 
+test('a request works after CONFIG REWRITE, which the Sentinels send in each failover', async () => {
+  const { node, ask, rewrite } = await withErasedItem();
+  await ask('CONFIG', 'REWRITE');
+  await rewrite();
+  expect(filesWith(node.dir, MARKER)).toEqual([]);
+});
+
 test('a node writes nothing into an empty Redis, and reports to a full one', async () => {
   const { node, ask, openStore, rewrite } = await startNode();
   expect(await runRequest(node)).toMatchObject({ code: 1, stderr: expect.stringContaining('empty') });
