@@ -156,14 +156,19 @@ async function backUp(): Promise<void> {
   await items('restore', 'backups', '--drill');
 }
 
+/** A file can be deleted between the listing and the look at it. */
+function sizes(folder: string): number[] {
+  return globSync(join(data, folder, '**')).flatMap((path) => {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() === true ? [stats.size] : [];
+  });
+}
+
+function megabytes(folder: string): string {
+  return (sizes(folder).reduce((sum, size) => sum + size, 0) / 1e6).toFixed(1);
+}
+
 function printRow(): void {
-  // A file can be deleted between the listing and the look at it.
-  const sizes = (folder: string): number[] =>
-    globSync(join(data, folder, '**')).flatMap((path) => {
-      const stats = statSync(path, { throwIfNoEntry: false });
-      return stats?.isFile() === true ? [stats.size] : [];
-    });
-  const megabytes = (folder: string): string => (sizes(folder).reduce((sum, size) => sum + size, 0) / 1e6).toFixed(1);
   const row = [
     ((performance.now() - startedMs) / 60_000).toFixed(0),
     saved.length + counts.held,

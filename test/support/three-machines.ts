@@ -84,6 +84,11 @@ INSTANCES=1
   /** Waits until all nodes are in sync. Returns who is master. */
   const settled = (n: Machine) => operator(n, 'sh', '/ops/redis/settled.sh', `${shards * 2}`);
 
+  async function erasureStatus(query = ''): Promise<ErasureStatus> {
+    const [response] = await once(get(`https://${addresses[0]}:8443/v1/erasure${query}`, { ca }), 'response');
+    return (await json(response)) as ErasureStatus;
+  }
+
   async function readMachine(host: string, password: string): Promise<Copy> {
     const ports = shards === 1 ? [6379] : [6381, 6382, 6383];
     const nodes = ports.map((port) => ({ host, port, username: 'operator', password, tlsCa: ca }));
@@ -118,18 +123,13 @@ INSTANCES=1
     },
     /** Asks all nodes to rewrite their files. Returns the names of the nodes when each has reported that. */
     async rewriteFiles(): Promise<string[]> {
-      const status = async (query = '') => {
-        const url = `https://${addresses[0]}:8443/v1/erasure${query}`;
-        const [response] = await once(get(url, { ca }), 'response');
-        return (await json(response)) as ErasureStatus;
-      };
-      const { at } = await status();
-      await waitFor(async () => Date.parse((await status()).checkedAt) > Date.parse(at) + CLOCK_MARGIN_MS, {
+      const { at } = await erasureStatus();
+      await waitFor(async () => Date.parse((await erasureStatus()).checkedAt) > Date.parse(at) + CLOCK_MARGIN_MS, {
         what: 'the margin for clocks did not pass',
       });
       await compose(1, 'exec', '-T', 'redis-1', 'sh', '/ops/redis/rewrite.sh', 'request');
       const reported = async () => {
-        const nodes = (await status(`?at=${at}`)).locations.filter(({ kind }) => kind === 'redis-node');
+        const nodes = (await erasureStatus(`?at=${at}`)).locations.filter(({ kind }) => kind === 'redis-node');
         return nodes.every(({ state }) => state === 'done') && nodes.map(({ name }) => String(name));
       };
       return waitFor(reported, { what: 'not all nodes have reported', everyMs: 1_000 });
