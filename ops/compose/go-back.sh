@@ -53,6 +53,7 @@ protections() {
 }
 
 check_older_version() {
+  keep_redis
   check_settings
   # 0.1.0 needs further compose files for them.
   for name in $protected_by; do

@@ -20,6 +20,7 @@ fail() {
   # The older version has other scripts, or none, and this one must be run again.
   if [ -n "$newer" ]; then
     check_out "$newer"
+    sh "$scripts/keep-redis.sh" || true
     # Otherwise the next "docker compose up" would start the older version.
     [ -z "$has_older_image" ] || docker compose build >/dev/null 2>&1 || say 'run "docker compose build" before the next "up"' >&2
   fi
@@ -51,6 +52,8 @@ shard_of() {
 service_names() { docker compose ps --services --status running; }
 
 # --- steps of both directions ---
+
+keep_redis() { sh "$scripts/keep-redis.sh" || fail 'Redis would get an older version; nothing was changed'; }
 
 check_settings() {
   quietly 'the compose files or .env have an error; nothing was changed' docker compose config --quiet
@@ -165,6 +168,7 @@ apply() {
 
 update() {
   sh "$scripts/keep-outside.sh" || fail 'the network "outside" could not be checked; nothing was changed'
+  keep_redis
   check_settings
   check_redis
   get_image

@@ -78,7 +78,7 @@ update_from_image() {
     [ -z "$is_check" ] || return 0
     scripts=ops/compose
   fi
-  { unpacked_paths && say ops/unpacked; } | tar -cf "$scratch/former.tar" -T -
+  { unpacked_paths && say ops/unpacked && ls docker-compose.kept-redis.yml 2>/dev/null || true; } | tar -cf "$scratch/former.tar" -T -
   edit_env
   at_exit undo_unpacking
   unpack "$scratch/new.tar"

@@ -43,9 +43,12 @@ export async function expectUpdateFrom(from: string, skip: (note: string) => nev
   expect(restartsIn(await step(UPDATE))).toBe(6);
   await expectDelivered();
   expect(await runningVersions()).not.toBe(older);
+  const redisImages = () => run('docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u');
+  const newerRedis = await redisImages();
 
   expect(restartsIn(await step(backTo(from)))).toBe(6);
   expect(await runningVersions()).toBe(older);
+  expect(await redisImages()).toBe(newerRedis);
   if (from !== '0.2.0') await expectDelivered();
 
   expect(restartsIn(await step(UPDATE))).toBe(6);
@@ -53,6 +56,7 @@ export async function expectUpdateFrom(from: string, skip: (note: string) => nev
   await expectDelivered();
   await consumer.stop();
   expect(restartsIn(await run('sh ops/compose/restart-redis.sh --changed'))).toBe(0);
+  expect(await run('ls; cat .env')).not.toContain('kept-redis');
 
   // A busy machine can be too slow for the sender, which then repeats the event. Its last one may lack a response.
   expect(sender.failures.filter((status) => ![0, 502, 503, 504].includes(status))).toEqual([]);

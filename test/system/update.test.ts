@@ -105,6 +105,7 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
     'nginx.conf': '',
     'ops/nginx/reload.sh': '',
     'ops/compose/keep-outside.sh': '',
+    'ops/compose/keep-redis.sh': '',
     'ops/compose/restart-redis.sh': restartOf('Redis'),
     'ops/compose/restart-instances.sh': restartOf('instances'),
     services: `${services.join('\n')}\n`,
