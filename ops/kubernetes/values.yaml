@@ -4,7 +4,7 @@ images:
   # Empty: item-integration with the version of the chart.
   service: ''
   nginx: nginx:1.30.7
-  redis: redis:8.2.9
+  redis: redis:8.6.3
   redisExporter: oliver006/redis_exporter:v1.86.0
   nginxExporter: nginx/nginx-prometheus-exporter:1.5.1
 

@@ -13,7 +13,7 @@ import { whenWeHaveEnded } from './ending.ts';
 process.env['TESTCONTAINERS_RYUK_DISABLED'] ??= 'true';
 const LABEL = 'item-integration.test';
 
-const REDIS_IMAGE = 'redis:8.2.9';
+const REDIS_IMAGE = 'redis:8.6.3';
 const OPS = fileURLToPath(new URL('../../ops/redis', import.meta.url));
 
 /**
