@@ -60,7 +60,9 @@ export const checkInstance: Step = async (_args, { env, readFile, say }) => {
 function keyFindings(config: Config): string[] {
   const create = `Run "./items key create admin --scopes ${SETUP_SCOPE},items:read,subscriptions:manage".`;
   const path = config.API_KEYS_FILE;
-  if (path === undefined || !existsSync(path))
+  // `loadConfig` has refused that if other machines can connect.
+  if (path === undefined) return [];
+  if (!existsSync(path))
     return mayStartWithoutKeyFile(config)
       ? []
       : [`Other machines can connect, and there is no API key, so the instances do not start. ${create}`];

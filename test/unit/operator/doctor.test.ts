@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { endpointFinding } from '../../../src/operator/doctor.ts';
+import { checkInstance, endpointFinding } from '../../../src/operator/doctor.ts';
 import type { Receiver } from '../../../src/push/read-receivers.ts';
 import { rulesFor } from '../../../src/setup/push-targets.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const ADDRESSES: Readonly<Record<string, string[]>> = { handler: ['172.16.240.5'], stopped: ['172.16.240.6'] };
 
@@ -31,4 +32,18 @@ test.each([
     finding: expect.stringContaining(text) as string,
     connected: [],
   });
+});
+
+test.each([
+  [{ HOST: '127.0.0.1' }, /^{}$/],
+  [{ HOST: '0.0.0.0' }, /^HOST \(0.0.0.0\) can be reached by other machines without an API key/],
+  [
+    { PUBLISH: '0.0.0.0', API_KEYS_FILE: '/missing/api-keys.json' },
+    /there is no API key, so the instances do not start/,
+  ],
+])('a missing API key is a finding only if it stops the instances: %j', async (settings, expected) => {
+  const lines: string[] = [];
+  const env = { REDIS_URL: 'redis://127.0.0.1:1', HOLD_URL: temporaryFolder('holding'), ...settings };
+  await checkInstance([], { env, readFile: () => '', say: (line) => lines.push(line) });
+  expect(lines.join('\n')).toMatch(expected);
 });
