@@ -13,6 +13,16 @@ setting() { value_in "$(cat "$data/up.txt" 2>/dev/null || true)" "$1"; }
 is_running() { up_pid=$(setting PID) && { cat "/proc/${up_pid:-0}/cmdline" || ps -p "${up_pid:-0}" -o args=; } 2>/dev/null | grep -aq 'stack/up\.'; }
 own_command() { if [ -f "$home/docker-compose.yml" ]; then quoted "$home/items"; else say 'npx --no-install items'; fi; }
 start_command() { say "$(own_command) install --data $(quoted "$data")"; }
+# as_typed_here: the hints of status and doctor say "./items …", which without --data would mean Docker.
+as_typed_here() {
+  COMMAND=$(own_command) DATA=$(quoted "$data") awk '{
+    while (match($0, /"\.\/items [^"]*"/)) {
+      printf "%s%s%s --data %s\"", substr($0, 1, RSTART), ENVIRON["COMMAND"], substr($0, RSTART + 8, RLENGTH - 9), ENVIRON["DATA"]
+      $0 = substr($0, RSTART + RLENGTH)
+    }
+    print
+  }'
+}
 need_running() { is_running || fail "The service does not run in $data. Start it with: $(start_command)"; }
 cron_command() { printf 'PATH=%s:%s:/usr/bin:/bin sh %s' "$(quoted "$(dirname "$(command -v node)")")" "$(quoted "$(dirname "$(command -v redis-cli || command -v valkey-cli || say /usr/bin/.)")")" "$(quoted "$home/items")"; for word in "$@" --data "$data"; do printf ' %s' "$(quoted "$word")"; done; }
 
@@ -67,7 +77,10 @@ verb_status() {
   case $* in '' | --json) ;; *) no_arguments "$@" ;; esac
   need_data
   is_running || { say "The service does not run. Start it with: $(start_command)" && exit 3; }
-  node "$steps" status "$(setting STATUS_URL)" "$@"
+  [ $# -eq 0 ] || exec node "$steps" status "$(setting STATUS_URL)" "$@"
+  report=$(node "$steps" status "$(setting STATUS_URL)") && code=0 || code=$?
+  [ -z "$report" ] || say "$report" | as_typed_here
+  return "$code"
 }
 
 verb_logs() {
@@ -113,7 +126,8 @@ verb_update() {
 
 # --- for doctor.sh ---
 
-examine() {
+examine() { find_problems | as_typed_here; }
+find_problems() {
   [ -f "$data/instance.json" ] || { say "The service has never run in $data. Correct --data, or start it with: $(start_command)" && return; }
   if is_running; then
     node "$steps" status "$(setting STATUS_URL)" --problems || true

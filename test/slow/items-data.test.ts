@@ -40,8 +40,10 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
   const first = await start();
   const sender = ledgerSender(first.url, apiKey);
   await sender.connect(receiver.url);
-  expect((await attempt('status')).output).toMatch(/^Backup +none yet/m);
-  expect((await attempt('doctor')).output).toContain('Problem: No backup has been made');
+  expect((await attempt('status')).output).toMatch(/^Backup +none yet: run "\/.*items backup DIR --data \/.*data"$/m);
+  expect((await attempt('doctor')).output).toMatch(
+    /Problem: No backup has been made.* backup DIR --data \/.*data", and/,
+  );
   await sender.during(() => items('backup backups'));
   if (!hasBucket) await items('backup backups --keep 1');
   expect(await items('restore backups --drill')).toContain('The drill passed');
