@@ -1,7 +1,7 @@
 // Reads segments for an instance, in limited memory and time. A name always has the same bytes, so nothing cached gets stale.
 import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
-import { inTime, tooLate } from '../files/in-time.ts';
+import { inTime, TooLate } from '../files/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { type IdRange, isAfter, isIn } from '../items/log-id.ts';
@@ -64,7 +64,7 @@ export class SegmentCache {
   #cached<T extends object>(cache: LRUCache<string, T, Load<T>>, key: string, load: Load<T>): Promise<T> {
     return cache.forceFetch(key, {
       context: () =>
-        inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(tooLate(this.#files.noun)) : load()))),
+        inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(new TooLate(this.#files.noun)) : load()))),
     });
   }
 }

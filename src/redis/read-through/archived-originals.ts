@@ -3,6 +3,7 @@
 import type { Redis } from 'ioredis';
 import { idOf, isAfter, isEmpty, only } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
+import { TooLate } from '../../files/in-time.ts';
 import { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
@@ -104,8 +105,12 @@ export class ArchivedOriginals implements SaveStore {
 const isOfOtherSource = ({ digest, source }: ItemKey, { identity, claims }: SaveCommand): boolean =>
   digest === identity.shared && source !== '' && source !== claims[0]?.source;
 
-/** The sender of a webhook with a key gets only the id. All other responses need the original. */
+/**
+ * The sender of a webhook with a key gets only the id. All other responses need the original. A slow archive is asked again:
+ * a busy instance also gets repeated requests, and only the original tells them from duplicates.
+ */
 function withoutArchive(error: Error, { identity, item }: SaveCommand, verdict: Duplicate): Verdict | Error {
   if (!(error instanceof ServiceFailure)) return unknown(error);
-  return item.original !== undefined && identity.shared === undefined ? verdict : error;
+  if (item.original === undefined || identity.shared !== undefined) return error;
+  return error.cause instanceof TooLate ? unknown(error) : verdict;
 }

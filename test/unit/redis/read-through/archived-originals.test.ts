@@ -1,5 +1,6 @@
 // The verdict about a duplicate whose original has left Redis. It must never hide an event that is not saved.
 import { expect, test, vi } from 'vitest';
+import { TooLate } from '../../../../src/files/in-time.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../../../src/items/ports.ts';
 import type { ArchivedItems } from '../../../../src/redis/read-through/archived-items.ts';
@@ -14,6 +15,7 @@ const WITHOUT_KEY = webhook(1, { hasKey: false, source: 'shop' });
 const TRIMMED = async () => [null, '5-0', '5-0'];
 const EXPIRED = async () => ['5-0', null, '5-0'];
 const AWAY = () => Promise.reject(new ServiceFailure('store-unavailable', 'cannot read the archive'));
+const SLOW = () => Promise.reject(new ServiceFailure('store-unavailable', '', { cause: new TooLate('the archive') }));
 const DOWN = () => Promise.reject(new Error('Connection is closed.'));
 
 /** `marks` are `expired`, `trimmed` and `sealed`. The store finds a duplicate at first, and saves from then on. */
@@ -40,6 +42,7 @@ test.each([
 
 test.each([
   ['the original was erased meanwhile', TRIMMED, async () => null],
+  ['the archive is slow, because the original could be the save of this very webhook', TRIMMED, SLOW],
   ['Redis does not say where the original is', DOWN, AWAY],
   ['Redis does not say whether the original exists', TRIMMED, DOWN],
 ])('the save is repeated if %s', async (_, marks, archived) => {
