@@ -105,12 +105,13 @@ if [ -n "$packages" ]; then
     quietly brew install --quiet $(printf %s "$packages" | sed 's/redis-server/redis/') ||
       fail "brew could not install $packages, see above."
   else
-    fail "Neither apt-get nor brew is here to install ${packages# }: install it (Redis 7.0 or later) and start again."
+    fail "Neither apt-get nor brew is here to install ${packages# }: install it (Redis 7.0.4 or later) and start again."
   fi
 fi
 
 version=$("${server:-redis-server}" --version | sed 's/.* v=\([0-9.]*\).*/\1/')
-[ "${version%%.*}" -ge 7 ] || fail "${server:-redis-server} $version is too old: 7.0 or later is needed, see https://redis.io/downloads/."
+[ "${version%%.*}" -ge 7 ] && [ "$version" != 7.0.0 ] ||
+  fail "${server:-redis-server} $version is too old: 7.0.4 or later is needed, see https://redis.io/downloads/."
 
 # optionally WHAT: installs $packages if apt is available. If that fails, prints WHAT does not work without them.
 optionally() {

@@ -37,7 +37,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { image: 'redis:7.0.0', server: redis-server }
+          - { image: 'redis:7.0.4', server: redis-server }
           - { image: 'redis:8', server: redis-server }
           - { image: 'valkey/valkey:8.0', server: valkey-server }
           - { image: 'valkey/valkey:9', server: valkey-server }

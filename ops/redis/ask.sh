@@ -30,11 +30,7 @@ engine_cli=${engine%-server}-cli
 # users RULES: the rules of this file with passwords, one user per line, in the format of "aclfile". Users without a
 # password are off. Rules for commands that this version does not know are left out, because Redis would not start.
 users() {
-  case $("$engine" --version) in
-    *' v=7.0.0 '*) unknown='+client|setinfo +waitaof +sentinel|slaves' ;;
-    *' v=7.0.'*) unknown='+client|setinfo +waitaof' ;;
-    *) unknown='' ;;
-  esac
+  case $("$engine" --version) in *' v=7.0.'*) unknown='+client|setinfo +waitaof' ;; *) unknown='' ;; esac
   awk -v prefix="${REDIS_KEY_PREFIX:-}" -v unknown="$unknown" '
     FNR == NR { hash[$1] = $2; next }
     /^#/ || NF == 0 { next }

@@ -98,7 +98,8 @@ function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, isOnDisk: 
   // The first version with WAITAOF.
   if (isOnDisk && parseFloat(redis) < 7.2) {
     add('version', 'forbids', `is Redis ${redis}, and DURABILITY=disk needs 7.2 or later`);
-  } else if (parseInt(redis, 10) < 7) {
-    add('version', 'warns', `is Redis ${redis}: use 7.0 or later`);
+  } else if (parseInt(redis, 10) < 7 || redis === '7.0.0') {
+    // When 7.0.0 is full, it also refuses scripts that only read.
+    add('version', 'warns', `is Redis ${redis}: use 7.0.4 or later`);
   }
 }

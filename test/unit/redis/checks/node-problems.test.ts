@@ -18,7 +18,8 @@ describe('a node', () => {
     [{ aof_enabled: '0' }, 'persistence warns', /appendonly yes/],
     [{ aof_last_write_status: 'err' }, 'persistence warns', /check its disk/],
     [{ aof_last_bgrewrite_status: 'err' }, 'persistence warns', /check its disk/],
-    [{ redis_version: '6.2.14' }, 'version warns', /7\.0 or later/],
+    [{ redis_version: '6.2.14' }, 'version warns', /7\.0\.4 or later/],
+    [{ redis_version: '7.0.0' }, 'version warns', /7\.0\.4 or later/],
     [{ used_memory: '950000000' }, 'memory warns', /raise maxmemory \(954 MiB\)/],
   ])('with %j', (fields, expected, text) => {
     const problems = nodeProblems('redis-1:6379', info(fields), false);
