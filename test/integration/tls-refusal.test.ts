@@ -11,10 +11,13 @@ import { recordingObservers } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
+/** "decode_error", for a Redis with OpenSSL 1.1, which sends no alert. */
+const ALERT = Buffer.from([21, 3, 3, 0, 2, 2, 50]);
+
 const dir = temporaryFolder('tls-refusal');
 let proxy: Server;
 let port: number;
-/** Bytes from Redis that wait, and the number of connections on which Redis sent data after our disconnect. */
+/** Bytes from Redis that wait, and the number of connections that got an alert after our disconnect. */
 let held = 0;
 let alerts = 0;
 const unhandled: Error[] = [];
@@ -44,7 +47,8 @@ beforeEach(async () => {
       isAnswered ||= isLeaving;
     });
     far.on('end', () => {
-      if (isAnswered) alerts++;
+      if (isLeaving) alerts++;
+      if (isLeaving && !isAnswered) said.push(ALERT);
       near.end(Buffer.concat(said));
     });
     for (const socket of [near, far]) socket.on('error', () => {}).on('close', () => (near.destroy(), far.destroy()));
