@@ -51,10 +51,12 @@ console.log(`Written: ${target}`);
 /** The series of a new instance and keeper, and what was then saved. The data stays in `dir`. */
 async function run(dir: string, keysDir: string): Promise<{ readonly metrics: string[]; readonly ledger: Ledger }> {
   const { startStack } = (await import(join(root, 'stack/stack.ts'))) as typeof stacks;
+  // The tests also open the data with older versions of Redis, which cannot read a newer RDB format.
+  const redisArgs = ['--aof-use-rdb-preamble', 'no'];
   // Without files, because sources and subscriptions would add series with their names.
-  const metrics = await seriesOf(await startStack({ dir, instances: 1 }));
+  const metrics = await seriesOf(await startStack({ dir, instances: 1, redisArgs }));
   const apiKeys = writeKeysFolder(keysDir);
-  await using stack = await startStack({ dir, instances: 1, env: settingsFor(keysDir) });
+  await using stack = await startStack({ dir, instances: 1, redisArgs, env: settingsFor(keysDir) });
   return { metrics, ledger: await fill(stack.url, apiKeys) };
 }
 
