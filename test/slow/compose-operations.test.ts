@@ -43,6 +43,8 @@ async function fired(): Promise<(string | undefined)[]> {
 const timeout = 1_200_000;
 
 test('new instances get requests, and no client notices them', { timeout }, async () => {
+  // Without one, BackupOld fires after five minutes.
+  await stack.shell(`docker compose exec -T ${await replicaName()} sh /ops/redis/backup.sh >/dev/null`);
   await load(() => stack.shell('INSTANCES=4 docker compose up --wait'));
   const saving = 'sum by (instance) (item_saves_total{outcome="saved"}) > 0';
   await load(() =>
@@ -101,7 +103,7 @@ test('an instance that crashes is restarted by the engine, and no client notices
 
 test.each([
   ['SAVE_DEADLINE_MS=abc', 'sh ops/compose/restart-instances.sh', 'the others serve on'],
-  ['LOG_LEVEL=loud', 'sh ops/compose/update.sh', 'rejects a setting'],
+  ['LOG_LEVEL=loud', 'sh ops/compose/update.sh', 'LOG_LEVEL Invalid option'],
 ])('with %s, the old instances continue after %s', async (mistake, command, reason) => {
   const before = await idsOf('api');
   await expect(stack.shell(`${mistake} BACKUP_DIR=${dir} ${command}`)).rejects.toThrow(reason);
