@@ -23,7 +23,9 @@ if grep -qsx "$OUR_SETTING" .env; then
 fi
 grep -qsF "$FILE" .env || rm -f "$FILE"
 
-running=$(docker compose ps --format '{{.Service}} {{.Image}}' 2>/dev/null | awk "$LINE_OF"'
+# Not the image that "ps" shows, which is only an id once a pull has moved its tag.
+format='{{index .Config.Labels "com.docker.compose.service"}} {{.Config.Image}}'
+running=$({ docker compose ps --quiet | xargs docker inspect --format "$format"; } 2>/dev/null | awk "$LINE_OF"'
   /^redis-[0-9-]+ redis:[0-9]+\.[0-9]/ && lineOf($2) > lineOf(newest) { newest = $2 }
   END { print newest }')
 [ -n "$running" ] || exit 0

@@ -12,7 +12,11 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 needDocker();
 
-const DOCKER = `if [ "$2" = ps ]; then printf '%s\\n' "$RUNNING"; else exec ${findProgram('docker')} "$@"; fi`;
+const DOCKER = `case "$1 $2" in
+  'compose ps') echo id ;;
+  'inspect '*) printf '%s\\n' "$RUNNING" ;;
+  *) exec ${findProgram('docker')} "$@" ;;
+esac`;
 const [OURS = ''] = /(?<=image: )redis:\S+/.exec(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8')) ?? [];
 const NEWER = 'redis:10.0.1';
 const MACHINES = 'HOST_1=10.0.0.1\nHOST_2=10.0.0.2\nHOST_3=10.0.0.3\nHOST_ADDRESS=10.0.0.1\nSHARDS=3\n';
