@@ -1,12 +1,12 @@
 #!/bin/sh
-# An older Redis can read neither the files of a newer one, nor its copy for a replica. So if the compose files name an
-# older line than the one that runs, this script adds a file that keeps the running image. Otherwise it removes that file.
+# An older Redis cannot load the files of a newer one, and cannot be its replica. So if the compose files name an older
+# minor version than the one that runs, this script adds a file that keeps the running image. Otherwise it removes that file.
 # update.sh runs it in both directions.
 set -eu
 
 FILE=docker-compose.kept-redis.yml
 OUR_SETTING="COMPOSE_FILE=[$]{COMPOSE_FILE:-.*}:$FILE"
-# 8.6.3 is 8006.
+# For awk: the minor version of an image as a number, such as 8006 for redis:8.6.3.
 LINE_OF='function lineOf(image, parts) { split(image, parts, /[:.]/); return parts[2] * 1000 + parts[3] }'
 
 # Prints the services that would get an older Redis than $running, each with that image.

@@ -99,7 +99,7 @@ function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, isOnDisk: 
   if (isOnDisk && parseFloat(redis) < 7.2) {
     add('version', 'forbids', `is Redis ${redis}, and DURABILITY=disk needs 7.2 or later`);
   } else if (parseInt(redis, 10) < 7 || redis === '7.0.0') {
-    // When 7.0.0 is full, it also refuses scripts that only read.
+    // When Redis 7.0.0 is full, it refuses even read-only scripts.
     add('version', 'warns', `is Redis ${redis}: use 7.0.4 or later`);
   }
 }
