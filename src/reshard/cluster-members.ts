@@ -78,9 +78,11 @@ export async function removeShard(node: string, member: string, access: StoreAcc
     });
   await Promise.all(staying.map(forgetIn));
   const others = addressesOf(leaving).filter((address) => address !== node);
+  // HARD gives a node a new id. Since Redis 7.2, gossip removes a forgotten id again, even after a MEET.
+  const reset: Command = ['CLUSTER', 'RESET', 'HARD'];
   // A node that is down cannot be reset, but stays forgotten.
-  for (const address of others) await ask(address, access, [['CLUSTER', 'RESET']]).catch(() => {});
-  await ask(node, access, [['CLUSTER', 'RESET']]);
+  for (const address of others) await ask(address, access, [reset]).catch(() => {});
+  await ask(node, access, [reset]);
   return [node, ...others];
 }
 

@@ -236,7 +236,7 @@ describe('a shard that is added', () => {
   });
 });
 
-const resetsIn = (changes: readonly string[]): string[] => changes.filter((line) => line.endsWith('RESET'));
+const resetsIn = (changes: readonly string[]): string[] => changes.filter((line) => line.includes('RESET'));
 
 describe('a shard that is removed', () => {
   const STAYING = [A, B, V].flatMap(shardOf);
@@ -249,7 +249,7 @@ describe('a shard that is removed', () => {
       expect([sizesOf(A, B, V), slotsOf(C)]).toEqual([[3, 3, 0], []]);
       expect(changes.filter((line) => line.includes('SETSLOT'))).toEqual([`${A} SETSLOT 2 NODE ${idOf(A)}`]);
       expect(STAYING.map(knownBy)).toEqual(STAYING.map(() => new Set(STAYING)));
-      expect(changes.slice(-2)).toEqual([`${other} RESET`, `${node} RESET`]);
+      expect(changes.slice(-2)).toEqual([`${other} RESET HARD`, `${node} RESET HARD`]);
     },
   );
 
@@ -288,7 +288,10 @@ describe('a shard that is removed', () => {
     for (const node of shardOf(C)) knownBy(A).delete(node);
     down.add(replicaOf(C));
     await run(['remove', C]);
-    expect([STAYING.map(knownBy), resetsIn(changes)]).toEqual([STAYING.map(() => new Set(STAYING)), [`${C} RESET`]]);
+    expect([STAYING.map(knownBy), resetsIn(changes)]).toEqual([
+      STAYING.map(() => new Set(STAYING)),
+      [`${C} RESET HARD`],
+    ]);
   });
 
   test('is neither forgotten nor reset while its master has a slot', async () => {
