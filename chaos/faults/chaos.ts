@@ -43,6 +43,8 @@ export type ChaosOptions = {
 };
 
 export class Chaos extends Subject {
+  /** What the scenario itself has seen to be wrong, one sentence each. Any of it makes the run red. */
+  readonly wrongs: string[] = [];
   readonly #options: ChaosOptions;
   readonly #deaths: Deaths;
   #faults = 0;

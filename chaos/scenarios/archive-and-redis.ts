@@ -8,6 +8,7 @@ import { noteLogSize } from '../faults/power.ts';
 import type { Point } from '../system/archiver/signals.ts';
 import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
+export const BROUGHT_BACK = 'items that the failover removed came back from the archive';
 const ONLY_ON_MASTER = 'items that only the master had';
 const UNSYNCED_LOST = 'files that a power cut took';
 const CAUGHT_UP = 'a Redis that got items from the archive';
@@ -42,15 +43,28 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
     mustSee: [fact(PACKETS_LOST), fact(ONLY_ON_MASTER), failover],
     async run(chaos) {
       const { master, replicas } = await chaos.roles();
+      const restoredBefore = await restoredItems(chaos);
       const side = [master, ...chaos.stack.archivers, ...chaos.instances.slice(0, 1)];
       const others = [...chaos.servers, ...chaos.keepers].filter((one) => one !== master);
-      // In a cluster, clients reach both sides. Archivers that wait for other shards would read this one too late.
-      const cut = chaos.shards.length > 1 ? chaos.cut([master], others, 6_000) : chaos.cutOff(side, 6_000);
-      await chaos.rest(900);
-      const [onReplica, onMaster] = [await savedAt(replicas[0]), await savedAt(master)];
-      if (onMaster > onReplica) chaos.fact(ONLY_ON_MASTER);
-      await cut;
+      const noteUnconfirmed = async (): Promise<void> => {
+        const [onReplica, onMaster] = [await savedAt(replicas[0]), await savedAt(master)];
+        if (onMaster > onReplica) chaos.fact(ONLY_ON_MASTER);
+      };
+      if (chaos.shards.length > 1) {
+        // Two seconds after it has lost the other masters, it answers no more. That is too soon for a save and an archiver.
+        await chaos.network.cut([master], [...replicas, ...chaos.keepers]);
+        await chaos.rest(5_000);
+        await noteUnconfirmed();
+        // Clients reach both sides. Archivers that wait for other shards would read this one too late.
+        await chaos.cut([master], others, 6_000);
+      } else {
+        await Promise.all([chaos.cutOff(side, 6_000), chaos.rest(900).then(noteUnconfirmed)]);
+      }
       await chaos.failedOver(master);
+      // An archiver catches up before it trims again. That mostly repairs the damage, so the stored data would not show it.
+      await trimmedMore(chaos, 12);
+      const restored = (await restoredItems(chaos)) - restoredBefore;
+      if (restored > 0) chaos.wrongs.push(`${restored} ${BROUGHT_BACK}`);
     },
   },
   {
@@ -80,10 +94,7 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
       chaos.fault(`the logs lose ${cutLogs.map((cutLog) => cutLog()).join(', ')} bytes`);
       await chaos.start(...chaos.nodes);
       await startService(chaos);
-      const restored = await Promise.all(
-        chaos.stack.archivers.map((one) => metricOf(one, 'archive_restored_items_total')),
-      );
-      if (restored.some((items) => items > 0)) chaos.fact(CAUGHT_UP);
+      if ((await restoredItems(chaos)) > 0) chaos.fact(CAUGHT_UP);
     },
   },
   {
@@ -148,4 +159,9 @@ async function stopService(chaos: Chaos): Promise<void> {
 async function startService(chaos: Chaos): Promise<void> {
   await chaos.start(...chaos.instances, ...chaos.stack.archivers);
   for (const shard of chaos.shards) await chaos.savedMore(50, RETURN_TIMEOUT_MS, shard);
+}
+
+async function restoredItems({ stack }: Chaos): Promise<number> {
+  const counts = await Promise.all(stack.archivers.map((one) => metricOf(one, 'archive_restored_items_total')));
+  return counts.reduce((sum, count) => sum + count, 0);
 }

@@ -2,7 +2,7 @@
 import type { FindingKind } from '../check/findings.ts';
 import type { Control } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
-import { ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
+import { BROUGHT_BACK, ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
 import { LOCKS_STOLEN } from '../scenarios/instances.ts';
 import { POWER_CUT_EVERYWHERE } from '../scenarios/power.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
@@ -86,10 +86,10 @@ export function planOf(control: Control): ControlPlan {
     case 'archive-acks-0':
       return {
         scenario: named('archive-unconfirmed'),
-        // An archiver that finds the new master older than its files brings such items back, and resets the subscriptions.
         red: (result) =>
           counted(result, 'stray', 'items archived that the failover removed') ??
-          counted(result, 'redelivered', 'finished items came again, after a catch-up with unconfirmed data'),
+          result.why.find((reason) => reason.endsWith(BROUGHT_BACK)) ??
+          null,
       };
     case 'hold-answer-first':
       return { scenario: named('hold-writer-kill'), red: (result) => counted(result, 'lost', 'held webhooks lost') };

@@ -186,7 +186,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const stats = load.stats();
   const noticed = errorsOf(stats) + stats.unknown;
   if (scenario.unnoticed === true && noticed > 0) worse('red', `${noticed} requests failed, and none should have`);
-  for (const ended of chaos.endedByThemselves) worse('red', ended);
+  for (const wrong of [...chaos.endedByThemselves, ...chaos.wrongs]) worse('red', wrong);
   // The permissions of each role must be enough during faults.
   for (const refused of await stack.redis.refused()) worse('red', `refused by ${refused}`);
   if (sender !== null && sender.stats.held > 0) chaos.fact(held.what);
