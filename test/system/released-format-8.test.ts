@@ -1,4 +1,5 @@
-// What 1.0.0 has added to the data: forgotten items (format 8), `forgetAfter`, `delay`, a push body and a pause with an end.
+// Opens a sample with the data that is new in 1.0.0: forgotten items (format 8), `forgetAfter`, `delay`, a push body and a
+// pause with an end.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
