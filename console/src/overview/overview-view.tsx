@@ -207,11 +207,14 @@ const row = (problem: OpenProblem, end?: ComponentChildren) => (
 
 function Problems({ problems }: { readonly problems: readonly OpenProblem[] }) {
   const hasLinks = useContext(HasLinks);
+  // A link keeps its target when problems come and go. Several problems can have the same one.
+  const keyOf = ({ path }: OpenProblem, index: number): string =>
+    `${path} ${problems.slice(0, index).filter((one) => one.path === path).length}`;
   return (
     <Card title="Problems">
       <ul class="problems">
         {problems.map((problem, index) => (
-          <li key={index}>
+          <li key={keyOf(problem, index)}>
             {hasLinks ? (
               <a href={rooted(problem.path)}>{row(problem, <Icon name="next" />)}</a>
             ) : (
