@@ -53,9 +53,28 @@ test('the key for the search works from the moment that the field is there', asy
   expect(await page.evaluate('document.activeElement.type')).toBe('search');
 });
 
+test('the link of a problem keeps its target when another problem appears above it', async () => {
+  const { page } = await openPage();
+  const added: object[] = [];
+  await page.route('**/v1/sources', async (route) => {
+    const sources = (await client.sources()).map((one, index) => (index === 0 ? { ...one, problems: added } : one));
+    await route.fulfill({ json: { sources } });
+  });
+  await page.goto(`${url}/console/overview`);
+  const problems = cardOf(page, 'Problems');
+  await problems.getByRole('link', { name: /billing: \d+ events are parked/ }).focus();
+  added.push({ kind: 'source-rejected', name: 'stripe', text: 'A new problem', path: '/console/sources/stripe' });
+  await expectText(problems, /A new problem[^]*billing: /);
+  await page.keyboard.press('Enter');
+  await expectText(page.getByRole('heading', { level: 1 }), 'billing');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
 test('all events with one error are retried together', async () => {
   const { page } = await openPage(`${url}/console/overview`);
   const { parked, done } = await client.subscription('billing').state();
+  // The problems of sources load apart, and move the link down.
+  await expectText(cardOf(page, 'Problems'), 'Source shopify');
   await cardOf(page, 'Problems')
     .getByRole('link', { name: `billing: ${parked} events are parked` })
     .click();
