@@ -15,6 +15,8 @@ import { pidsOf } from '../workshop.ts';
 /** Too few for a segment, so only the journal has them. */
 const WARM_UP_EVENTS = 3_000;
 const EARLIER_EVENTS = 13_000;
+/** A larger burst between two journal files would go straight into segments. */
+const EVENTS_PER_FILE = 2_500;
 const PAUSE_MS = 20;
 /** The archiver writes a journal file every ten seconds. */
 const KILL_AFTER_FILE_MS = 9_500;
@@ -71,10 +73,13 @@ async function sendAndJournal(
     const before = seconds();
     return () => ((seconds() - before) * 1e6) / (end - first);
   });
-  await pour(url, { first, count: end - first });
-  const hasAll = async (): Promise<boolean> =>
-    (await (await fetch(`${archivers[0]!.url}/metrics`)).text()).includes(`archive_journaled_items_total ${end}\n`);
-  await waitFor(hasAll, { what: 'the journal lacks events', everyMs: 1_000 });
+  for (let next = first; next < end; next += EVENTS_PER_FILE) {
+    const sent = Math.min(end, next + EVENTS_PER_FILE);
+    await pour(url, { first: next, count: sent - next });
+    const hasAll = async (): Promise<boolean> =>
+      (await (await fetch(`${archivers[0]!.url}/metrics`)).text()).includes(`archive_journaled_items_total ${sent}\n`);
+    await waitFor(hasAll, { what: 'the journal lacks events', everyMs: 1_000 });
+  }
   const [journal = 0, save = 0] = meters.map((read) => read());
   return compared('CPU µs of the archiver for the journal', [journal], 'a save', [save]);
 }
