@@ -16,7 +16,8 @@ import { startSmallStack } from '../stack/small-stack.ts';
 
 /** The longest interval but those of an hour, so that each kind of request counts once. */
 const WINDOW_MS = 300_000;
-const WARM_UP_MS = 45_000;
+/** An archiver first sweeps after a minute, and then only every hour. */
+const WARM_UP_MS = 80_000;
 const MONTH_MS = 30 * 86_400_000;
 
 await using cleanup = new AsyncDisposableStack();

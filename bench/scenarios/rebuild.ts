@@ -36,10 +36,7 @@ export const rebuild: Scenario = {
 
     const acknowledged: Acknowledged[] = [];
     const sending = sendUntilKilled(lost, acknowledged);
-    const journalFiles = (): number => readdirSync(join(dir, 'archive/journal')).length;
-    const count = journalFiles();
-    await waitFor(async () => journalFiles() > count, { what: 'the journal does not grow', everyMs: 10 });
-    await sleep(KILL_AFTER_FILE_MS);
+    await untilNextFileIsNear(join(dir, 'archive/journal'));
     const killedAtMs = performance.now();
     await Promise.all(lost.parts.map((part) => part.kill()));
     await sending;
@@ -82,6 +79,18 @@ async function sendAndJournal(
   }
   const [journal = 0, save = 0] = meters.map((read) => read());
   return compared('CPU µs of the archiver for the journal', [journal], 'a save', [save]);
+}
+
+/** A sweep writes a file out of turn, and the wait then starts again. */
+async function untilNextFileIsNear(journal: string): Promise<void> {
+  const newest = (): string | undefined => readdirSync(journal).toSorted().at(-1);
+  for (;;) {
+    const before = newest();
+    await waitFor(async () => newest() !== before, { what: 'the journal does not grow', everyMs: 10 });
+    const written = newest();
+    await sleep(KILL_AFTER_FILE_MS);
+    if (newest() === written) return;
+  }
 }
 
 async function sendUntilKilled({ url }: Stack, acknowledged: Acknowledged[]): Promise<void> {
