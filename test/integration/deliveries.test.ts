@@ -265,18 +265,11 @@ test('a repeated report writes, because WAIT confirms nothing without a write, a
   expect(await redis.pttl(key)).toBeGreaterThan(0);
 });
 
-test('a script writes if any of its calls can change something, and not if all only read', async () => {
-  const run = vi.spyOn(DeliveryScript.prototype, 'run');
-  atEnd(() => run.mockRestore());
-  const { there, redis, keyspace } = await twoInstances([]);
-  const script = run.mock.contexts.at(-1) as DeliveryScript;
-  const [shard] = run.mock.lastCall!;
+test('reading a state writes, too, or deliveries would wait up to a second for its confirmation', async () => {
+  const { redis, keyspace, instance } = await openRedisStore();
+  const { state } = await subscribe({ deliveries: await instance() });
   await redis.del(await givenKeysIn(redis, keyspace));
-
-  const state = JSON.stringify({ kind: 'state', name: there.name, partition: 0 });
-  await script.run(shard, [state, state]);
-  expect(await givenKeysIn(redis, keyspace)).toEqual([]);
-  await script.run(shard, [state, JSON.stringify({ kind: 'pause', name: there.name, ms: 1 }), state]);
+  await state();
   expect(await givenKeysIn(redis, keyspace)).not.toEqual([]);
 });
 

@@ -1,10 +1,5 @@
 -- Reads the state of subscriptions and of their items. Writes nothing. delivery-calls.ts describes the replies.
 
-local reports = {}
-for name in ('names space indexed state parked newestParked open failures repeats states history followers'):gmatch('%a+') do
-  reports[name] = true
-end
-
 function run.names(call) return list('SMEMBERS', logAt(call.partition).subs) end
 
 function run.space(call)

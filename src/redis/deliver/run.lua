@@ -1,6 +1,6 @@
 -- Runs the calls while the budget lasts, and remembers what they handed out: the reply can be lost. Then the next script begins
--- with `undo`, and the items do not have to wait for the end of their leases. It always writes, except for reports, because
--- without a write, WAIT confirms nothing.
+-- with `undo`, and the items do not have to wait for the end of their leases. It also writes if all calls only read:
+-- without a write, WAIT neither confirms nor waits, and all deliveries would stand still until the replicas report by themselves.
 
 local GIVEN_TTL_MS = 300000
 
@@ -17,11 +17,10 @@ function run.undo(call)
   return 1
 end
 
-local replies, isReport = {}, true
+local replies = {}
 
 local function runCall(line)
   local call = cjson.decode(line)
-  isReport = isReport and reports[call.kind]
   return run[call.kind](call)
 end
 
@@ -32,7 +31,7 @@ for line in calls:gmatch('[^\n]+') do
   if isDone then storeParts() else forgetParts() end
   replies[#replies + 1] = isDone and reply or { '!error', type(reply) == 'table' and reply.err or reply }
 end
-if not isReport then redis.pcall('SET', given, batch .. '\n' .. table.concat(handedOut, '\n'), 'PX', GIVEN_TTL_MS) end
+redis.pcall('SET', given, batch .. '\n' .. table.concat(handedOut, '\n'), 'PX', GIVEN_TTL_MS)
 
 local told = {}
 for name, what in pairs(news) do told[#told + 1] = { name, what } end
