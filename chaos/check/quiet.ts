@@ -50,10 +50,14 @@ async function pendingSaves(url: string): Promise<number> {
   return Number(/^item_saves_pending (\d+)/m.exec(await answer.text())?.[1]);
 }
 
-/** The number of changes to the data. The offset also grows without any. */
+/**
+ * The number of changes to the data. The offset also grows without any. SET does not count: an idle instance uses it to
+ * confirm its reads of the subscriptions, and no item, index or count is a string.
+ */
 async function changesOf(master: RedisNode): Promise<number> {
-  const info = String(await askRedis(master, ['INFO', 'persistence']));
-  return Number(/^rdb_changes_since_last_save:(\d+)/m.exec(info)?.[1]);
+  const info = String(await askRedis(master, ['INFO', 'persistence', 'commandstats']));
+  const changes = Number(/^rdb_changes_since_last_save:(\d+)/m.exec(info)?.[1]);
+  return changes - Number(/^cmdstat_set:calls=(\d+)/m.exec(info)?.[1] ?? 0);
 }
 
 async function replication(master: RedisNode): Promise<{ offset: number; acknowledged: number[] }> {
