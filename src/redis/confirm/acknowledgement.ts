@@ -78,6 +78,12 @@ export function countRule(replicas: number, timeoutMs: number, isOnDisk = false)
 }
 
 /**
+ * WAIT returns at once if it counts enough replicas, even if the required ones have not reported the offset yet. Waiting for one
+ * more makes Redis ask them all for theirs. That replica may not exist, so this wait is short.
+ */
+const ONE_MORE_MS = 10;
+
+/**
  * Requires every replica that Sentinel could promote. WAIT gives them time. The first ROLE shows the offset of the
  * script's write, the second one the offset of each replica.
  */
@@ -90,33 +96,36 @@ export function everyReplicaRule(
   return (connection) => {
     const peer = peerOf(connection);
     const untilMs = nowMs() + CONFIRM_MS;
-    /** `written` is the first ROLE; null before its reply. */
+    /** `written` is the first ROLE; null before its reply. `inVain` is the reply of the last WAIT, if a replica was behind. */
     const attempt = (
       written: { readonly role: MasterRole | null } | null,
       disks = 0,
+      inVain = 0,
     ): AckAttempt | UnconfirmedReason => {
       const sent = view();
       if (sent === null) return 'no_view';
       const replicas = Math.max(1, sent.required.size);
-      const wait: Command[] = [['WAIT', String(replicas), String(timeoutMs)], ['ROLE']];
+      const [count, waitMs] = inVain < replicas ? [replicas, timeoutMs] : [inVain + 1, ONE_MORE_MS];
+      const wait: Command[] = [['WAIT', String(count), String(waitMs)], ['ROLE']];
       if (isOnDisk) wait.push(waitForDisks(Math.max(replicas, disks), timeoutMs));
       let before = written;
-      let connected = 0;
+      let [connected, countedInVain] = [0, 0];
       return {
         commands: [...(written === null ? [['ROLE'] as const] : []), ...wait, DISK_CHECK],
         judge(replies) {
           before ??= { role: parseRole(replies[0]) };
           const now = view();
           if (now === null) return 'no_view';
-          const [role, onDisk] = replies.slice(written === null ? 2 : 1);
+          const [counted, role, onDisk] = replies.slice(written === null ? 1 : 0);
           const after = parseRole(role);
           const doubt = judge({ before: before.role, after, sent, now, peer });
+          if (doubt === 'short_wait') countedInVain = Number(counted);
           if (doubt !== null || !isOnDisk) return doubt;
           // WAITAOF only counts, so all connected replicas must have it, also those that are not required.
           connected = after?.replicas.size ?? 0;
           return areOnDisks(onDisk, connected) ? null : 'not_on_disk';
         },
-        again: () => (nowMs() < untilMs ? attempt(before, connected) : null),
+        again: () => (nowMs() < untilMs ? attempt(before, connected, countedInVain) : null),
       };
     };
     return attempt(null);

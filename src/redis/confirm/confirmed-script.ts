@@ -84,10 +84,13 @@ export class ConfirmedScript {
       Promise.all(commands.map(([name, ...rest]) => redis.call(name, ...rest)));
     const proof = send(attempt.commands);
     sendHeld(redis);
-    const [ran, judged] = await Promise.allSettled([
-      script,
-      proof.then((replies) => awaitConfirmation(attempt, replies, send)),
-    ]);
+    // No replica is awaited for a script that has failed, because its result is unknown anyway.
+    const confirm = (replies: readonly unknown[]): Promise<UnconfirmedReason | null> =>
+      script.then(
+        () => awaitConfirmation(attempt, replies, send),
+        () => attempt.judge(replies),
+      );
+    const [ran, judged] = await Promise.allSettled([script, proof.then(confirm)]);
     const doubt = judged.status === 'fulfilled' ? judged.value : reasonAt(at, judged.reason as Error);
     // Disconnect at once, or every retry would reach the same node.
     if (doubt === 'other_master' || doubt === 'not_master') reconnect(redis);

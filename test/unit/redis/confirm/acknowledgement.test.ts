@@ -200,3 +200,30 @@ test('a save waits for the same writes while a replica is late, instead of writi
   });
   expect([doubt, ...sent]).toEqual([null, 'WAIT ROLE PING', 'WAIT ROLE PING']);
 });
+
+test.each([
+  ['enough replicas', [1, 1], ['WAIT 2 10', 'WAIT 2 10']],
+  ['more than enough', [2, 2], ['WAIT 3 10', 'WAIT 3 10']],
+  ['too few', [0, 0], ['WAIT 1 1000', 'WAIT 1 1000']],
+  ['first enough, and then too few', [1, 0], ['WAIT 2 10', 'WAIT 1 1000']],
+])('if a replica is behind and WAIT has counted %s, the next WAIT blocks', async (_name, [first, second], expected) => {
+  const connection = { stream: { remoteAddress: '10.0.0.1', remotePort: 6379 } } as unknown as Redis;
+  const view: FreshView = { master: MASTER, required: new Set([B]), masterPeers: new Set([MASTER]) };
+  const attempt = everyReplicaRule(
+    () => view,
+    1_000,
+    false,
+    () => 0,
+  )(connection);
+  if (typeof attempt === 'string') throw new Error(attempt);
+  const later = [
+    [second, roleAt(99), 'PONG'],
+    [1, roleAt(100), 'PONG'],
+  ];
+  const waits: string[] = [];
+  const doubt = await awaitConfirmation(attempt, [['master', 100, []], first, roleAt(50), 'PONG'], async ([wait]) => {
+    waits.push(wait!.join(' '));
+    return later.shift()!;
+  });
+  expect([doubt, ...waits]).toEqual([null, ...expected]);
+});

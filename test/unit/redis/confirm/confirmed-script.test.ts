@@ -127,6 +127,28 @@ test('waits again for a late replica, without running the script again', async (
   expect(redis.names).toEqual(['EVALSHA', 'ROLE', 'WAIT', 'ROLE', 'PING', 'WAIT', 'ROLE', 'PING']);
 });
 
+test.each([
+  ['OOM command not allowed', ['EVALSHA']],
+  ['NOSCRIPT No matching script.', ['SCRIPT', 'EVALSHA']],
+])('does not wait again for a replica after "%s", because nothing was written', async (message, next) => {
+  const redis = new StubRedis({ EVALSHA: [new Error(message)], ROLE: [roleWith(0), roleWith(99)] });
+  const patient = everyReplicaRule(
+    () => viewOf(MASTER),
+    500,
+    false,
+    () => 0,
+  );
+  expect((await run(redis, patient, ScriptWhenFull)).result.kind).toBe('confirmed');
+  const proof = ['ROLE', 'WAIT', 'ROLE', 'PING'];
+  expect(redis.names).toEqual(['EVALSHA', ...proof, ...next, ...proof]);
+});
+
+test('leaves a former master also if that has rejected the script', async () => {
+  const redis = new StubRedis({ EVALSHA: [new Error('OOM command not allowed')] });
+  await run(redis, ruleWith([viewOf(MASTER), viewOf(REPLICA)]));
+  expect(redis.reconnects).toBe(1);
+});
+
 test('stops waiting for a late replica in the end', async () => {
   const redis = new StubRedis({ ROLE: [roleWith(0), roleWith(99)] });
   await run(redis);
