@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { unlessLost } from '../files/errors.ts';
+import { FileError, unlessLost } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { NO_ID } from '../items/log-id.ts';
 import { readLabel, writeLabel } from '../archive/label.ts';
@@ -14,6 +14,7 @@ import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import { isRefusal, reasonOf } from '../redis/connection/faults.ts';
 import { lostVersionsNote } from '../redis/data/data-loss.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
@@ -163,6 +164,10 @@ function withSettingsOfUp(dir: string, role: 'archiver' | 'instance', deps: Comm
   }
 }
 
+/** Steps report a failover or a stall as `Interrupted`, but plain reads throw the errors of ioredis. */
+const isPassingFault = (error: Error): boolean =>
+  !(error instanceof FileError) && !isRefusal(error) && reasonOf(error) !== 'other';
+
 /** Repeats work that a failover or another archiver has interrupted. */
 async function patiently<T>(work: () => Promise<T>): Promise<T> {
   for (let deadlineMs = Infinity; ; await sleep(retryDelayMs())) {
@@ -173,7 +178,11 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
       const nowMs = performance.now();
       // A rebuild can take hours. An attempt that ran for a while has made progress, so the deadline starts again.
       if (deadlineMs === Infinity || nowMs - startedMs > PATIENCE_MS / 2) deadlineMs = nowMs + PATIENCE_MS;
-      if (!(error instanceof Interrupted) || nowMs >= deadlineMs) throw error;
+      if (!(error instanceof Interrupted) && !isPassingFault(error as Error)) throw error;
+      if (nowMs < deadlineMs) continue;
+      if (error instanceof Interrupted) throw error;
+      const advice = `Redis has been unavailable for ${PATIENCE_MS / 1_000} s. Run the command again when it works`;
+      throw new Error(advice, { cause: error });
     }
   }
 }

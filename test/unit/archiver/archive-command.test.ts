@@ -4,6 +4,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { writeLabel } from '../../../src/archive/label.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
 import * as connections from '../../../src/archiver/connect-archiver.ts';
+import { FileError } from '../../../src/files/errors.ts';
 import * as archiveFiles from '../../../src/process/open-archive-files.ts';
 import { type ArchiverStore, Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -58,11 +59,30 @@ test('work that is interrupted after hours is repeated for 30 seconds', async ()
   expect([await run('sweep'), states.mock.calls.length]).toEqual(['Interrupted: no master', 4]);
 });
 
-test('any other failure ends the command at once, and closes Redis and the files', async () => {
+const reply = (message: string): Error => Object.assign(new Error(message), { name: 'ReplyError' });
+
+test.each([
+  new Error('Command timed out'),
+  new Error("Stream isn't writeable and enableOfflineQueue options is false"),
+  reply('LOADING Redis is loading the dataset in memory'),
+])('a read that fails with "%s" is repeated, too', async (error) => {
+  const { run, states } = await command();
+  states.mockImplementation(() => failAfter(12_000, error));
+  expect([await run('repair'), states.mock.calls.length]).toEqual([
+    'Error: Redis has been unavailable for 30 s. Run the command again when it works',
+    4,
+  ]);
+});
+
+test.each([
+  new Error('no disk'),
+  new FileError('unavailable', 'the request to the bucket timed out'),
+  reply('NOPERM this user may not use the connection'),
+])('any other failure ends the command at once, and closes Redis and the files: %s', async (error) => {
   const { run, redis, files, states } = await command();
   const close = vi.spyOn(files, 'close');
-  states.mockImplementation(() => failAfter(1, new Error('no disk')));
-  expect(await run('sweep')).toBe('Error: no disk');
+  states.mockImplementation(() => failAfter(1, error));
+  expect(await run('sweep')).toBe(String(error));
   expect([states, redis.close, close].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1]);
 });
 
