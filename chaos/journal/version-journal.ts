@@ -16,7 +16,7 @@ export type Copied = {
   readonly deliveries: (Version & { readonly freshness: string; readonly askedAtMs: number; readonly atMs: number })[];
   /** Each `done`: when it was sent, and when it was settled. That is Infinity if it was not, or the response was lost. */
   readonly confirmations: (Version & { readonly toldAtMs: number; doneAtMs: number })[];
-  /** Deliveries whose lease began before the end of their delay, or in a confirmed pause. */
+  /** Deliveries that came before the end of their delay, or whose lease began in a confirmed pause. */
   readonly early?: Version[];
   /** Only in BURSTING: items that the service showed as skipped, and when that response came. */
   readonly skips?: (Version & { readonly atMs: number })[];

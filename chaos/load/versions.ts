@@ -148,8 +148,12 @@ export class Versions {
 
   #isEarly(name: string, { item, leasedUntil }: Delivery): boolean {
     const leasedMs = Date.parse(leasedUntil) - 1_000 * LEASE_SECONDS;
-    if (name === BURSTING) return leasedMs < Date.parse(item.createdAt) + 1_000 * BURST_DELAY_SECONDS;
-    return name === SKIPPING && this.#pauses.some(([fromMs, untilMs]) => fromMs < leasedMs && leasedMs < untilMs);
+    if (name !== BURSTING)
+      return name === SKIPPING && this.#pauses.some(([fromMs, untilMs]) => fromMs < leasedMs && leasedMs < untilMs);
+    // A higher version takes over the lease of an earlier item of its object, which can have begun before that version was due.
+    const delayMs = 1_000 * BURST_DELAY_SECONDS;
+    const firstSavedMs = Number.parseInt(this.#firsts.get(item.content.object)?.id ?? '0', 10);
+    return leasedMs < firstSavedMs + delayMs || Date.now() < Date.parse(item.createdAt) + delayMs;
   }
 
   async #work(name: string, copy: Copied): Promise<void> {
