@@ -182,7 +182,8 @@ describe('on disk', () => {
 
 const roleAt = (offset: number) => ['master', 200, [['10.0.0.2', '6379', `${offset}`]]];
 
-test('a save waits for the same writes while a replica is late, instead of writing anew', async () => {
+/** It requires the replica B, and its clock stands still. */
+function attemptWithoutDeadline() {
   const connection = { stream: { remoteAddress: '::ffff:10.0.0.1', remotePort: 6379 } } as unknown as Redis;
   const view: FreshView = { master: MASTER, required: new Set([B]), masterPeers: new Set([MASTER]) };
   const attempt = everyReplicaRule(
@@ -192,6 +193,11 @@ test('a save waits for the same writes while a replica is late, instead of writi
     () => 0,
   )(connection);
   if (typeof attempt === 'string') throw new Error(attempt);
+  return attempt;
+}
+
+test('a save waits for the same writes while a replica is late, instead of writing anew', async () => {
+  const attempt = attemptWithoutDeadline();
   const later = [roleAt(99), roleAt(100)];
   const sent: string[] = [];
   const doubt = await awaitConfirmation(attempt, [['master', 100, []], 0, roleAt(50), 'PONG'], async (commands) => {
@@ -207,15 +213,7 @@ test.each([
   ['too few', [0, 0], ['WAIT 1 1000', 'WAIT 1 1000']],
   ['first enough, and then too few', [1, 0], ['WAIT 2 10', 'WAIT 1 1000']],
 ])('if a replica is behind and WAIT has counted %s, the next WAIT blocks', async (_name, [first, second], expected) => {
-  const connection = { stream: { remoteAddress: '10.0.0.1', remotePort: 6379 } } as unknown as Redis;
-  const view: FreshView = { master: MASTER, required: new Set([B]), masterPeers: new Set([MASTER]) };
-  const attempt = everyReplicaRule(
-    () => view,
-    1_000,
-    false,
-    () => 0,
-  )(connection);
-  if (typeof attempt === 'string') throw new Error(attempt);
+  const attempt = attemptWithoutDeadline();
   const later = [
     [second, roleAt(99), 'PONG'],
     [1, roleAt(100), 'PONG'],
