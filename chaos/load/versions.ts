@@ -150,7 +150,7 @@ export class Versions {
     const leasedMs = Date.parse(leasedUntil) - 1_000 * LEASE_SECONDS;
     if (name !== BURSTING)
       return name === SKIPPING && this.#pauses.some(([fromMs, untilMs]) => fromMs < leasedMs && leasedMs < untilMs);
-    // A higher version takes over the lease of an earlier item of its object, which can have begun before that version was due.
+    // The highest version of a burst gets the lease of an earlier item. So its lease can begin before it is due.
     const delayMs = 1_000 * BURST_DELAY_SECONDS;
     const firstSavedMs = Number.parseInt(this.#firsts.get(item.content.object)?.id ?? '0', 10);
     return leasedMs < firstSavedMs + delayMs || Date.now() < Date.parse(item.createdAt) + delayMs;

@@ -78,8 +78,8 @@ export function countRule(replicas: number, timeoutMs: number, isOnDisk = false)
 }
 
 /**
- * WAIT returns at once if it counts enough replicas, even if the required ones have not reported the offset yet. Waiting for one
- * more makes Redis ask them all for theirs. That replica may not exist, so this wait is short.
+ * Redis asks its replicas for their offsets only when a WAIT blocks. So if WAIT has returned while a required replica is behind,
+ * the next one asks for one more replica. There may be none, so its timeout is short.
  */
 const ONE_MORE_MS = 10;
 

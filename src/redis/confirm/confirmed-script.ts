@@ -84,7 +84,7 @@ export class ConfirmedScript {
       Promise.all(commands.map(([name, ...rest]) => redis.call(name, ...rest)));
     const proof = send(attempt.commands);
     sendHeld(redis);
-    // No replica is awaited for a script that has failed, because its result is unknown anyway.
+    // If the script has failed, do not wait for replicas: they cannot change the result.
     const confirm = (replies: readonly unknown[]): Promise<UnconfirmedReason | null> =>
       script.then(
         () => awaitConfirmation(attempt, replies, send),
