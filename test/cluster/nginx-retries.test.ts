@@ -94,6 +94,17 @@ describe('one instance', () => {
     },
   );
 
+  test('an instance that is not ready may take a webhook in two rounds, because one can end early', async () => {
+    const mayTake: boolean[] = [];
+    await listen((request, response) => {
+      mayTake.push('x-last-attempt' in request.headers);
+      if (mayTake.filter(Boolean).length < 2) request.socket.destroy();
+      else response.end();
+    });
+    expect((await fetch(`${nginx.url}/v1/sources/shop`, { method: 'POST', body: '{}' })).status).toBe(200);
+    expect(mayTake).toEqual([false, false, true, true]);
+  });
+
   test('an instance learns of a webhook that is too large, but never gets it as an empty one', async () => {
     const lengths: unknown[] = [];
     await listen((request, response) => {
