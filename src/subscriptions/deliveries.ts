@@ -39,6 +39,8 @@ export type TakeOptions = {
   readonly leaseMs: number;
   /** How long to wait for the first item. 0: not at all. */
   readonly waitMs: number;
+  /** How long to pass over unwanted items if the wait is shorter. Tests raise it. */
+  readonly searchMs?: number | undefined;
   /** At most this many may be items that a worker has tried before. By default all. */
   readonly maxRetries?: number | undefined;
   /** The subscription as it is now, because it can change during the wait. Undefined ends the wait. */

@@ -8,6 +8,7 @@ import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
 import type { AttemptResult, Deliveries, Subscription } from '../../src/subscriptions/deliveries.ts';
 import { where } from '../../src/subscriptions/item-filter.ts';
 import { decide } from '../../src/subscriptions/selection.ts';
+import { THOROUGH } from '../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { command, DECIDES_AT_ONCE, openTestStore, saved } from '../support/open-store.ts';
 
@@ -133,7 +134,7 @@ test.each<[string, fc.Arbitrary<Step>, number]>([
           const leaseMs = attempts.length === 0 && !hasSought ? next.leaseMs : LONG_MS;
           const taken: Record<string, [string, string]> = {};
           await expectSame(async (deliveries, side) => {
-            const take = () => deliveries.take(subscription, { max: 1_000, leaseMs, waitMs: 0 });
+            const take = () => deliveries.take(subscription, { max: 1_000, leaseMs, ...THOROUGH });
             // After a seek, the first pull can return only the items that are due.
             const some = [...(await take()), ...(hasSought ? await take() : [])];
             for (const { item, attempt } of some) (taken[item.id] ??= ['', ''])[side] = attempt;

@@ -8,6 +8,7 @@ import { partitionLockKey, subscriptionsKey } from '../../src/redis/data/keys.ts
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { NewSubscriptions } from '../../src/redis/deliver/new-subscriptions.ts';
 import { MAX_WAITING, type Subscription } from '../../src/subscriptions/deliveries.ts';
+import { THOROUGH } from '../support/delivery-examples.ts';
 import { command, onlyShard, openTestStore, redisAtMaster, saved, type TestStore } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -18,7 +19,7 @@ const save = async (store: TestStore, count: number): Promise<string[]> =>
   (await saved(store, ...Array.from({ length: count }, () => command(randomUUID())))).map(formatItemId);
 
 async function takenBy({ deliveries }: TestStore, name: string): Promise<string[]> {
-  const taken = await deliveries.take(subscription(name), { max: 100, leaseMs: 600_000, waitMs: 0 });
+  const taken = await deliveries.take(subscription(name), { max: 100, leaseMs: 600_000, ...THOROUGH });
   return taken.map(({ item }) => item.id).toSorted();
 }
 

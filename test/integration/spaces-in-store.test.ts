@@ -1,6 +1,7 @@
 // Spaces in the store: lists, erasures and subscriptions leave out the items of others.
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { THOROUGH } from '../support/delivery-examples.ts';
 import { command, expire, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 
 const store = await openTestStore();
@@ -39,7 +40,7 @@ test('only its own clients can find and erase an item, also after its content ha
 test('a subscription gets only the items of its space', async () => {
   const text = randomUUID();
   for (const source of ['shop', 'acme/shop', 'other/shop']) await save(text, source);
-  const options = { max: 100, leaseMs: 60_000, waitMs: 0 };
+  const options = { max: 100, leaseMs: 60_000, ...THOROUGH };
   for (const [space, source] of [
     ['acme', 'acme/shop'],
     [undefined, 'shop'],

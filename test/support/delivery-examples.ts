@@ -21,6 +21,8 @@ export type ExampleStore = {
 export type OpenExampleStore = (maxWaiting?: number) => Promise<ExampleStore>;
 
 const LONG_MS = 600_000;
+/** Its empty result means that nothing is due, also on a busy machine. */
+export const THOROUGH = { waitMs: 0, searchMs: LONG_MS };
 /** A lease that has ended when the next call comes. */
 export const ENDED = { leaseMs: 0 };
 export const DONE = { verdict: 'done' } as const;
@@ -45,7 +47,13 @@ export async function subscribe({ deliveries }: Pick<ExampleStore, 'deliveries'>
     name,
     change: (changes: Partial<Subscription>) => void (subscription = { ...subscription, ...changes }),
     take: (options: Partial<TakeOptions> = {}) =>
-      deliveries.take(subscription, { max: 100, leaseMs: LONG_MS, waitMs: 0, current: () => subscription, ...options }),
+      deliveries.take(subscription, {
+        max: 100,
+        leaseMs: LONG_MS,
+        ...THOROUGH,
+        current: () => subscription,
+        ...options,
+      }),
     settle: (taken: readonly (Delivery | undefined)[], result: AttemptResult) =>
       deliveries.settle(
         subscription,

@@ -39,8 +39,8 @@ export class Pulls {
 
   /** See `Deliveries.take`. */
   async take(subscription: Subscription, options: TakeOptions): Promise<readonly Delivery[]> {
-    const { waitMs, signal } = options;
-    const searchUntilMs = performance.now() + MAX_SEARCH_MS;
+    const { waitMs, searchMs = MAX_SEARCH_MS, signal } = options;
+    const searchUntilMs = performance.now() + searchMs;
     const pull: Pull = {
       subscription,
       options,

@@ -286,9 +286,11 @@ describe('a waiting pull', () => {
 test('a pull that does not wait ends, although the script has work without end', async () => {
   const { script, pull } = atOneMaster();
   Object.assign(script, { status: 'busy', replyMs: 1_000 });
-  const result = pull();
+  const [usual, patient] = [pull(), pull({ searchMs: 30_000 })];
   await pass(20_000);
-  expect(result.ids).toEqual([]);
+  expect([usual.ids, patient.ids]).toEqual([[], undefined]);
+  await pass(20_000);
+  expect(patient.ids).toEqual([]);
 });
 
 test('pulls of one round have their own items, in the order of ids, and their own leases', async () => {
