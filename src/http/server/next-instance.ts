@@ -21,7 +21,7 @@ function needsStore(request: FastifyRequest): boolean {
 
 /**
  * nginx tries the next instance if a connection breaks, but not after a 503: an overloaded service would then get every
- * request several times. If no instance is ready, the last attempt gets a response. Call it before the checks that respond.
+ * request several times. If no instance is ready, the last attempts get a response. Call it before the checks that respond.
  */
 export function leaveToNextInstance({
   readiness,
@@ -44,6 +44,6 @@ export function leaveToNextInstance({
     } else if (readiness.cannotStart && needsStore(request)) {
       throw new ProblemError('store-unavailable', 'no instance is ready; retry the request');
     }
-    // After the loss of Redis, the last attempt waits for it as long as usual.
+    // After the loss of Redis, such an attempt waits for it as long as usual.
   };
 }
