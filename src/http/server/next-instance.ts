@@ -44,6 +44,6 @@ export function leaveToNextInstance({
     } else if (readiness.cannotStart && needsStore(request)) {
       throw new ProblemError('store-unavailable', 'no instance is ready; retry the request');
     }
-    // After the loss of Redis, such an attempt waits for it as long as usual.
+    // Otherwise it is handled like any request, and may wait for Redis until its deadline.
   };
 }

@@ -79,7 +79,7 @@ export function countRule(replicas: number, timeoutMs: number, isOnDisk = false)
 
 /**
  * Redis asks its replicas for their offsets only when a WAIT blocks. So if WAIT has returned while a required replica is behind,
- * the next one asks for one more replica. There may be none, so its timeout is short.
+ * the next WAIT asks for one more replica. That replica may not exist, so the timeout is short.
  */
 const ONE_MORE_MS = 10;
 
