@@ -45,7 +45,7 @@ COPY . /app
 RUN node --print "require('/app/src/process/commit.ts').readCommit() ?? ''" >/COMMIT
 
 FROM node:24.21.0-slim
-LABEL org.opencontainers.image.version=0.5.0
+LABEL org.opencontainers.image.version=1.0.0
 # By this, "./items" knows an image that has its steps.
 LABEL item-integration.command=items
 ENV NODE_ENV=production
