@@ -1,4 +1,5 @@
 // Builds a file: blocks of lines, then the keys and other sections, the search filter and the table in frames that other readers skip.
+import { setImmediate } from 'node:timers/promises';
 import { TERMS_VERSION } from '../search/terms.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { COLUMN_SECTION, columnBitsOf } from './gathered-filter.ts';
@@ -30,6 +31,7 @@ export class FileWriter {
   readonly #filter: FilterWriter | null;
   /** The block that is being filled. */
   #open = { lines: [] as Buffer[], bytes: 0, last: '' };
+  #blocksAtYield = 0;
   /** Of all lines, before compression. */
   lineBytes = 0;
 
@@ -56,6 +58,13 @@ export class FileWriter {
   /** Adds an item without its content. */
   addKey(key: ItemKey): void {
     this.#keys.push(keyText(key));
+  }
+
+  /** Await it in a loop without I/O. On a slow CPU, a whole segment takes so long that connections to Redis time out. */
+  async yieldAfterBlock(): Promise<void> {
+    if (this.#blocksAtYield === this.#blocks.length) return;
+    this.#blocksAtYield = this.#blocks.length;
+    await setImmediate();
   }
 
   addSection(name: string, text: Buffer): void {

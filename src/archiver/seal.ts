@@ -130,6 +130,7 @@ export async function copyFromRedis(
       const line = isAfter(key.id, state.expired) ? lines?.get(key.id) : undefined;
       if (line === undefined) writer.addKey(key);
       else writer.add(itemIn(line));
+      await writer.yieldAfterBlock();
     }
     // Alone, because the next contents may expire while the index is read.
     if (maxBytes !== undefined) return storeUpTo(keys.at(MAX_KEYS - 1)?.id ?? last);

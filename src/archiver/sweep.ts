@@ -279,6 +279,7 @@ export class Sweeper {
       const line = isAfter(key.id, expired) ? lines.get(key.id) : undefined;
       if (line === undefined) writer.addKey(key);
       else writer.addLine(key, line);
+      await writer.yieldAfterBlock();
     }
     const next = await storeSegment(
       files,
