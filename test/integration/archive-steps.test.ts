@@ -116,7 +116,7 @@ test('a state counts only on the connection that has confirmed it', async () => 
   const { archiverStore, state, segment, counts, inLog } = await sealed();
   await redis.hset(counts, 'raised', 1);
   const former = { ...state, connection: { ...state.connection, stream: {} } };
-  await expect(archiverStore.step(former, 'trim', segment)).rejects.toThrow('the master has changed');
+  await expect(archiverStore.step(former, 'trim', segment)).rejects.toThrow('the connection to Redis has changed');
   expect(await inLog()).toBe(5);
   const reader = new PartitionReader(archiverStore.keyspace, former);
   const all = { after: NO_ID, last: state.tail };

@@ -206,7 +206,8 @@ export class ArchiverStore {
   async #runFor(state: PartitionState, step: string, args: Omit<Call, 'partition'>): Promise<unknown> {
     const { partition } = state;
     const shard = this.#shards.shardOf(partition);
-    if (shard.feeds.redis.stream !== state.connection.stream) throw new Interrupted('the master has changed');
+    if (shard.feeds.redis.stream !== state.connection.stream)
+      throw new Interrupted('the connection to Redis has changed');
     const [reply] = await this.#run(shard, step, [{ ...args, partition }]);
     if (reply?.[0] !== 'done') throw new Interrupted(`partition ${partition} has changed: ${reply?.[0]}`);
     return reply[1];
