@@ -119,7 +119,14 @@ async function openServer() {
         const undelivered = async () => new Set(sender.acknowledged.keys()).difference(await readHandlerLog());
         await expect.poll(undelivered, { interval: 2_000 }).toEqual(new Set());
       };
-      return { sender, apiKey, expectWhole };
+      const expectRestored = async (): Promise<void> => {
+        const restored = await follow('backup', 'Restore a lost server');
+        // A double save makes the count too high, and so does a webhook that was saved after its 503.
+        await sender.expectAllKept();
+        const turnedAway = `turned away: ${JSON.stringify(sender.turnedAway)}`;
+        expect(restored, turnedAway).toContain(`Restored ${sender.acknowledged.size} items`);
+      };
+      return { sender, apiKey, expectWhole, expectRestored };
     },
     async lose(): Promise<void> {
       await readHandlerLog();
@@ -147,7 +154,7 @@ async function bucketSettings(): Promise<string> {
 
 test('with a volume: install, back up, lose the server, restore', LONG, async () => {
   const server = await openServer();
-  const { sender, apiKey, expectWhole } = await server.install();
+  const { sender, apiKey, expectWhole, expectRestored } = await server.install();
   expect(await server.run('./items install')).not.toContain('items_');
   expect((await server.attempt('./items doctor')).output).toContain('Problem: No backup has been made');
   await sender.during(() => server.follow('backup', 'Back up'));
@@ -175,9 +182,7 @@ test('with a volume: install, back up, lose the server, restore', LONG, async ()
     { PORT: taken.port },
   );
   expect(stopped).toMatchObject({ code: 1, output: expect.stringContaining('To go on, run it again') as string });
-  expect(await server.follow('backup', 'Restore a lost server')).toContain(
-    `Restored ${sender.acknowledged.size} items`,
-  );
+  await expectRestored();
   await sender.send();
   await expectWhole();
   const stats = await server.run('./items stats --json', { ITEMS_API_KEY: apiKey });
@@ -193,7 +198,9 @@ test.skipIf(!HAS_GARAGE)(
   async () => {
     const server = await openServer();
     const settings = await bucketSettings();
-    const { sender, expectWhole } = await server.install((commands) => `${commands.trimEnd()} ${settings}`);
+    const { sender, expectWhole, expectRestored } = await server.install(
+      (commands) => `${commands.trimEnd()} ${settings}`,
+    );
     await sender.during(() => server.follow('backup', 'Back up'));
     await sender.during(() => server.follow('backup', 'Test a backup'));
     await expectWhole();
@@ -201,9 +208,7 @@ test.skipIf(!HAS_GARAGE)(
     await server.run('docker compose stop api');
     await server.lose();
 
-    expect(await server.follow('backup', 'Restore a lost server')).toContain(
-      `Restored ${sender.acknowledged.size} items`,
-    );
+    await expectRestored();
     // As on Kubernetes.
     const check = `docker run --rm ${repository}:${LATER} update-check | docker compose exec -T api sh`;
     expect(await server.run(check)).toContain(`No change since ${version} affects`);
@@ -225,16 +230,14 @@ test.skipIf(!HAS_GARAGE)(
 
 test('a Sentinel deployment is backed up, proved and restored', LONG, async () => {
   const server = await openServer();
-  const { sender, expectWhole } = await server.install((commands) => commands.replace(' --small', ''));
+  const { sender, expectWhole, expectRestored } = await server.install((commands) => commands.replace(' --small', ''));
   expect(readFileSync(join(server.dir, '.env'), 'utf8')).toMatch(/^COMPOSE_PROFILES=push\nDURABILITY=disk$/m);
   await sender.during(() => server.follow('backup', 'Back up'));
   await server.follow('backup', 'Back up');
   expect(await server.follow('backup', 'Test a backup')).toContain(`brings back ${sender.acknowledged.size} items`);
   await server.lose();
 
-  expect(await server.follow('backup', 'Restore a lost server')).toContain(
-    `Restored ${sender.acknowledged.size} items`,
-  );
+  await expectRestored();
   expect(await server.run('./items erase --now')).toMatch(/^Complete: /m);
   await server.run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2 && docker compose kill redis-1');
   await sender.send();
