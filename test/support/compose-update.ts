@@ -9,6 +9,13 @@ import { postJson, steadyConsumer, steadySender } from './steady-senders.ts';
 const UPDATE = commandsOf('update.md', 'Update with the script');
 const backTo = (version: string): string => commandsOf('update.md', 'Roll back').replace(/[\d.]+$/m, version);
 const restartsIn = (output: string): number => output.match(/^restart-redis: restarting/gm)?.length ?? 0;
+/** Until the next release, a commit has the version number of the last one. Releases up to 0.5.0 have no file COMMIT. */
+const RUNNING_VERSIONS = `for id in $(docker compose ps -q api); do
+  docker exec $id sh -ec 'cat package.json; [ ! -e COMMIT ] || cat COMMIT'
+done`;
+/** A line for each Redis node and Sentinel, which changes with its image, its settings and the files that it reads. */
+const REDIS_DEFINITIONS = `files=$([ ! -e ops/redis/version.sh ] || sh ops/redis/version.sh)
+docker compose config --hash '*' | sed -nE "s/^(redis|sentinel)-[0-9] .*/& $files/p"`;
 
 /** Each release takes a quarter of an hour or more. */
 export const UPDATE_TIMEOUT_MS = 3_600_000;
@@ -23,35 +30,40 @@ export async function expectUpdateFrom(from: string, skip: (note: string) => nev
   await run('docker compose up --wait');
   const sender = steadySender(url);
   const consumer = steadyConsumer(url, 'all');
-  const runningVersions = () => run('for id in $(docker compose ps -q api); do docker exec $id cat package.json; done');
+  const runningVersions = () => run(RUNNING_VERSIONS);
+  const redisDefinitions = async () => new Set((await run(REDIS_DEFINITIONS)).trim().split('\n'));
   const older = await runningVersions();
 
-  async function step(commands: string): Promise<string> {
+  async function step(commands: string): Promise<void> {
+    const defined = await redisDefinitions();
+    expect(defined.size).toBe(6);
     const [startMs, saved, failed] = [performance.now(), sender.ids.length, sender.failures.length];
     const output = await run(commands);
     const seconds = Math.round((performance.now() - startMs) / 1_000);
     const failures = sender.failures.slice(failed).join(' ') || 'none';
-    console.log(`${commands}${seconds} s, ${sender.ids.length - saved} events; failed requests: ${failures}`);
+    console.log(
+      `${commands}${seconds} s, ${restartsIn(output)} restarts, ${sender.ids.length - saved} events; failed requests: ${failures}`,
+    );
     expect(sender.ids.length).toBeGreaterThan(saved);
-    return output;
+    expect(restartsIn(output), output).toBe((await redisDefinitions()).difference(defined).size);
   }
   async function expectDelivered(): Promise<void> {
     const wanted = [...sender.ids];
     await waitFor(() => new Set(consumer.ids).isSupersetOf(new Set(wanted)), { what: 'not all were delivered' });
   }
 
-  expect(restartsIn(await step(UPDATE))).toBe(6);
+  await step(UPDATE);
   await expectDelivered();
   expect(await runningVersions()).not.toBe(older);
   const redisImages = () => run('docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u');
   const newerRedis = await redisImages();
 
-  expect(restartsIn(await step(backTo(from)))).toBe(6);
+  await step(backTo(from));
   expect(await runningVersions()).toBe(older);
   expect(await redisImages()).toBe(newerRedis);
   if (from !== '0.2.0') await expectDelivered();
 
-  expect(restartsIn(await step(UPDATE))).toBe(6);
+  await step(UPDATE);
   await sender.stop();
   await expectDelivered();
   await consumer.stop();
