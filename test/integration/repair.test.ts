@@ -9,6 +9,7 @@ import { metaKey } from '../../src/redis/data/keys.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { atEnd } from '../support/ending.ts';
 import { command, confirmed, onlyShard, recordingObservers, sameData } from '../support/open-store.ts';
 import { runScript, type ScriptResult } from '../support/ops-script.ts';
 import { readLedger, startReleasedRedis } from '../support/released/archive.ts';
@@ -23,6 +24,7 @@ const known = ledger.items.filter(({ content }) => typeof content === 'string').
 
 const redis = await startReleasedRedis('e2ab88c');
 const client = new Redis(redis.url, { protocol: 2 });
+atEnd(() => client.disconnect());
 await waitFor(() => client.dbsize().catch(() => 0), { what: 'Redis did not load the data' });
 for (const partition of allPartitions(WRONG)) await client.hset(metaKey(WRONG, partition), metaOf(WRONG));
 const saves = new RedisSaveStore({
