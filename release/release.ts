@@ -30,9 +30,10 @@ edit('docs/items.md', /(?<=-t item-integration:)[\d.]+/, version);
 edit('client/README.md', /(?<=item-integration-client-)[\d.]+(?=\.tgz)/, version);
 edit('docs/openapi.json', /(?<="version": ").*(?=")/, version);
 run('npm', 'run', 'release-archive', '--', version);
-run('npm', 'pack');
-run('docker', 'build', '--tag', `item-integration:${version}`, '.');
 run('git', 'add', '--all');
 run('git', 'commit', '--quiet', '--message', `Release ${version}`);
+// After the commit, because the package and the image report the commit that they were built from.
+run('npm', 'pack');
+run('docker', 'build', '--tag', `item-integration:${version}`, '.');
 run('git', 'tag', `v${version}`);
 console.log(`Made the package, the image item-integration:${version} and the tag v${version}. Push all three.`);
