@@ -125,7 +125,7 @@ function sentinelProblem(
 export type ClusterFacts = {
   /** The last poll of each master with partitions. */
   readonly polls: readonly Poll[];
-  /** Partitions whose slot belongs to no node. */
+  /** Partitions without an agreed owner: the slot is unassigned, or the masters are slow or disagree. */
   readonly unowned: readonly number[];
   /** While no master is known, these are the replies of the nodes in REDIS_CLUSTER. */
   readonly infos: Infos;
@@ -160,7 +160,7 @@ export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts)
   const problems = byShard.flat();
   if (unowned.length > 0) {
     const some = unowned.slice(0, MAX_LISTED).join(', ');
-    const text = `no node has the slots of ${unowned.length} partitions (${some}), whose items get 503: give them to a master with CLUSTER ADDSLOTS`;
+    const text = `the masters do not agree on an owner for ${unowned.length} partitions (${some}), whose items can get 503: check that all masters respond. Only if CLUSTER NODES lists their slots on no node, assign them with CLUSTER ADDSLOTS`;
     problems.push(uncertain('cluster', 'warns', text));
   }
   if (voters < MIN_VOTERS) {

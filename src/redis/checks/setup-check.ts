@@ -29,7 +29,7 @@ const REFUSAL_FOR_MS = 120_000;
 type Watched = {
   /** The last poll of each master with Sentinels or in a cluster. */
   readonly polls: () => readonly Poll[];
-  /** The partitions of a cluster whose slot belongs to no node. */
+  /** The partitions of a cluster without an owner that most masters agree on. */
   readonly unowned: () => readonly number[];
   readonly urlView: () => UrlView | null;
 };

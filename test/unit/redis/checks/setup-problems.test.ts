@@ -265,6 +265,10 @@ describe('a Redis Cluster', () => {
     expect(problem!.text).toMatch(text);
   });
 
+  test('whose masters name no owner of a slot is not told that the slot is missing, because they may only be slow', () => {
+    expect(find({}, { unowned: [3] })[0]!.text).toMatch(/all masters respond.*Only if CLUSTER NODES.*ADDSLOTS/);
+  });
+
   test('without a keeper: a replica that is behind could be promoted', () => {
     const polls = [{ ...pollOf(), inSync: { sinceMs: () => null } }];
     expect(clusterProblems({ polls, unowned: [], infos: new Map(), hasTls: false })[0]!.text).toMatch(
