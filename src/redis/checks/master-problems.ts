@@ -45,7 +45,9 @@ const IN_CLUSTER: Cures = {
   unheard: 'open the port of the cluster bus there (cluster-port)',
   barred: 'cluster-replica-no-failover yes: start a keeper (src/keeper/main.ts), or set no there',
 };
-const NO_KEEPER = 'no keeper is running, so a replica that lacks items can be promoted: start one (src/keeper/main.ts)';
+/** The check sees only that their work is not done, and not why. */
+const NO_KEEPER =
+  'no keeper is running, or the keepers are too slow or cut off from Redis, so a replica that lacks items can be promoted: start one (src/keeper/main.ts). If one runs, check its log and the CPU load of its machine';
 
 /** The reply of each node by the address that the voters use, or the reason for no reply. */
 type Infos = ReadonlyMap<string, NodeInfo | Error>;

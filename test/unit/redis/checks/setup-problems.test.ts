@@ -113,7 +113,12 @@ describe('a set', () => {
       'promotion warns',
       /master 10\.0\.0\.1:6379.*replica-priority 0.*keeper/,
     ],
-    ['without a keeper', { seen: { infoAgeMs: 8_000 } }, 'keeper warns', /no keeper is running/],
+    [
+      'without a keeper, or with slow ones',
+      { seen: { infoAgeMs: 8_000 } },
+      'keeper warns',
+      /no keeper is running, or .*too slow.*CPU/,
+    ],
   ])('%s', (_name, given, expected, text) => {
     const problems = find(given);
     expect(brief(problems)).toEqual([expected]);
