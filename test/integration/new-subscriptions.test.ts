@@ -69,6 +69,14 @@ test('in a Redis Cluster, only a partition that is being moved waits for them', 
   expect([await prepare(), await namesIn(3)]).toEqual([[], 100]);
 });
 
+test('one that is lost while it is being created does not count as that of another space', async () => {
+  const { deliveries } = await openTestStore();
+  await deliveries.create(subscription('shop'));
+  // The calls run in this order, so the removal comes between the two reads of `create`, like a Redis that comes back empty.
+  const [isOwn] = await Promise.all([deliveries.create(subscription('shop')), deliveries.remove('shop')]);
+  expect([isOwn, await deliveries.state('shop')]).toEqual([true, null]);
+});
+
 test('items that waited for Redis reach it, at the first start and after Redis came back empty', async () => {
   const server = await RedisServer.reserve();
   const file = join(temporaryFolder('keys'), 'subscriptions.json');
@@ -88,9 +96,10 @@ test('items that waited for Redis reach it, at the first start and after Redis c
     const saves = Promise.all(contents.map(acknowledge));
     server.start();
     await saves;
-    const { deliveries } = (await (await post('subscriptions/shop/pull', { max: 10 })).json()) as {
-      deliveries: { item: { content: string } }[];
-    };
+    const response = await post('subscriptions/shop/pull', { max: 10 });
+    const body = await response.text();
+    expect(response.status, `${body}\n${service.stdout}`).toBe(200);
+    const { deliveries } = JSON.parse(body) as { deliveries: { item: { content: string } }[] };
     expect(deliveries.map(({ item }) => item.content).toSorted()).toEqual(contents);
     await server.kill();
   }

@@ -109,7 +109,8 @@ export class RedisDeliveries implements Deliveries {
       throw error;
     }
     this.#new.created(name);
-    return (await spaces()).every((stored) => stored === space);
+    // It can be missing again if Redis has just lost its data. The next save or pull then creates it.
+    return (await spaces()).every((stored) => stored === undefined || stored === space);
   }
 
   async take(subscription: Subscription, options: TakeOptions): Promise<readonly Delivery[]> {
