@@ -23,6 +23,20 @@ async function epoch(node: RedisNode): Promise<string | undefined> {
   return /cluster_current_epoch:(\d+)/.exec(String(await askRedis(node, ['CLUSTER', 'INFO'])))?.[1];
 }
 
+/**
+ * After a failover, Redis can leave a replica with the former master for good (redis/redis#15472), and no move is confirmed
+ * then. The keeper corrects that, but this cluster has none.
+ */
+async function follow(node: RedisNode, master: RedisNode): Promise<void> {
+  const id = String(await askRedis(master, ['CLUSTER', 'MYID']));
+  const follows = async (): Promise<boolean> => {
+    const [, , port] = (await askRedis(node, ['ROLE'])) as unknown[];
+    if (port !== master.port) await askRedis(node, ['CLUSTER', 'REPLICATE', id]);
+    return port === master.port;
+  };
+  await waitFor(follows, { what: `${node.name} does not follow ${master.name}` });
+}
+
 /** The node of this shard with the smallest id, as its master. */
 async function smallestAsMaster(shard: number): Promise<RedisNode> {
   const nodes = moves.cluster.members[shard]!;
@@ -31,6 +45,7 @@ async function smallestAsMaster(shard: number): Promise<RedisNode> {
   if ((await moves.cluster.masterNode(shard)) !== smallest) {
     await askRedis(smallest, ['CLUSTER', 'FAILOVER']);
     await waitFor(async () => (await moves.cluster.masterNode(shard)) === smallest, { what: 'no failover' });
+    for (const node of nodes) if (node !== smallest) await follow(node, smallest);
   }
   return smallest;
 }
