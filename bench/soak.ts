@@ -13,7 +13,7 @@ import { event, SOURCES } from '../stack/events.ts';
 import { ROOT } from '../stack/root.ts';
 import { wholeNumber } from '../stack/up-flags.ts';
 import { waitFor } from '../stack/wait.ts';
-import { familyDescriptors, familyMegabytes } from './footprint.ts';
+import { familyCpuSeconds, familyDescriptors, familyMegabytes } from './footprint.ts';
 import { pidsOf, Workshop } from './workshop.ts';
 
 const EVENTS_PER_SECOND = 20;
@@ -53,11 +53,12 @@ const pulling = client
   .work(({ item }) => pulled.add(item.id), { batch: 20, signal: stopPulling.signal })
   .catch(fail);
 const startedMs = performance.now();
+let lastRow = { atMs: startedMs, cpuSeconds: familyCpuSeconds(pid) };
 const work = [send(), every(SEARCH_EVERY_MS, search), every(NOTICE_EVERY_MS, notice), every(ERASE_EVERY_MS, erase)];
 console.log(
-  '| Minute | Events | Memory, MB | Descriptors | Logs, MB | Archive files | Archive, MB | Redis files, MB |',
+  '| Minute | Events | CPU, % of a core | Memory, MB | Descriptors | Logs, MB | Archive files | Archive, MB | Redis files, MB |',
 );
-console.log(`|${'--:|'.repeat(8)}`);
+console.log(`|${'--:|'.repeat(9)}`);
 for (let row = 1; row <= ROWS; row++) {
   await sleep(startedMs + (row * durationMs) / ROWS - performance.now());
   printRow();
@@ -169,9 +170,13 @@ function megabytes(folder: string): string {
 }
 
 function printRow(): void {
+  const now = { atMs: performance.now(), cpuSeconds: familyCpuSeconds(pid) };
+  const cores = (now.cpuSeconds - lastRow.cpuSeconds) / ((now.atMs - lastRow.atMs) / 1_000);
+  lastRow = now;
   const row = [
-    ((performance.now() - startedMs) / 60_000).toFixed(0),
+    ((now.atMs - startedMs) / 60_000).toFixed(0),
     saved.length + counts.held,
+    (100 * cores).toFixed(0),
     familyMegabytes(pid).toFixed(0),
     familyDescriptors(pid),
     megabytes('logs'),
