@@ -92,8 +92,13 @@ const pushTo = (path: string, as: string) => ({
   ...(as === 'item' && { secretFile: 'push.secret' }),
   allow: ['127.0.0.1'],
 });
+const misspelt = Object.values(RECIPES).map(({ sources }) => [
+  `${sources[0]}-misspelt`,
+  { sources, where: { '/misspelt': 1 } },
+]);
 const subscriptions = {
   ...RECIPES,
+  ...Object.fromEntries(misspelt),
   item: { ...marked, push: pushTo('item', 'item') },
   original: { ...marked, push: pushTo('original', 'original') },
   plain: { ...ordered, push: pushTo('plain', 'original') },
@@ -120,6 +125,7 @@ const settings = {
 const url = await new ServiceProcess({ ...settings, REDIS_URL: (await RedisServer.started()).url }).ready();
 await new ServiceProcess({ ...settings, ITEMS_URL: url }, undefined, [join(ROOT, 'src/push/main.ts')]).ready();
 const client = new ItemsClient({ baseUrl: url });
+const warningsOf = async (name: string) => (await client.subscription(name).state()).warnings;
 const items = (...args: string[]) =>
   new ServiceProcess({}, undefined, [join(ROOT, 'client/cli/main.ts'), ...args, '--url', url]);
 
@@ -162,7 +168,11 @@ test.each(Object.entries(EVENTS))('the recipe %s', async (name, events) => {
   stop.abort();
   await working;
   expect(came).toEqual(expected);
-  expect(await subscription.state()).toMatchObject({ warnings: [] });
+  // All warnings come from one cached list of items. That of a misspelt filter shows when the list has every event.
+  await expect
+    .poll(() => warningsOf(`${source}-misspelt`))
+    .toEqual([expect.stringContaining(`the newest ${events.length} items`)]);
+  expect(await warningsOf(name)).toEqual([]);
   const listed = await client.events({ subscription: name, state: 'outdated' });
   expect(listed.events).toHaveLength(events.filter(([, how]) => how === 'skipped' || how === 'outdated').length);
 });
