@@ -58,6 +58,8 @@ describe('a worker', () => {
   });
 
   test('gets an item again after the pause of the subscription or its own', async () => {
+    // The route compares the first failure with the real time, and would park an item that failed long ago.
+    deliveries.nowMs = Date.now();
     const { id } = deliveries.save('{"type":"paid"}');
     const { receipt } = await take('billing');
     await settle('billing', { retry: [{ receipt, error: 'no database' }] });
