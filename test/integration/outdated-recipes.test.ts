@@ -168,7 +168,7 @@ test.each(Object.entries(EVENTS))('the recipe %s', async (name, events) => {
   stop.abort();
   await working;
   expect(came).toEqual(expected);
-  // All warnings come from one cached list of items. That of a misspelt filter shows when the list has every event.
+  // Warnings come from a cached list of items. The warning about the misspelt filter says how many it has.
   await expect
     .poll(() => warningsOf(`${source}-misspelt`))
     .toEqual([expect.stringContaining(`the newest ${events.length} items`)]);
