@@ -56,20 +56,21 @@ const roleOf = async (node: RedisNode) => (await askRedis(node, ['ROLE'])) as un
 type ManagedParts = ServerParts & { readonly address: Relay; readonly links: ReadonlyMap<RedisNode, Relay> };
 
 export class ManagedRedis extends RedisServers {
-  readonly #address: Relay;
+  /** What REDIS_URL names. */
+  readonly address: Relay;
   readonly #links: ManagedParts['links'];
   #master: RedisNode;
   #failovers = 0;
 
   constructor(parts: ManagedParts, cleanup: AsyncDisposableStack) {
     super(parts, cleanup);
-    this.#address = parts.address;
+    this.address = parts.address;
     this.#links = parts.links;
     this.#master = parts.nodes[0] as RedisNode;
   }
 
   get settings(): Readonly<Record<string, string>> {
-    return { REDIS_URL: `redis://127.0.0.1:${this.#address.port}` };
+    return { REDIS_URL: `redis://127.0.0.1:${this.address.port}` };
   }
 
   get parts(): readonly Part[] {
@@ -102,7 +103,7 @@ export class ManagedRedis extends RedisServers {
     this.linkOf(node).reset(null);
     await askRedis(node, ['REPLICAOF', 'NO', 'ONE']);
     this.#master = node;
-    this.#address.to = node.port;
+    this.address.to = node.port;
     this.#failovers++;
   }
 

@@ -35,6 +35,11 @@ export class Relay implements Disposable {
     for (const socket of this.#sockets) socket.resume();
   }
 
+  /** On the open connections, replies still arrive after a client has closed its side, as they do from a distant server. */
+  keepHalfOpen(): void {
+    for (const socket of this.#sockets) socket.allowHalfOpen = true;
+  }
+
   /** Ends all connections with the bytes that were held. New ones lead to `to`. */
   reset(to: number | null): void {
     this.to = to;

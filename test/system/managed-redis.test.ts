@@ -201,8 +201,11 @@ describe('all connections leave a former master', () => {
   test('that is never told, and refuses INFO', async () => {
     const redis = await provider(1, '--rename-command', 'INFO', '');
     const former = redis.master;
-    await using service = instanceAt(redis, { REPLICA_GRACE_MS: '1000' });
+    await using service = instanceAt(redis, { REPLICA_GRACE_MS: '1000', SAVE_DEADLINE_MS: '10000' });
     await waitFor(() => askRedis(former, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
+    await save(service, 'before');
+    // The save waits at the former master, whose last reply arrives after the instance has given up the replica.
+    redis.address.keepHalfOpen();
     await redis.promote(redis.replicas[0]!);
     const id = await save(service, 'after');
     await former.kill();

@@ -24,6 +24,11 @@ export class UrlConnections {
     return client;
   }
 
+  /** Null until its node has answered, and from the moment that it is told to reconnect, although replies can still arrive. */
+  nodeIdOf(client: Redis): string | null {
+    return this.#nodeIds.get(client) ?? null;
+  }
+
   /** Reconnects those that lead to another node. */
   follow(nodeId: string): void {
     for (const [client, id] of this.#nodeIds) if (id !== null && id !== nodeId) this.#reconnect(client);

@@ -13,6 +13,7 @@ function sent(isOnDisk = false) {
   const watch = {
     view: VIEW as UrlView | null,
     awaited: 2,
+    connections: { nodeIdOf: (): string | null => 'a' },
     accepts: (fields: ReadonlyMap<string, string>) => fields.get('master_replid') === 'ours',
   };
   const attempt = urlRule(watch, 500, isOnDisk)({} as Redis) as AckAttempt;
@@ -34,6 +35,18 @@ test('it does not count if the address leads to another node by now', () => {
   const { watch, judge } = sent();
   watch.view = { ...VIEW, nodeId: 'b' };
   expect(judge(2)).toBe('other_master');
+});
+
+test('it does not count on a connection to another node, even if no reply shows that', () => {
+  const watch = { ...sent().watch, view: { ...VIEW, nodeId: 'b', showsReplication: false }, awaited: 0 };
+  const attempt = urlRule(watch, 500)({} as Redis) as AckAttempt;
+  expect([attempt.commands, attempt.judge([])]).toEqual([[], 'other_master']);
+});
+
+test('it does not count on a connection that is opening or closing, and does not make it reconnect', () => {
+  const { watch, judge } = sent();
+  watch.connections.nodeIdOf = () => null;
+  expect(judge(2)).toBe('no_view');
 });
 
 test('a replica that has joined meanwhile is waited for', () => {

@@ -29,6 +29,20 @@ test('a connection stays until its node has said who it is', async () => {
   expect(client.disconnect).toHaveBeenCalledOnce();
 });
 
+test.each(['known', ''])(
+  'a connection leads to the node %j from its reply until it is told to reconnect',
+  async (id) => {
+    const { connections, client, connect } = start();
+    const nodeId = () => connections.nodeIdOf(client as unknown as Redis);
+    const answer = connect();
+    expect(nodeId()).toBeNull();
+    await answer(id);
+    expect(nodeId()).toBe(id);
+    connections.reconnectAll();
+    expect(nodeId()).toBeNull();
+  },
+);
+
 test('a late reply on an earlier socket does not count for the current one', async () => {
   const { connections, client, connect } = start();
   const answerEarlier = connect();

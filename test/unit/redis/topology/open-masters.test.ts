@@ -40,7 +40,12 @@ function open(target: StoreTarget, settings: Partial<TopologySettings> = {}) {
 const SENTINEL_WATCH = {
   fresh: () => ({ master: '127.0.0.1:7000', required: new Set(['b', 'c']), masterPeers: new Set<string>() }),
 };
-const URL_WATCH = { view: { waitRefusal: null } as UrlView, awaited: 2, accepts: () => true };
+const URL_WATCH = {
+  view: { waitRefusal: null } as UrlView,
+  awaited: 2,
+  accepts: () => true,
+  connections: { nodeIdOf: () => null },
+};
 
 test.each([
   ['Sentinels', 'all', null, '2'],
