@@ -198,8 +198,9 @@ describe('all connections leave a former master', () => {
     expect(await statusOf(service, await save(service, 'after'))).toBe(200);
   });
 
-  test('that is never told, and refuses INFO', async () => {
+  test('that is never told, and refuses INFO and SCRIPT EXISTS', async () => {
     const redis = await provider(1, '--rename-command', 'INFO', '');
+    for (const node of redis.nodes) await askRedis(node, ['ACL', 'SETUSER', 'service', '-script|exists']);
     const former = redis.master;
     await using service = instanceAt(redis, { REPLICA_GRACE_MS: '1000', SAVE_DEADLINE_MS: '10000' });
     await waitFor(() => askRedis(former, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
@@ -210,6 +211,36 @@ describe('all connections leave a former master', () => {
     const id = await save(service, 'after');
     await former.kill();
     expect(await statusOf(service, id)).toBe(200);
+  });
+
+  test('that is never told, and refuses INFO, if the new master has as many replicas', async () => {
+    const redis = await provider(2, '--rename-command', 'INFO', '');
+    const [former, promoted, spare] = [redis.master, ...redis.replicas] as [RedisNode, RedisNode, RedisNode];
+    redis.linkOf(spare).reset(null);
+    const hasOne = async () => ((await askRedis(former, ['ROLE'])) as unknown[][])[2]?.length === 1;
+    await waitFor(hasOne, { what: 'the master still lists the spare node' });
+    await using service = instanceAt(redis, PATIENT);
+    await waitFor(() => askRedis(former, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
+    await save(service, 'before');
+    await redis.promote(promoted);
+    await redis.attach(spare);
+    const id = await save(service, 'after');
+    await former.kill();
+    expect(await statusOf(service, id)).toBe(200);
+  });
+
+  test('that is never told, and refuses INFO and WAIT', async () => {
+    const redis = await provider(1, '--rename-command', 'INFO', '', '--rename-command', 'WAIT', '');
+    const former = redis.master;
+    await using service = instanceAt(redis);
+    await save(service, 'before');
+    const [replica] = redis.replicas as [RedisNode];
+    const [, offset] = (await askRedis(former, ['ROLE'])) as [string, number];
+    const hasAll = async () => Number(((await askRedis(replica, ['ROLE'])) as unknown[])[4]) >= offset;
+    await waitFor(hasAll, { what: 'the replica did not catch up' });
+    await redis.promote(replica);
+    await service.until(async () => (await connectionsAt(former)).length === 0, 'connections stayed');
+    expect(await statusOf(service, await save(service, 'after'))).toBe(200);
   });
 });
 

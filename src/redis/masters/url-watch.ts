@@ -1,5 +1,6 @@
-// Watches the master behind REDIS_URL: which node it is, and which replicas must confirm a save. Uses only INFO and WAIT,
+// Watches the master behind REDIS_URL: which node it is, and which replicas must confirm a save. Relies on INFO and WAIT,
 // because providers offer no Sentinels, and often refuse ROLE.
+import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { PollLoop } from '../../poll-loop.ts';
 import { newClient, type StoreAccess } from '../connection/connection-options.ts';
@@ -57,6 +58,7 @@ export class UrlWatch {
   #isInDoubt = false;
   #view: UrlView | null = null;
   #written: string | null = null;
+  #markerSha1: string | null = null;
 
   constructor(options: UrlWatchOptions) {
     this.#options = options;
@@ -139,6 +141,7 @@ export class UrlWatch {
     if (isReplicaIn(fields)) return false;
     const nodeId = nodeIdIn(fields);
     this.connections.follow(nodeId);
+    if (nodeId === '') await this.#followMarker(client);
     const shared = await replyOrRefusal(client, 'HGET', this.#options.recordKey, RECORD_FIELD);
     const waited = await replyOrRefusal(client, 'WAIT', String(replicasToCount(fields)), String(COUNT_MS));
     const sighting = sightingIn(fields, waited instanceof Error ? 0 : Number(waited));
@@ -160,6 +163,19 @@ export class UrlWatch {
     };
     await this.#share(client, record);
     return true;
+  }
+
+  /** Recognises a node without an id by a script of our own in its cache, which replicas do not get since Redis 7.0. */
+  async #followMarker(client: Redis): Promise<void> {
+    if (this.#markerSha1 !== null) {
+      const exists = await replyOrRefusal(client, 'SCRIPT', 'EXISTS', this.#markerSha1);
+      const isMissing = Array.isArray(exists) && exists[0] === 0;
+      if (!isMissing) return;
+      this.connections.reconnectAll();
+    }
+    // Another one for each node, because the address can move back.
+    const loaded = await replyOrRefusal(client, 'SCRIPT', 'LOAD', `return '${randomUUID()}'`);
+    this.#markerSha1 = typeof loaded === 'string' ? loaded : null;
   }
 
   /** Writes only our own changes, so that instances that differ for a moment do not overwrite each other again and again. */

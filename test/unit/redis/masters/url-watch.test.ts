@@ -1,4 +1,5 @@
 // The watch of the master behind REDIS_URL: what it sees, what it shares, and when connections start again.
+import { hash } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import type { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
@@ -19,6 +20,7 @@ type Server = {
   record: string | Error | null;
   isFull: boolean;
   pong?: Error;
+  scripts?: Set<string>;
 };
 
 async function start(given: Partial<Server> = {}, mayWrite = () => true) {
@@ -27,11 +29,17 @@ async function start(given: Partial<Server> = {}, mayWrite = () => true) {
   const changes: string[] = [];
   const asked: string[] = [];
   const { open } = answerForRedis((command) => {
-    const [name, , , ...value] = command.split(' ');
+    const [name, action, sha1 = '', ...value] = command.split(' ');
     asked.push(command);
     if (name === 'INFO') return infoText(fieldsOf(server.info));
     if (name === 'WAIT') return server.waited;
     if (name === 'HGET') return server.record;
+    if (name === 'SCRIPT') {
+      if (server.scripts === undefined) return replyError("ERR unknown command 'SCRIPT'");
+      if (action === 'EXISTS') return [Number(server.scripts.has(sha1))];
+      server.scripts.add(hash('sha1', command));
+      return hash('sha1', command);
+    }
     if (name !== 'HSET') return server.pong ?? 'PONG';
     if (server.isFull) return replyError('OOM command not allowed');
     server.record = value.join(' ');
@@ -203,6 +211,20 @@ describe('the other connections', () => {
     const clients = [await connect(), await connect({ run_id: 'former' })];
     await pass(3_000);
     expect(clients.map(({ disconnect }) => disconnect.mock.calls.length)).toEqual([0, 1]);
+  });
+
+  test('start again whenever the address moves between masters that hide their ids, and only then', async () => {
+    const [first, second] = [new Set<string>(), new Set<string>()];
+    const { server, connect } = await start({ info: {}, scripts: first });
+    const reconnects = [];
+    for (const scripts of [first, second, second, first]) {
+      const { disconnect } = await connect();
+      server.scripts = scripts;
+      await pass(6_000);
+      reconnects.push(disconnect.mock.calls.length);
+    }
+    expect(reconnects).toEqual([0, 1, 0, 1]);
+    expect([first.size, second.size]).toEqual([2, 1]);
   });
 
   test.each([
