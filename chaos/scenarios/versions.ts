@@ -19,6 +19,8 @@ export const VERSIONS: readonly Scenario[] = [
         await chaos.failedOver(master);
         await chaos.savedMore(100);
         await chaos.recover();
+        // A node that has just returned cannot be promoted yet.
+        await chaos.settled();
       }
     },
   },
