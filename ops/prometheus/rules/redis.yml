@@ -23,7 +23,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: No Redis node is master. Saves get 503; acknowledged items are safe.
-          description: 'Start all Redis nodes and Sentinels. If these log `NOGOODSLAVE`, the old master must come back. **Never promote a node by hand**: it loses items.'
+          description: 'Start all Redis nodes and Sentinels. If these log `-failover-abort-no-good-slave`, the old master must come back. **Never promote a node by hand**: it loses items.'
           runbook_url: docs/runbook.md#redisnomaster
       - alert: RedisTwoMasters
         # A Redis Cluster has several.
