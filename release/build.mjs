@@ -16,6 +16,7 @@ const PROGRAMS = [
   'src/archiver/main',
   'src/archiver/command',
   'src/check/main',
+  'src/holding/write-thread-main',
   'src/keeper/main',
   'src/operator/main',
   'src/push/main',

@@ -48,7 +48,7 @@ const NETWORKS: Readonly<Record<string, string>> = {
   instance: '127.0.4',
   archiver: '127.0.6',
 };
-const PRELOADED = ['source-address.ts', 'shifted-clock.ts'];
+const PRELOADED = ['source-address.ts', 'shifted-clock.ts', 'watched-thread.ts'];
 
 export class System implements AsyncDisposable {
   readonly stack: ChaosStack;
@@ -183,7 +183,7 @@ function downAfterMs(control: Control | undefined, shards: number): number {
   return shards === 1 ? 1_000 : 2_000;
 }
 
-/** Makes a program send from its own address and use a shifted clock. */
+/** Makes a program send from its own address, use a shifted clock, and report what its threads write. */
 function preloads(dir: string): Record<string, string> {
   const imports = PRELOADED.map((file) => `--import=${new URL(file, import.meta.url).href}`);
   return { NODE_OPTIONS: imports.join(' '), CHAOS_CLOCKS: clockDirOf(dir) };

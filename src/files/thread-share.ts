@@ -24,11 +24,15 @@ export class ThreadShare {
   readonly #waiting: Waiting[] = [];
   #state: 'idle' | 'busy' | 'hung' = 'idle';
 
-  /** `operation` must make one call of the file system at a time. If this throws before its turn, it never runs. */
-  async run<T>(operation: () => Promise<T>): Promise<T> {
+  /**
+   * `operation` must make one call of the file system at a time. If this throws before its turn, it never runs. `isFirst` puts it
+   * before those that wait.
+   */
+  async run<T>(operation: () => Promise<T>, { isFirst = false } = {}): Promise<T> {
     if (this.#state === 'hung') throw hung();
     if (this.#waiting.length >= MAX_WAITING) throw new Error(`${MAX_WAITING} operations wait for its volume`);
-    if (this.#state === 'busy') await new Promise<void>((resolve, reject) => this.#waiting.push({ resolve, reject }));
+    if (this.#state === 'busy')
+      await new Promise<void>((resolve, reject) => this.#waiting[isFirst ? 'unshift' : 'push']({ resolve, reject }));
     this.#state = 'busy';
     const timer = setTimeout(() => {
       this.#state = 'hung';

@@ -4,7 +4,7 @@ import { explain, isMissing } from '../files/errors.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { UNFINISHED } from '../files/folder-store.ts';
 import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile } from './held-file.ts';
-import { LABEL, readLabel, writeLabel } from './label.ts';
+import { LABEL, readLabel, writeBesideLabel, writeLabel } from './label.ts';
 
 export type PlaceLimits = { readonly maxBytes: number; readonly maxFiles: number; readonly minFreeBytes: number };
 /** Redis may share the disk, and needs room to rewrite its files. */
@@ -18,10 +18,14 @@ const NO_SHARED_LABEL = `it has no ${LABEL}, so it is not the location that both
 
 export const reasonOf = (error: unknown): string => explain(error as Error);
 
+/** See `writeBesideLabel`. */
+export type WriteFile = (name: string, bytes: Buffer) => Promise<boolean>;
+
 export class HoldingPlace {
   readonly #store: FileStore;
   readonly #limits: PlaceLimits;
   readonly #noLabel: string;
+  readonly #writeBesideLabel: WriteFile;
   /** The last listing, with our own changes since. */
   #files = new Map<string, HeldFile>();
   #bytes = 0;
@@ -33,7 +37,8 @@ export class HoldingPlace {
   /** Why the last write failed; null if it did not. */
   failure: string | null = null;
 
-  constructor(store: FileStore, limits: PlaceLimits, isShared = false) {
+  constructor(store: FileStore, limits: PlaceLimits, isShared = false, writeFile?: WriteFile) {
+    this.#writeBesideLabel = writeFile ?? ((name, bytes) => writeBesideLabel(store, name, bytes));
     this.#store = store;
     this.#limits = limits;
     this.#noLabel = isShared ? NO_SHARED_LABEL : NO_LABEL;
@@ -57,19 +62,13 @@ export class HoldingPlace {
     if (this.whyFull !== null) return false;
     // A bucket cannot be unmounted, and the sender waits for each request to it.
     const isSafe = this.#store.isBucket === true && this.failure === null;
-    const writeAs = async (writer: string): Promise<void> => {
-      const { file, bytes } = newHeldFile(lines, writer);
-      await writeVerified(this.#store, file.name, bytes);
-      // The volume can go away during the write.
-      if (!isSafe && (await readLabel(this.#store)) === null) {
-        await this.#store.remove(file.name);
-        throw new Error(this.#noLabel);
-      }
+    return this.#attempt(async () => {
+      const { file, bytes } = newHeldFile(lines, owner ?? (await this.#labelledOwner()));
+      if (isSafe) await writeVerified(this.#store, file.name, bytes);
+      else if (!(await this.#writeBesideLabel(file.name, bytes))) throw new Error(this.#noLabel);
       this.#written.push(file);
       this.#add(file);
-    };
-    if (isSafe && owner !== null) return this.#attempt(() => writeAs(owner));
-    return this.#besideLabel((labelled) => writeAs(owner ?? labelled));
+    });
   }
 
   /** Returns whether it was written. */
@@ -79,7 +78,8 @@ export class HoldingPlace {
 
   /** Tries a write, so that a fault is known before an outage. Also removes what a crash has left since the last call. */
   async probe(): Promise<void> {
-    await this.#besideLabel(async () => {
+    await this.#attempt(async () => {
+      await this.#labelledOwner();
       const names: string[] = [];
       for await (const { name } of this.#store.list(UNFINISHED)) names.push(name);
       for (const name of names) if (this.#unfinished.includes(name)) await this.#store.remove(name);
@@ -120,12 +120,10 @@ export class HoldingPlace {
     this.#forget(file);
   }
 
-  async #besideLabel(work: (owner: string) => Promise<void>): Promise<boolean> {
-    return this.#attempt(async () => {
-      const owner = await readLabel(this.#store);
-      if (owner === null) throw new Error(this.#noLabel);
-      await work(owner);
-    });
+  async #labelledOwner(): Promise<string> {
+    const owner = await readLabel(this.#store);
+    if (owner === null) throw new Error(this.#noLabel);
+    return owner;
   }
 
   async #attempt(write: () => Promise<void>): Promise<boolean> {

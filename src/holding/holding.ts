@@ -6,7 +6,7 @@ import { PollLoop } from '../poll-loop.ts';
 import { HandIn } from './hand-in.ts';
 import { HELD, type HeldFile } from './held-file.ts';
 import { Holder } from './holder.ts';
-import { HoldingPlace, type PlaceLimits, reasonOf } from './holding-place.ts';
+import { HoldingPlace, type PlaceLimits, reasonOf, type WriteFile } from './holding-place.ts';
 import { ANYBODY, LABEL, readLabel } from './label.ts';
 import { ListingPace, type Situation } from './listing-pace.ts';
 import type { Hold, HoldingState, HoldingStore, Turn } from './ports.ts';
@@ -22,6 +22,8 @@ const HUNG_AFTER_MS = 20_000;
 
 export type HoldingDeps = {
   readonly files: FileStore;
+  /** Another way to write held webhooks to `files`. */
+  readonly writeFile?: WriteFile | undefined;
   readonly store: HoldingStore;
   /** Whether Redis answers, and has data that this instance may save into. */
   readonly canSave: () => boolean;
@@ -58,7 +60,7 @@ export class Holding {
   constructor(deps: HoldingDeps) {
     this.#deps = deps;
     const hasSecondSite = deps.store.confirm !== undefined;
-    this.#place = new HoldingPlace(deps.files, deps.limits, hasSecondSite);
+    this.#place = new HoldingPlace(deps.files, deps.limits, hasSecondSite, deps.writeFile);
     this.#holder = new Holder(
       (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
       deps.files instanceof FolderStore,

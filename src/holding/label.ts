@@ -3,7 +3,7 @@
 // It also names the owner of new files, for instances that have not reached Redis yet. The owner stands for the data in Redis.
 // Files of another owner are not handed in: a Redis that came back empty would lose them again when its backup is restored.
 import { isMissing } from '../files/errors.ts';
-import type { FileStore } from '../files/file-store.ts';
+import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { FORMAT } from './held-file.ts';
 
 export const LABEL = 'holding.json';
@@ -20,6 +20,16 @@ export async function readLabel(files: FileStore): Promise<string | null> {
     if (isMissing(error)) return null;
     throw error;
   }
+}
+
+/** Writes a file and reads it back. Returns false, and leaves no file, if the place has no label. Throws `FileError`. */
+export async function writeBesideLabel(files: FileStore, name: string, bytes: Buffer): Promise<boolean> {
+  if ((await readLabel(files)) === null) return false;
+  await writeVerified(files, name, bytes);
+  // The volume can go away during the write.
+  if ((await readLabel(files)) !== null) return true;
+  await files.remove(name);
+  return false;
 }
 
 export const writeLabel = (files: FileStore, owner: string): Promise<void> =>

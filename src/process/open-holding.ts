@@ -1,9 +1,12 @@
 // Opens the holding place, and reports it in the metrics and the log.
 import type { FileStore } from '../files/file-store.ts';
+import { FolderStore } from '../files/folder-store.ts';
 import { Holding } from '../holding/holding.ts';
 import { LIMITS } from '../holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../holding/ports.ts';
+import { WriteThread } from '../holding/write-thread.ts';
 import type { AppDeps } from '../http/app-deps.ts';
+import { HAND_IN } from '../http/overload/senders.ts';
 import { type LateSaveDeps, saveLater } from '../http/webhooks/late-save.ts';
 import type { MetricSet } from '../observability/metric-set.ts';
 import { waitAtMost } from '../timeout.ts';
@@ -12,7 +15,7 @@ import { waitAtMost } from '../timeout.ts';
 const PREPARE_MS = 2_000;
 const HELD_TOO_LONG = 'webhooks were held for longer than FORGET_AFTER, so some of their events may now be saved twice';
 
-type Needs = Pick<AppDeps, 'readiness' | 'logger'> &
+type Needs = Pick<AppDeps, 'readiness' | 'logger' | 'turns'> &
   LateSaveDeps & {
     /** The holding place. */
     readonly files: FileStore | undefined;
@@ -33,7 +36,7 @@ export type OpenHolding = {
 
 /** Null without HOLD_URL. */
 export function openHolding(needs: Needs): OpenHolding | null {
-  const { files, holdingStore: store, readiness, admission, metrics, logger } = needs;
+  const { files, holdingStore: store, readiness, admission, metrics, logger, turns } = needs;
   const outcomes = metrics.set.counter(
     'webhook_holds_total',
     'Webhooks that Redis did not confirm in time: held on disk, or failed because that was impossible, too.',
@@ -44,10 +47,14 @@ export function openHolding(needs: Needs): OpenHolding | null {
   const listeners: HandedIn[] = [];
   const holding = new Holding({
     files,
+    writeFile: files instanceof FolderStore ? new WriteThread(files).write : undefined,
     store,
     canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
     isPassive: () => readiness.passiveBecause !== null,
-    save: (webhook) => saveLater(webhook, needs),
+    async save(webhook) {
+      await turns.goOn(HAND_IN, webhook.items.length);
+      return saveLater(webhook, needs);
+    },
     maxItems: admission.batchWindow,
     limits: LIMITS,
     observer: {

@@ -137,7 +137,15 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const turns = openTurns(queue, recorder);
   const holdingStore = site?.holdingIn(store.holding) ?? store.holding;
   const forgetAfterMs = config.FORGET_AFTER;
-  const holding = openHolding({ ...saving, files: holdingPlace, holdingStore, readiness, logger, forgetAfterMs });
+  const holding = openHolding({
+    ...saving,
+    files: holdingPlace,
+    holdingStore,
+    readiness,
+    logger,
+    turns,
+    forgetAfterMs,
+  });
   undo.defer(() => holding?.close());
 
   const findings = new Findings(logger);

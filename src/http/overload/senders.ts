@@ -33,6 +33,15 @@ export const senderOfClient = (request: Pick<FastifyRequest, 'caller' | 'ip'>): 
   isUrgent: false,
 });
 
+/** The held webhooks of all sources, when they are saved. Nobody waits for them, and they are never refused. */
+export const HAND_IN: Sender = {
+  key: 'hand-in',
+  weight: 1,
+  maxBacklogMs: Infinity,
+  maxWaitMs: Infinity,
+  isUrgent: false,
+};
+
 /** Resolves when a request with a body of this size may begin. Throws `overloaded`. */
 export async function awaitTurn(turns: Turns, sender: Sender, bytes: number, { raw }: FastifyReply): Promise<void> {
   if ((await turns.take(sender, costOfBytes(bytes), () => raw.destroyed)) === 'refused') throw TOO_MANY;
