@@ -1,4 +1,5 @@
 // npm run chaos: tests the whole system under load and faults, and checks that no item is lost or saved twice.
+import { join } from 'node:path';
 import { describeResult, isFailure, type Result, Results, type Run } from '../release/results.ts';
 import { missingPrograms } from '../stack/local-launcher.ts';
 import { ROOT } from '../stack/root.ts';
@@ -27,6 +28,9 @@ import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespa
 
 /** Of a scenario with a check of its own. */
 type OtherResult = Pick<SiteResult, 'name' | 'verdict' | 'summary'>;
+
+// Each scenario starts a dozen programs. With this cache, Node strips the types of a file and compiles it only once.
+process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/compiled');
 
 const startedAtMs = performance.now();
 const stop = new AbortController();
