@@ -21,7 +21,7 @@ const SENDER_SOURCES = {
   loud: { verify },
 };
 /** Each webhook of `loud` blocks its instance for this long. So a burst that the checker can follow overloads any machine. */
-export const LOUD_COST_MS = 10;
+export const LOUD_COST_MS = 30;
 export type SenderSource = keyof typeof SENDER_SOURCES;
 
 export type Webhook = { readonly body: Buffer; readonly headers: Record<string, string> };

@@ -34,6 +34,7 @@ export const BURST: Scenario = {
     try {
       await waitFor(() => outcomes.some(isRefusal), { timeoutMs: 30_000, what: 'nothing was refused' });
       chaos.fact(REFUSED);
+      await chaos.savedMore(100);
       const master = await chaos.master();
       await chaos.kill(master);
       await chaos.failedOver(master);

@@ -34,9 +34,12 @@ if (control === 'hold-delete-first') {
 const never = new Int32Array(new SharedArrayBuffer(4));
 // oxlint-disable-next-line typescript/unbound-method -- called with its own `this` below
 const { take } = Turns.prototype;
-Turns.prototype.take = async function (sender, ...request) {
-  const turn = await take.call(this, control === 'no-turns' ? { ...sender, key: 'all' } : sender, ...request);
-  if (turn === 'granted' && sender.key === 'source:loud') Atomics.wait(never, 0, 0, LOUD_COST_MS);
+Turns.prototype.take = async function (sender, cost, hasLeft) {
+  const isLoud = sender.key === 'source:loud';
+  // Like a large body, whose cost the service knows. An ordinary event takes about a millisecond.
+  const known = isLoud ? LOUD_COST_MS : cost;
+  const turn = await take.call(this, control === 'no-turns' ? { ...sender, key: 'all' } : sender, known, hasLeft);
+  if (turn === 'granted' && isLoud) Atomics.wait(never, 0, 0, LOUD_COST_MS);
   return turn;
 };
 
