@@ -1,0 +1,44 @@
+// Held webhooks are saved like those of one more sender, so that thousands of them do not delay the ones that senders wait for.
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
+import { writeLabel } from '../../../src/holding/label.ts';
+import { Turns } from '../../../src/http/overload/turns.ts';
+import { openHolding } from '../../../src/process/open-holding.ts';
+import { lateWebhook } from '../../support/late-webhook.ts';
+import { MemoryFiles } from '../../support/memory-files.ts';
+import { createTestApp } from '../../support/test-app.ts';
+import { buildApp } from '../../../src/http/app.ts';
+import type { AppDeps } from '../../../src/http/app-deps.ts';
+
+test('held webhooks wait for their turns', async () => {
+  let isBehind = true;
+  const turns = new Turns({ nowMs: () => 0, isStoreBehind: () => isBehind });
+  const build = vi.fn<typeof buildApp>(buildApp);
+  await using service = await createTestApp({ turns }, build);
+  const deps = build.mock.calls[0]?.[0] as AppDeps;
+  const submit = vi.fn<AppDeps['submit']>(deps.submit);
+  const files = new MemoryFiles();
+  const { file, bytes } = newHeldFile([lineOf(lateWebhook('one')), lineOf(lateWebhook('two'))], 'ours');
+  await Promise.all([writeLabel(files, 'ours'), files.write(file.name, bytes)]);
+  const holding = openHolding({
+    ...deps,
+    submit,
+    readiness: service.readiness,
+    files,
+    holdingStore: {
+      owners: async () => ['ours'],
+      takeOver: async () => {},
+      wasUsed: async () => true,
+      remember: async () => {},
+      takeTurn: async () => ({ isLost: false, release() {} }),
+      listingTurn: () => expect.unreachable('only a bucket is listed in turns'),
+    },
+  });
+  onTestFinished(() => holding?.close());
+
+  await expect.poll(() => turns.waiting + submit.mock.calls.length).toBe(2);
+  expect(submit).not.toHaveBeenCalled();
+  isBehind = false;
+  await expect.poll(() => files.bytes.has(file.name)).toBe(false);
+  expect(submit).toHaveBeenCalledTimes(2);
+});
