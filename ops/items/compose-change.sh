@@ -70,7 +70,14 @@ warn_of_load() {
 
 # start [SERVICE…]
 start() {
-  start_said=$(compose up --detach --wait "$@" 2>&1) && start_status=0 || start_status=1
+  # Compose does not wait for a container that is unhealthy. It may only lack one that starts now, as nginx lacks the instances.
+  for start_pause in 5 10 15 30 0; do
+    start_said=$(compose up --detach --wait "$@" 2>&1) && start_status=0 || start_status=1
+    case $start_status$start_said in
+      1*' is unhealthy'*) sleep "$start_pause" ;;
+      *) break ;;
+    esac
+  done
   [ -z "$start_said" ] || { say "$start_said" && fix_for "$start_said"; } >&2
   [ "$start_status" = 1 ] || return 0
   docker compose ps --all --format '{{.Service}} {{.State}} {{.Health}}' | awk '$1 != "secrets" && ($2 != "running" || $3 == "unhealthy") { print $1 }' |

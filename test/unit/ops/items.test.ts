@@ -25,6 +25,9 @@ case "$*" in
   'image inspect --format '*) echo items ;;
   *' secrets') ! grep -q MISSPELLED .env || { echo 'no compose file reads MISSPELLED'; exit 1; } ;;
   *'/access/main.ts create '*) : >keys/api-keys.json; echo the-key ;;
+  *' up '*) [ "$(cat ups 2>/dev/null | wc -l)" -ge "\${UNHEALTHY_UPS:-0}" ] || { echo "$*" >>ups; echo 'container test-nginx-1 is unhealthy' >&2; exit 1; } ;;
+esac
+case "$*" in
   *' up '* | *' nginx sh '*) [ -z "$DOCKER_ERROR" ] || { echo "Error response from daemon: $DOCKER_ERROR" >&2; exit 1; } ;;
 esac
 case "$*" in
@@ -45,7 +48,7 @@ function deployment(env?: string) {
   const read = (name: string): string | null =>
     existsSync(join(dir, name)) ? readFileSync(join(dir, name), 'utf8') : null;
   const items = (args: readonly string[], shell = {}) => {
-    const { status, stdout, stderr } = runWith({ docker: DOCKER }, dir, ['./items', ...args], shell);
+    const { status, stdout, stderr } = runWith({ docker: DOCKER, sleep: 'true' }, dir, ['./items', ...args], shell);
     return { status, output: stdout + stderr };
   };
   return { dir, read, write, items };
@@ -104,6 +107,17 @@ test('install writes a private .env with safe values, and a second run changes n
   expect(statSync(join(dir, '.env')).mode & 0o777).toBe(0o600);
   expect(items(['install']).output).not.toContain('the-key');
   expect(read('.env')).toBe(env);
+});
+
+test('install waits for a container that is unhealthy until the others have started, but not for ever', () => {
+  expect(deployment().items(['install'], { UNHEALTHY_UPS: '2' })).toEqual({
+    status: 0,
+    output: expect.not.stringContaining('unhealthy') as string,
+  });
+  expect(deployment().items(['install'], { UNHEALTHY_UPS: '99' })).toEqual({
+    status: 1,
+    output: expect.stringMatching(/test-nginx-1 is unhealthy[^]*The service did not start/) as string,
+  });
 });
 
 test('install keeps what the operator has chosen, and takes back its changes if a setting is wrong', () => {
