@@ -1,5 +1,5 @@
 // Asks an authorization server for an access token, with the client credentials grant (RFC 6749, section 4.4).
-import { getCACertificates } from 'node:tls';
+import tls from 'node:tls';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import { PUSH_HEADER } from '../access/keyring.ts';
 import { type Answer, Connection, MAX_BODY_BYTES, type OutgoingRequest } from './connection.ts';
@@ -30,12 +30,15 @@ const FIXES: ReadonlyMap<unknown, string> = new Map([
   ['access_denied', 'check the client secret, scope and parameters'],
 ]);
 
+/** The installed package also runs on Node before 22.15, which lists only its bundled ones. */
+const trustedCertificates = (): readonly string[] => tls.getCACertificates?.() ?? tls.rootCertificates;
+
 /** The token URL passes the same checks of addresses as the endpoint, and no redirect is followed. */
 export function tokenSource(receiver: Receiver, oauth2: OAuth2, network: Network, mark: string | null) {
   const { url } = oauth2;
   const { ca, ...client } = receiver.certificates;
   // An endpoint with a private CA can take the tokens of a public server.
-  const others = ca === undefined || url.origin === receiver.url.origin ? [] : getCACertificates();
+  const others = ca === undefined || url.origin === receiver.url.origin ? [] : trustedCertificates();
   const certificates = { ...client, ...(ca !== undefined && { ca: [ca, ...others].join('\n') }) };
   const timeoutSeconds = TOKEN_TIMEOUT_SECONDS;
   const agent = agentFor({ ...receiver, ...receiver.tokenRules, url, certificates, timeoutSeconds }, network);
